@@ -6,6 +6,11 @@ import tseslint from 'typescript-eslint';
 // Must give the same result for the same input on every machine, so no clock, chance, locale or promise.
 const pure = ['src/{base,raft,lease,replica}/**/*.ts'];
 
+const eagerMessage = {
+  selector: "CallExpression[callee.name='assert'] > TemplateLiteral.arguments[expressions.length>0]",
+  message: 'Give a function: the text is made each time otherwise, and that costs more than the check.',
+};
+
 export default defineConfig(
   globalIgnores(['dist/', 'coverage/', '.fencepost/', '.cache/']),
   js.configs.recommended,
@@ -30,6 +35,7 @@ export default defineConfig(
       '@typescript-eslint/triple-slash-reference': ['error', { lib: 'never', path: 'never', types: 'never' }],
       // Loops over the bytes of every record run several times faster by index.
       '@typescript-eslint/prefer-for-of': 'off',
+      'no-restricted-syntax': ['error', eagerMessage],
       'early/max-lines': ['warn', { max: 400, skipBlankLines: true }],
       'max-lines': ['error', { max: 600, skipBlankLines: true }],
     },
@@ -51,6 +57,7 @@ export default defineConfig(
       'no-restricted-properties': ['error', { object: 'Math', property: 'random' }],
       'no-restricted-syntax': [
         'error',
+        eagerMessage,
         { selector: "MemberExpression[object.name='Math'][computed=true]", message: 'Name the Math function.' },
         { selector: "VariableDeclarator[init.name='Math']", message: 'Name the Math function.' },
         { selector: 'Identifier[name=/^(toLocale|localeCompare)/]', message: 'Depends on the locale of the host.' },

@@ -4,6 +4,7 @@ import { build, checkNode, install } from './prepare.js';
 checkNode();
 install();
 build();
+const { benchCatchUp } = await import('./bench/catch-up.js');
 const { benchCycles } = await import('./bench/cycles.js');
 const { benchExpiry } = await import('./bench/expiry.js');
 const { benchFailover } = await import('./bench/failover.js');
@@ -27,6 +28,7 @@ const BENCHES = {
   handover: benchHandOver,
   memory: benchMemory,
   takeover: benchTakeover,
+  catchup: benchCatchUp,
   expiry: benchExpiry,
   guards: benchGuards,
 };

@@ -16,6 +16,7 @@ import { root } from '../prepare.js';
  * @typedef {object} BenchNode
  * @property {string} name
  * @property {string} clientAddress
+ * @property {string} peerAddress
  * @property {string} file its configuration
  * @property {import('node:child_process').ChildProcess | undefined} child
  */
@@ -101,25 +102,27 @@ export class BenchCluster {
     const nodes = [];
     for (const [at, { nodeId, peerAddress }] of members.entries()) {
       const clientAddress = `127.0.0.1:${ports[at]}`;
-      const file = join(home, `${nodeId}.json`);
-      const dataDir = join(home, nodeId);
-      const config = {
-        cluster: 'bench',
-        nodeId,
-        dataDir,
-        clientAddress,
-        peerAddress,
-        members,
-        form: true,
-        logLevel: 'error',
-      };
-      await writeFile(file, JSON.stringify(config));
-      nodes.push({ name: nodeId, clientAddress, file, child: undefined });
+      nodes.push(await configure(home, { nodeId, clientAddress, peerAddress, members, form: true }));
     }
     const cluster = new BenchCluster(home, nodes, nodeOptions);
     for (const node of nodes) cluster.startNode(node);
     await cluster.untilLeader();
     return cluster;
+  }
+
+  /**
+   * Starts a node that is no member yet, and waits until it answers. It is not one of {@link nodes}.
+   * @param {string} nodeId
+   */
+  async newcomer(nodeId) {
+    const [client, peer] = await freePorts(2);
+    const peerAddress = `127.0.0.1:${peer}`;
+    const clientAddress = `127.0.0.1:${client}`;
+    const members = [{ nodeId, peerAddress }];
+    const node = await configure(this.home, { nodeId, clientAddress, peerAddress, members, form: false });
+    this.startNode(node);
+    while ((await statusOf(node)) === undefined) await sleep(20);
+    return node;
   }
 
   /** @param {BenchNode} node */
@@ -173,6 +176,20 @@ export class BenchCluster {
     await Promise.all(this.nodes.map((node) => this.kill(node)));
     await rm(this.home, { recursive: true, force: true });
   }
+}
+
+/**
+ * Writes a node's configuration file.
+ * @param {string} home
+ * @param {{ nodeId: string, clientAddress: string, peerAddress: string, members: object[], form: boolean }} settings
+ * @returns {Promise<BenchNode>}
+ */
+async function configure(home, settings) {
+  const { nodeId: name, clientAddress, peerAddress } = settings;
+  const file = join(home, `${name}.json`);
+  const config = { cluster: 'bench', dataDir: join(home, name), logLevel: 'error', ...settings };
+  await writeFile(file, JSON.stringify(config));
+  return { name, clientAddress, peerAddress, file, child: undefined };
 }
 
 /**

@@ -124,6 +124,23 @@ export interface ChangeLimitsCall {
   readonly type: 'changeLimits';
   readonly change: LimitsChange;
 }
+/** What shall become of the members. `peerAddress`: `host:port`. */
+export type MemberChange =
+  /** A new member that learns. */
+  | { readonly type: 'add'; readonly node: NodeId; readonly peerAddress: string }
+  /** One that learns shall vote. */
+  | { readonly type: 'promote'; readonly node: NodeId }
+  | { readonly type: 'remove'; readonly node: NodeId }
+  /** Its data directory is lost: it goes on with a new one, where it was if no address is given. */
+  | { readonly type: 'replace'; readonly node: NodeId; readonly peerAddress: string | undefined }
+  | { readonly type: 'setAddress'; readonly node: NodeId; readonly peerAddress: string };
+/** Does the next steps of a change that can be done now; safe to repeat. */
+export interface ChangeMembersCall {
+  readonly type: 'changeMembers';
+  readonly change: MemberChange;
+  /** Also when the cluster may stand still by it. */
+  readonly force: boolean;
+}
 /** Hands leadership over; `to` undefined means the voter that is furthest ahead. */
 export interface TransferLeadershipCall {
   readonly type: 'transferLeadership';
@@ -149,7 +166,8 @@ export type ForwardableCall =
   | ListCall
   | ForceReleaseCall
   | TransferLeadershipCall
-  | ChangeLimitsCall;
+  | ChangeLimitsCall
+  | ChangeMembersCall;
 /** Every call that a node takes. */
 export type Call = ForwardableCall | GetStatusCall | GetStateHashCall;
 
@@ -242,6 +260,16 @@ export interface ChangeLimitsAnswer {
   readonly before: SharedLimits;
   readonly after: SharedLimits;
 }
+/** How far a change of the members is. */
+export interface ChangeMembersAnswer {
+  readonly type: 'changeMembers';
+  /** False: repeat the call to go on. */
+  readonly done: boolean;
+  /** One line for people. */
+  readonly progress: string;
+  /** As the leader sees them. */
+  readonly members: readonly MemberView[];
+}
 /** Handed over. */
 export interface TransferLeadershipAnswer {
   readonly type: 'transferLeadership';
@@ -297,6 +325,7 @@ export type Answer =
   | ListAnswer
   | ForceReleaseAnswer
   | ChangeLimitsAnswer
+  | ChangeMembersAnswer
   | TransferLeadershipAnswer
   | GetStatusAnswer
   | GetStateHashAnswer;

@@ -92,9 +92,27 @@ export class BigMap<Key extends string, Value> {
   }
 }
 
-/** FNV-1a over the text's units; its low bits are mixed with the others, which are better. */
+/**
+ * Of all the text's units, four at a time: one by one it took longer than the look into the map (measured). The low bits are
+ * mixed with the others, which are better.
+ */
 function hashOf(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
-  return (hash ^ (hash >>> 15)) >>> 0;
+  const { length } = text;
+  let hash = length;
+  let at = 0;
+  for (; at + 4 <= length; at += 4) {
+    const units =
+      text.charCodeAt(at) |
+      (text.charCodeAt(at + 1) << 8) |
+      (text.charCodeAt(at + 2) << 16) |
+      (text.charCodeAt(at + 3) << 24);
+    hash = mixed(hash ^ units);
+  }
+  for (; at < length; at++) hash = mixed(hash ^ text.charCodeAt(at));
+  return hash >>> 0;
+}
+
+function mixed(hash: number): number {
+  const product = Math.imul(hash, 0x9e3779b1);
+  return product ^ (product >>> 15);
 }

@@ -20,6 +20,9 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return crc | 0;
 });
 
+/** Two lower-case hex digits for each byte. */
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
 /** CRC-32C (Castagnoli) of `bytes`, continued from `seed` (the CRC of what went before). Unsigned 32 bits. */
 export function crc32c(bytes: Uint8Array, seed = 0): number {
   let crc = ~seed;
@@ -70,7 +73,17 @@ export function sameDigest(left: Digest, right: Digest): boolean {
 
 /** 16 lower-case hex digits. */
 export function digestText(digest: Digest): string {
-  return digest.high.toString(16).padStart(8, '0') + digest.low.toString(16).padStart(8, '0');
+  return halfText(digest.high) + halfText(digest.low);
+}
+
+/** By bytes: numbers above 2^31 would be made text as fractions are, many times slower. */
+function halfText(half: number): string {
+  return (
+    (HEX[half >>> 24] ?? '') +
+    (HEX[(half >>> 16) & 0xff] ?? '') +
+    (HEX[(half >>> 8) & 0xff] ?? '') +
+    (HEX[half & 0xff] ?? '')
+  );
 }
 
 function mix(value: number): number {

@@ -34,7 +34,7 @@ export function prefixFault(text: string): string | undefined {
 
 /** As {@link domainFault} for what a lease may be of: a domain, or a slot `name#k` of a counting name (F12). */
 export function leasedDomainFault(text: string): string | undefined {
-  const slot = SLOT.exec(text);
+  const slot = text.includes('#') ? SLOT.exec(text) : undefined;
   if (slot?.[1] === undefined) return domainFault(text);
   if (slot[1].length > MAX_COUNTING_NAME_BYTES) {
     return `is a slot of a name of ${slot[1].length} bytes; at most ${MAX_COUNTING_NAME_BYTES} are allowed`;

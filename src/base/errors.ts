@@ -131,6 +131,21 @@ export const ERRORS = {
     retryDelayMs: 0,
     remedy: 'No member has this name: `fencepost status` lists them.',
   },
+  WOULD_LOSE_QUORUM: {
+    code: FAILED_PRECONDITION,
+    retryable: false,
+    outcome: 'not-done',
+    retryDelayMs: 0,
+    remedy:
+      'After this change the leader would hear from fewer than a majority of the voters, and the cluster would stand still: start the missing members first, or force it.',
+  },
+  MEMBER_REFUSED: {
+    code: FAILED_PRECONDITION,
+    retryable: false,
+    outcome: 'not-done',
+    retryDelayMs: 0,
+    remedy: 'The change cannot be made as asked: the message says why and what to do.',
+  },
   TRANSFER_FAILED: {
     code: UNAVAILABLE,
     retryable: true,

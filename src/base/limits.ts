@@ -119,6 +119,15 @@ export const WATCH_LIMITS = {
   watchersPerPrincipal: 1_000,
 } as const;
 
+/** Bytes of a `host:port`: a DNS name of 253 characters, a colon and a port. */
+export const MAX_ADDRESS_BYTES = 259;
+/** Members of a cluster, those that learn among them: more make every grant slower and nothing safer. */
+export const MAX_MEMBERS = 7;
+/** A change of the members that has to wait for something is held for this long, then answered with how far it is. */
+export const MEMBER_CHANGE_HOLD_MS = 1_000;
+/** A member that learns may vote once it lacks no more entries than this: what a busy cluster writes in a tenth of a second. */
+export const CAUGHT_UP_ENTRIES = 1_000;
+
 /** A disk with less than this free makes new acquires fail (design 6). */
 export const DISK_FLOOR_BYTES = 512 * 1024 * 1024;
 

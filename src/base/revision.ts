@@ -21,7 +21,7 @@ export interface History {
 /** `base + (index − start)`. The only place where an index becomes a revision. */
 export function revisionAt(history: History, index: number): Revision {
   const revision = history.base + (index - history.start);
-  assert(index >= history.start, `index ${index} lies before the history's start ${history.start}`);
-  assert(Number.isSafeInteger(revision), `revision ${revision} of index ${index} is not a safe integer`);
+  assert(index >= history.start, () => `index ${index} lies before the history's start ${history.start}`);
+  assert(Number.isSafeInteger(revision), () => `revision ${revision} of index ${index} is not a safe integer`);
   return revision as Revision;
 }

@@ -21,6 +21,10 @@ export function utf8Length(text: string): number {
 /** The UTF-8 bytes of `text`, which must be well formed (`text.isWellFormed()`). */
 export function encodeUtf8(text: string): Uint8Array {
   const bytes = new Uint8Array(utf8Length(text));
+  if (bytes.length === text.length) {
+    for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+    return bytes;
+  }
   let at = 0;
   for (const character of text) {
     const point = character.codePointAt(0) ?? 0;

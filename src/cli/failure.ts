@@ -11,6 +11,10 @@ export interface More {
   readonly ifUnknown: string;
 }
 
+/** The next step when no node answered, or something else did. */
+const WHERE =
+  'See that the nodes run (fencepost status), and that --endpoints or FENCEPOST_ENDPOINTS names their client addresses.';
+
 /** Prints why `command` failed, and returns the exit code. */
 export function printFailure(
   io: Io,
@@ -23,6 +27,7 @@ export function printFailure(
   if (json) io.out(JSON.stringify({ error: { code, message, outcome }, ...more?.json }));
   else {
     io.err(`${toned(code, 'bad', io.colour)}: ${command}: ${message}`);
+    if (code === 'UNREACHABLE' || code === 'UNEXPECTED_ANSWER') io.err(WHERE);
     if (more !== undefined && outcome === 'unknown') io.err(more.ifUnknown);
   }
   return code === 'INVALID_REQUEST' || code === 'INVALID_OPTIONS' ? EXIT.usage : EXIT.failed;

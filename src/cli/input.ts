@@ -4,6 +4,7 @@
  */
 import { domainFault } from '../base/domain.js';
 import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } from '../base/ids.js';
+import { MAX_NOTE_BYTES } from '../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { UsageFaults } from '../node/usage-faults.js';
 
@@ -97,6 +98,12 @@ export class Input {
     return undefined;
   }
 
+  /** The next operand as the name of a node. */
+  node(): NodeId {
+    if (this.#operands.length === 0) this.#faults.push('the node is missing');
+    return this.optionalNode() ?? ('' as NodeId);
+  }
+
   /** A flag without a value. */
   has(flag: string): boolean {
     return this.#options[flag] !== undefined;
@@ -148,10 +155,21 @@ export class Input {
     return id;
   }
 
-  /** `; did you mean --token?` when a flag of the command is at most two letters away. */
+  /** The value of `--note`: why an operator changes what is not theirs. */
+  note(): string {
+    if (!this.has('note')) this.#faults.push('--note is missing: it says why');
+    const note = this.text('note');
+    if (note === undefined) return '';
+    const bytes = Buffer.byteLength(note);
+    if (note.trim() === '' || bytes > MAX_NOTE_BYTES)
+      this.#faults.push(`--note must say why, in 1 to ${MAX_NOTE_BYTES} bytes; this one has ${bytes}`);
+    return note;
+  }
+
+  /** `; did you mean --ttl-ms?` when a flag of the command is at most two letters away, or `--ttl` with its unit. */
   #meant(word: string): string {
     const typed = word.replace(/^-+/, '').split('=')[0] ?? '';
-    const near = Object.keys(this.#options).find((flag) => lettersApart(typed, flag) <= 2);
+    const near = Object.keys(this.#options).find((flag) => lettersApart(typed, flag) <= 2 || flag === `${typed}-ms`);
     return near === undefined ? '' : `; did you mean --${near}?`;
   }
 

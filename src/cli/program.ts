@@ -40,6 +40,11 @@ export const COMMANDS: readonly Entry[] = [
     load: () => import('./commands/force-release.js'),
   },
   {
+    name: 'member',
+    about: 'replace a lost disk; add, remove and move members',
+    load: () => import('./commands/member.js'),
+  },
+  {
     name: 'limits',
     about: 'show or set the limits that all nodes share',
     load: () => import('./commands/limits.js'),
@@ -79,7 +84,8 @@ function ownWords(words: readonly string[]): readonly string[] {
 }
 
 async function parse(words: readonly string[], io: Io): Promise<number> {
-  const chosen = COMMANDS.find((entry) => entry.name === words[0]);
+  const wanted = words[0] === 'help' ? words[1] : words[0];
+  const chosen = COMMANDS.find((entry) => entry.name === wanted);
   const program = quiet(new Command('fencepost'), io)
     .description('Leases with fencing tokens.')
     .version(ownVersion(), '-V, --version', 'print the version')

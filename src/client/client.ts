@@ -20,6 +20,7 @@ import {
   checkedLease,
   checkedNode,
   checkedSlots,
+  checkElection,
   checkWork,
   clientSettings,
   observeSettings,
@@ -32,6 +33,8 @@ import type { Slots } from './slots.js';
 import type { Surroundings } from './surroundings.js';
 import { Transport } from './transport.js';
 import type { AnswerTo, CallOutcome } from './transport.js';
+import { checkedChange, membersProgress } from './members.js';
+import type { MembersChange, MembersProgress } from './members.js';
 import { nodeInfo } from './node-status.js';
 import type { NodeStatus } from './node-status.js';
 import { domainInfo, domainSummary, leaseInfo, tokenState } from './views.js';
@@ -162,7 +165,7 @@ export class Client implements AsyncDisposable {
     options: ElectOptions,
     lead: (lease: Lease, stop: AbortSignal) => Promise<T> | T,
   ): Promise<T | undefined> {
-    acquireSettings(domain, options);
+    checkElection(domain, options);
     checkWork('elect', lead);
     const close = new AbortController();
     this.#elections.add(close);
@@ -267,6 +270,15 @@ export class Client implements AsyncDisposable {
    */
   async forceRelease(domain: string, token: bigint, note: string): Promise<boolean> {
     return (await this.#request({ type: 'forceRelease', ...checkedLease(domain, token), note })).released;
+  }
+
+  /**
+   * Changes the members by the steps that can be taken now, and says how far it is: `done` false means that the same call
+   * goes on. Safe to repeat. `force` also takes what may make the cluster stand still.
+   */
+  async changeMembers(change: MembersChange, force = false): Promise<MembersProgress> {
+    const answer = await this.#request({ type: 'changeMembers', change: checkedChange(change), force });
+    return membersProgress(answer);
   }
 
   /** Releases what is held, waits up to two seconds for that, and closes the connections. Open calls end with CLOSED. */

@@ -137,6 +137,8 @@ export class Endpoints {
       case 'REQUEST_TOO_OLD':
       case 'NOT_A_VOTER':
       case 'UNKNOWN_MEMBER':
+      case 'WOULD_LOSE_QUORUM':
+      case 'MEMBER_REFUSED':
       case 'INTERNAL':
         return;
     }

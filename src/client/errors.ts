@@ -140,7 +140,10 @@ function isOwn(code: ErrorCode): code is keyof typeof CLASSES {
 
 /** An error of a call again, with another text or outcome. */
 export function retold({ code }: FencepostError, message: string, details: ErrorDetails): FencepostError {
-  assert(code !== 'NOT_GRANTED' && code !== 'LEASE_LOST' && code !== 'COMPACTED', `${code} is no error of a call`);
+  assert(
+    code !== 'NOT_GRANTED' && code !== 'LEASE_LOST' && code !== 'COMPACTED',
+    () => `${code} is no error of a call`,
+  );
   return errorWith(code, message, details);
 }
 

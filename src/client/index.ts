@@ -16,10 +16,12 @@ import { systemSurroundings } from './surroundings.js';
  * does not fail when no node is there. Throws `INVALID_OPTIONS`, with every fault, when an option is wrong.
  */
 export function connect(options: ConnectOptions): Client {
+  // Plain JavaScript may give none; the client says so.
+  const { transport } = (options as ConnectOptions | undefined) ?? {};
   return createClient(
     options,
     systemSurroundings(),
-    options.transport === 'unary' ? openGrpcChannel : openPipelineChannel,
+    transport === 'unary' ? openGrpcChannel : openPipelineChannel,
     openGrpcWatch,
   );
 }
@@ -46,6 +48,7 @@ export {
 } from './errors.js';
 export type { ErrorDetails } from './errors.js';
 export type { Lease } from './lease.js';
+export type { MembersChange, MembersProgress } from './members.js';
 export type { MemberInfo, NodeInfo, NodeStatus } from './node-status.js';
 export type { Observation } from './observe.js';
 export type { AcquireOptions, ConnectOptions, ObserveOptions } from './options.js';

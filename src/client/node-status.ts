@@ -75,6 +75,7 @@ export function nodeInfo(answer: GetStatusAnswer): NodeInfo {
   };
 }
 
-function memberInfo({ node, directory, peerAddress, voter, reachable, lag }: MemberView): MemberInfo {
+/** The public form of a member. */
+export function memberInfo({ node, directory, peerAddress, voter, reachable, lag }: MemberView): MemberInfo {
   return { node, directory, peerAddress, voter, reachable, lag };
 }

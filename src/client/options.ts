@@ -126,8 +126,14 @@ const ENDPOINT = /^(?:\[[0-9A-Fa-f:.%]+\]|[^\s:/[\]]+):(\d{1,5})$/;
 /** Checks the options of a client. */
 export function clientSettings(options: ConnectOptions): ClientSettings {
   refuseNoObject('connect', options);
-  const { endpoints, holder = defaultHolder(), callTimeoutMs = DEFAULT_CALL_MS, transport = 'pipelined' } = options;
-  const faults: string[] = [];
+  const {
+    endpoints,
+    holder = defaultHolder(),
+    callTimeoutMs = DEFAULT_CALL_MS,
+    transport = 'pipelined',
+    ...others
+  } = options;
+  const faults = unknownFaults(others);
   if (!Array.isArray(endpoints) || endpoints.length === 0 || endpoints.length > MAX_ENDPOINTS) {
     faults.push(`endpoints must be a list of 1 to ${MAX_ENDPOINTS} addresses`);
   } else {
@@ -156,8 +162,8 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
 /** Checks what an acquire asks for. */
 export function acquireSettings(domain: string, options: AcquireOptions): AcquireSettings {
   refuseNoObject('acquire', options);
-  const { ttlMs = DEFAULT_TTL_MS, waitMs = 0, coolDownMs = 0, slots = 1, metadata = {}, signal } = options;
-  const faults = domainFaults(domain);
+  const { ttlMs = DEFAULT_TTL_MS, waitMs = 0, coolDownMs = 0, slots = 1, metadata = {}, signal, ...others } = options;
+  const faults = [...domainFaults(domain), ...unknownFaults(others)];
   if (!isInteger(ttlMs, 1, MAX_TTL_MS))
     faults.push(`ttlMs must be an integer from 1 to ${MAX_TTL_MS}, not ${show(ttlMs)}`);
   if (!isInteger(waitMs, 0, MAX_WAIT_MS))
@@ -181,6 +187,14 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
   return { domain: domain as Domain, ttlMs, waitMs, coolDownMs, slots, metadata: pairs, signal };
 }
 
+/** Checks what an election asks for: its campaigns are acquires, and somebody may be told of those that fail. */
+export function checkElection(domain: string, options: AcquireOptions & { readonly onRetry?: unknown }): void {
+  refuseNoObject('elect', options);
+  const { onRetry, ...asked } = options;
+  acquireSettings(domain, asked);
+  refuse('elect', onRetry === undefined || typeof onRetry === 'function' ? [] : ['onRetry must be a function']);
+}
+
 /** Checks a name with slots, and their number. */
 export function checkedSlots(name: string, count: number): Domain {
   return acquireSettings(name, { slots: count }).domain;
@@ -189,8 +203,8 @@ export function checkedSlots(name: string, count: number): Domain {
 /** Checks what is to be observed. */
 export function observeSettings(prefix: string, options: ObserveOptions): ObserveSettings {
   refuseNoObject('observe', options);
-  const { from, signal } = options;
-  const faults: string[] = [];
+  const { from, signal, ...others } = options;
+  const faults = unknownFaults(others);
   if (typeof prefix !== 'string' || !prefix.isWellFormed() || utf8Length(prefix) > MAX_DOMAIN_BYTES) {
     faults.push(`prefix must be well-formed text of at most ${MAX_DOMAIN_BYTES} bytes`);
   }
@@ -237,8 +251,15 @@ function domainFaults(domain: string, faultOf: (text: string) => string | undefi
 export function checkWork(what: string, work: unknown): void {
   refuse(
     what,
-    typeof work === 'function' ? [] : ['the last argument must be the function that is called with the lease'],
+    typeof work === 'function'
+      ? []
+      : ['behind the options ({} for none) there must be the function that is called with the lease'],
   );
+}
+
+/** A misspelt option would be one that is not there: `ttl` for `ttlMs`, and the lease has the default. */
+function unknownFaults(others: object): string[] {
+  return Object.keys(others).map((name) => `there is no option ${name}`);
 }
 
 function refuseNoObject(what: string, options: unknown): void {

@@ -186,7 +186,10 @@ export class PipelineStream {
     // Rounded up: a timer must not find that it is too early.
     const afterMs = Math.min(2 ** 31 - 1, Math.ceil(at - performance.now()) + 1);
     this.#deadline = setTimeout(() => {
-      this.#endLate();
+      // Behind the answers that had arrived, as the client's own timers: the process may have stood still.
+      setImmediate(() => {
+        this.#endLate();
+      });
     }, afterMs).unref();
   }
 

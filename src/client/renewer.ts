@@ -192,7 +192,7 @@ export class Renewer {
           const result = reply.results[at];
           assert(
             result !== undefined,
-            `a renewal of ${batch.length} leases came back with ${reply.results.length} results`,
+            () => `a renewal of ${batch.length} leases came back with ${reply.results.length} results`,
           );
           if (result.type === 'ended') {
             this.#input(kept, { type: 'ended', ended: result.ended }, now);

@@ -8,7 +8,10 @@ import type { Clocks } from './clock.js';
 
 /** Wakes up later. A timer is never the source of a deadline, only a reason to look at the clocks. */
 export interface Timers {
-  /** Calls `fire` once after `delayMs`, unless the function that it returns was called before. */
+  /**
+   * Calls `fire` once after `delayMs`, unless the function that it returns was called before; and not before what had
+   * arrived by then was heard: a process that stood still must not take an answer that is there for a silence.
+   */
   set(delayMs: number, fire: () => void): () => void;
 }
 
@@ -31,9 +34,16 @@ export function systemSurroundings(): Surroundings {
     clocks: systemClocks(),
     timers: {
       set(delayMs, fire) {
-        const timer = setTimeout(fire, Math.min(Math.max(0, delayMs), MAX_DELAY_MS));
+        let behindReading: NodeJS.Immediate | undefined;
+        const timer = setTimeout(
+          () => {
+            behindReading = setImmediate(fire);
+          },
+          Math.min(Math.max(0, delayMs), MAX_DELAY_MS),
+        );
         return () => {
           clearTimeout(timer);
+          clearImmediate(behindReading);
         };
       },
     },

@@ -293,7 +293,7 @@ type Judged<C extends Call> =
     }
   | { readonly type: 'stop'; readonly error: FencepostError; readonly revision: Revision };
 
-/** Calls that may be repeated though the outcome of the attempt before is unknown: an id makes the copies one. */
+/** Calls that may be repeated though the outcome of the attempt before is unknown: an id makes the copies one, or a copy finds it done. */
 function mayRepeat(call: Call): boolean {
   switch (call.type) {
     case 'acquire':
@@ -305,6 +305,7 @@ function mayRepeat(call: Call): boolean {
     case 'list':
     case 'getStatus':
     case 'getStateHash':
+    case 'changeMembers':
       return true;
     // A copy that comes late would act on what was done since, or tell the operator that it had no effect.
     case 'forceRelease':

@@ -41,8 +41,11 @@ export function handOverAll(
   atUnixMs: number,
   doing: Doing,
 ): void {
+  // Nobody waits for most of what many expiries free.
+  const wanted = new Set(freed.map(nameOf).filter((name) => state.queues.has(name)));
+  if (wanted.size === 0) return;
   const passed = new Set(lists.flatMap(({ detached }) => detached));
-  for (const name of new Set(freed.map(nameOf))) handOver(state, name, passed, atUnixMs, doing);
+  for (const name of wanted) handOver(state, name, passed, atUnixMs, doing);
 }
 
 /** Grants the free `place` to `waiter`; returns the lease. */

@@ -9,6 +9,7 @@ import {
   ELECTION_MIN_MS,
   HEARTBEAT_MS,
   MAX_LEASES_PER_PRINCIPAL,
+  MAX_MEMBERS,
   MAX_PREFIX_QUOTAS,
   MAX_QUEUE,
   MAX_QUOTA,
@@ -69,7 +70,9 @@ const members = z
     },
   )
   .min(1, { error: 'must name at least one member, this node itself' })
-  .max(7, { error: 'must name at most 7 members: more make every grant slower and nothing safer' });
+  .max(MAX_MEMBERS, {
+    error: `must name at most ${MAX_MEMBERS} members: more make every grant slower and nothing safer`,
+  });
 const prefix = z.custom<string>((value) => typeof value === 'string' && prefixFault(value) === undefined, {
   error: PREFIX_RULE,
 });
@@ -111,7 +114,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'members',
     schema: members,
     fallback: undefined,
-    about: 'all initial members, as ID=HOST:PORT,… with the address at which the others find it',
+    about: 'this node, and to form all initial members, as ID=HOST:PORT,… with the address at which the others find it',
   },
   form: {
     kind: 'boolean',

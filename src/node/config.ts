@@ -23,7 +23,10 @@ export interface NodeConfig {
   readonly clientAddress: string;
   /** `host:port` where this node listens for the others. Default 127.0.0.1:7201. */
   readonly peerAddress: string;
-  /** All initial members, this node among them; the same list on each. Required. */
+  /**
+   * This node, and with it all initial members, the same list on each. Whoever is added later may name itself only: the
+   * others find it. Required.
+   */
   readonly members: readonly MemberConfig[];
   /** Whether an empty data directory may form a new cluster (design: forming). Default false. */
   readonly form: boolean;

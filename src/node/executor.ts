@@ -5,7 +5,7 @@
  */
 import type { ClientPort, PeerPort, Store, WatchPort } from '../replica/ports.js';
 import type { Replica } from '../replica/replica.js';
-import type { Effect, Event, Time } from '../replica/types.js';
+import type { Effect, Event, ListedMember, Time } from '../replica/types.js';
 
 /** What the executor works with. */
 export interface ExecutorPorts {
@@ -24,6 +24,8 @@ export interface ExecutorPorts {
 export interface ExecutorObserver {
   log(effect: Extract<Effect, { readonly type: 'log' }>): void;
   serving(effect: Extract<Effect, { readonly type: 'serving' }>): void;
+  /** Whom the configuration in force lists now. */
+  configured(members: readonly ListedMember[]): void;
   /** The replica has nothing under way after `stop`. */
   stopped(): void;
   /** The disk refused a write (exit code 74) or an assertion failed (exit code 70). Nothing is carried out any more. */
@@ -93,6 +95,8 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
       case 'forwardCancel':
       case 'forwardResult':
       case 'probe':
+      case 'peers':
+      case 'identify':
       case 'sendSnapshot':
       case 'abortSnapshot':
       case 'refuseChunks':
@@ -108,6 +112,9 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
         return;
       case 'serving':
         observer.serving(effect);
+        return;
+      case 'configured':
+        observer.configured(effect.members);
         return;
       case 'log':
         observer.log(effect);

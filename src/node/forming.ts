@@ -1,12 +1,12 @@
 /** Drives the forming machine over the peer port and the data directory. It goes on for as long as the node runs. */
-import type { NodeId } from '../base/ids.js';
+import type { MemberAddress } from '../raft/types.js';
 import type { Forming, FormingEffect, FormingEvent } from '../replica/forming.js';
-import type { FormRequest, FormResponse, Genesis, Time } from '../replica/types.js';
+import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
 
 /** What the driver works with. */
 export interface FormingPorts {
   readonly time: () => Time;
-  readonly ask: (node: NodeId, request: FormRequest, timeoutMs: number) => Promise<FormResponse>;
+  readonly ask: (peer: MemberAddress, request: FormRequest, timeoutMs: number) => Promise<FormResponse>;
   /** Makes the directory a member's; rejects when the disk or the directory refuses. */
   readonly store: (genesis: Genesis) => Promise<void>;
   readonly formed: (genesis: Genesis) => void;
@@ -54,22 +54,29 @@ export class FormingDriver {
     });
   }
 
+  /** The configuration in force lists these. */
+  configured(members: readonly ListedMember[]): void {
+    this.#step({ type: 'configured', members });
+  }
+
   #step(event: FormingEvent): void {
     for (const effect of this.#forming.step(this.#ports.time(), [event])) this.#perform(effect);
   }
 
   #perform(effect: FormingEffect): void {
     switch (effect.type) {
-      case 'ask':
-        this.#ports.ask(effect.node, effect.request, ASK_TIMEOUT_MS).then(
+      case 'ask': {
+        const { peer, request } = effect;
+        this.#ports.ask(peer, request, ASK_TIMEOUT_MS).then(
           (response) => {
-            if (this.#timer !== undefined) this.#step({ type: 'answered', node: effect.node, response });
+            if (this.#timer !== undefined) this.#step({ type: 'answered', peer, response });
           },
           () => {
-            if (this.#timer !== undefined) this.#step({ type: 'unreachable', node: effect.node });
+            if (this.#timer !== undefined) this.#step({ type: 'unreachable', peer });
           },
         );
         return;
+      }
       case 'respond':
         this.#asked.get(effect.id)?.(effect.response);
         this.#asked.delete(effect.id);

@@ -30,14 +30,14 @@ import { limitsAlarm } from '../replica/limits.js';
 import type { Store } from '../replica/ports.js';
 import { createReplica } from '../replica/replica.js';
 import type { Replica } from '../replica/replica.js';
-import type { Event, Genesis, Hello, ReplicaOptions } from '../replica/types.js';
+import type { Event, Genesis, Hello, ListedMember, ReplicaOptions } from '../replica/types.js';
 import { CallTable } from '../server/call-table.js';
 import { createClientServer } from '../server/client-server.js';
 import type { ClientServer } from '../server/client-server.js';
 import { WatchTable } from '../server/watch-table.js';
 import { DirectoryRefused } from '../storage/refused.js';
 import type { Transport } from '../transport/transport.js';
-import { commandCodec } from '../wire/command.js';
+import { entryCodec } from '../wire/command.js';
 import type { NodeConfig } from './config.js';
 import { createExecutor } from './executor.js';
 import type { Executor } from './executor.js';
@@ -76,6 +76,8 @@ export class Node {
   #directory: DirectoryId | undefined;
   #forming: FormingDriver | undefined;
   #waitingFor: string[] = [];
+  /** The names of the members, as compared last. */
+  #members = '';
   #store: Store | undefined;
   #replica: Replica | undefined;
   #executor: Executor | undefined;
@@ -128,7 +130,6 @@ export class Node {
     );
     this.#transport = ports.createTransport({
       node,
-      peers: addressesOf(config),
       bind: config.peerAddress,
       listener: (event) => this.#executor?.dispatch(event),
       onForm: (request) => this.#forming?.answer(request) ?? Promise.reject(new Error('this node is starting')),
@@ -213,10 +214,10 @@ export class Node {
     });
     return new FormingDriver(forming, {
       time: this.#ports.time,
-      ask: (to, request, timeoutMs) => this.#transport.ask(to, request, timeoutMs),
+      ask: (peer, request, timeoutMs) => this.#transport.ask(peer, request, timeoutMs),
       store: (record) => {
         const accept = async (): Promise<void> => {
-          await this.#ports.storeGenesis(dataDir, record, directory);
+          await this.#ports.storeGenesis(dataDir, record, { node, directory });
           this.#store = await this.#ports.openStore(dataDir, { cluster, node });
         };
         this.#opening = accept();
@@ -243,10 +244,9 @@ export class Node {
     if (store === undefined || this.#stopping) return;
     const { cluster, nodeId: node, tickMs } = this.#config;
     this.#waitingFor = [];
-    this.#warnOfMembers(genesis);
     const otherLimits = limitsAlarm(limitsOf(this.#config), store.loaded.summary.limits);
     if (otherLimits !== undefined) this.#log.warn(otherLimits);
-    const replica = createReplica(this.#replicaOptions(directory), commandCodec, store.loaded);
+    const replica = createReplica(this.#replicaOptions(directory), entryCodec, store.loaded);
     const executor = createExecutor(replica, {
       store,
       peers: this.#transport,
@@ -264,6 +264,10 @@ export class Node {
         serving: ({ serving, leader }) => {
           this.#log.info(serving ? 'serving' : 'not serving', leader === undefined ? {} : { leader });
           this.#server.setServing(serving);
+        },
+        configured: (members) => {
+          this.#forming?.configured(members);
+          this.#compareMembers(members);
         },
         stopped: () => {
           this.#close();
@@ -299,15 +303,17 @@ export class Node {
     this.#log.audit('member of a history', { cluster, incarnation: genesis.incarnation, base, directory });
   }
 
-  /** The member list of a history is in its record; the configuration only says where they are. */
-  #warnOfMembers(genesis: Genesis): void {
-    const configured = this.#config.members.map(({ nodeId }) => nodeId).sort();
-    const recorded = genesis.members.map(({ node }) => node).sort();
-    if (configured.join(' ') === recorded.join(' ')) return;
-    this.#log.warn('the configuration names other members than the history has; those of the history count', {
-      configured: configured.join(' '),
-      history: recorded.join(' '),
-    });
+  /** Who is a member, the cluster says; the configuration file served to begin, and is no fault when it is old. */
+  #compareMembers(listed: readonly ListedMember[]): void {
+    const configured = namesOf(this.#config.members.map(({ nodeId }) => nodeId));
+    const members = namesOf(listed.map(({ node }) => node));
+    if (members === this.#members) return;
+    this.#members = members;
+    if (members !== configured)
+      this.#log.info('the cluster has other members than the configuration names; its own count', {
+        configured,
+        members,
+      });
   }
 
   #watchDisk(dispatch: (event: Event) => void): () => void {
@@ -317,6 +323,12 @@ export class Node {
           dispatch({ type: 'diskFree', bytes });
         },
         (error: unknown) => {
+          // A deleted file still takes writes and syncs, and none of that is there after a restart.
+          if (error instanceof Error && 'code' in error && error.code === 'ENOENT') {
+            const next = 'to begin anew stop all nodes before their directories are deleted';
+            this.#end({ type: 'disk', error: new Error(`${this.#config.dataDir} is gone; ${next}`) });
+            return;
+          }
           this.#log.warn('the free space of the data directory cannot be read', { error: textOf(error) });
         },
       );
@@ -374,6 +386,10 @@ export class Node {
       seed: randomBytes(4).readUInt32LE(),
     };
   }
+}
+
+function namesOf(nodes: readonly string[]): string {
+  return [...new Set(nodes)].sort().join(' ');
 }
 
 function hexId(): string {

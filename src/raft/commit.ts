@@ -9,12 +9,13 @@ import type { Leading, Raft } from './state.js';
 export function raiseCommit(raft: Raft, index: number): void {
   if (index <= raft.commit) return;
   const last = lastIndexOf(raft.log);
-  assert(index <= last, `entry ${index} would be committed, the log ends at ${last}`);
-  if (raft.role.type === 'leader') {
-    raft.role.uncommittedBytes -= payloadBytes(entriesIn(raft.log, raft.commit, index));
+  assert(index <= last, () => `entry ${index} would be committed, the log ends at ${last}`);
+  const { role } = raft;
+  if (role.type === 'leader') {
+    role.uncommittedBytes -= payloadBytes(entriesIn(raft.log, raft.commit, index));
     assert(
-      index < last ? raft.role.uncommittedBytes >= 0 : raft.role.uncommittedBytes === 0,
-      `${raft.role.uncommittedBytes} uncommitted bytes are left after the commit of ${index}`,
+      index < last ? role.uncommittedBytes >= 0 : role.uncommittedBytes === 0,
+      () => `${role.uncommittedBytes} uncommitted bytes are left after the commit of ${index}`,
     );
   }
   raft.commit = index;

@@ -21,7 +21,7 @@ export type Configurations = InForce[];
 export function startConfigurations(meta: SnapshotMeta): Configurations {
   assert(
     meta.configurationIndex <= meta.index,
-    `a snapshot at ${meta.index} has a configuration of ${meta.configurationIndex}`,
+    () => `a snapshot at ${meta.index} has a configuration of ${meta.configurationIndex}`,
   );
   return [inForceFrom(meta.configurationIndex, meta.configuration)];
 }
@@ -37,24 +37,29 @@ export function inForce(configurations: Configurations): InForce {
 export function adopt(configurations: Configurations, entry: Entry): void {
   assert(
     (entry.kind === 'configuration') === (entry.configuration !== undefined),
-    `entry ${entry.index} is of kind ${entry.kind} but its configuration says otherwise`,
+    () => `entry ${entry.index} is of kind ${entry.kind} but its configuration says otherwise`,
   );
   if (entry.configuration === undefined) return;
-  assert(entry.index > inForce(configurations).index, `configuration entry ${entry.index} comes too late`);
+  assert(entry.index > inForce(configurations).index, () => `configuration entry ${entry.index} comes too late`);
   configurations.push(inForceFrom(entry.index, entry.configuration));
 }
 
 /** Goes back to the configuration before the log was cut at `from`. */
 export function revertConfigurations(configurations: Configurations, from: number): void {
   while (configurations.length > 1 && inForce(configurations).index >= from) configurations.pop();
-  assert(inForce(configurations).index < from, `no configuration is left before ${from}`);
+  assert(inForce(configurations).index < from, () => `no configuration is left before ${from}`);
 }
 
 /** The configuration that an entry at `index` was under. `index` must not lie before the oldest known one. */
 export function configurationFor(configurations: Configurations, index: number): InForce {
   const found = configurations.findLast((candidate) => candidate.index <= index);
-  assert(found !== undefined, `the configuration at ${index} is no longer known`);
+  assert(found !== undefined, () => `the configuration at ${index} is no longer known`);
   return found;
+}
+
+/** The newest configuration that is known to be committed, and those behind it: the log may still go back to any of them. */
+export function openConfigurations(configurations: Configurations, commit: number): readonly InForce[] {
+  return configurations.slice(configurations.indexOf(configurationFor(configurations, commit)));
 }
 
 /** Forgets what was replaced at or before `index`. */

@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.js';
 import { nextInt } from '../base/random.js';
-import { configurationFor, inForce, isListed, isVoter } from './configuration.js';
+import { configurationFor, inForce, isListed, isVoter, openConfigurations } from './configuration.js';
 import { becomeLeader } from './leading.js';
 import { isUpToDate, lastPosition } from './log.js';
 import { keyOf, sameMember } from './member.js';
@@ -22,8 +22,11 @@ export function tickElection(raft: Raft): void {
   timer.elapsed++;
   if (timer.elapsed >= timer.timeout) {
     if (mayCampaign(raft)) askPreVotes(raft, false);
-    // The leader is gone all the same; it is tried again with the next tick.
-    else becomeFollower(raft, raft.hard.term, undefined);
+    else {
+      // The leader is gone all the same; it is tried again with the next tick.
+      becomeFollower(raft, raft.hard.term, undefined);
+      if (!raft.expelled && !mayBeNeeded(raft)) askWhetherListed(raft);
+    }
   } else if (early.dueAt !== undefined && raft.ticks >= early.dueAt) {
     early.dueAt = undefined;
     if (raft.role.type !== 'follower' || !mayCampaign(raft)) return;
@@ -34,27 +37,47 @@ export function tickElection(raft: Raft): void {
 }
 
 /**
- * Not by who does not count (M6: a voter of the outgoing half does), who was told that it is no member, whose disk
- * stalls (P15), who has a committed configuration unapplied, or who is installing a snapshot (M14).
+ * Not by who does not count (M6: a voter of the outgoing half does, and so does who is removed, until that is committed),
+ * who was told that it is no member, whose disk stalls (P15), who has a committed configuration unapplied, or who is
+ * installing a snapshot (M14).
  */
 export function mayCampaign(raft: Raft): boolean {
   if (raft.role.type === 'leader' || raft.expelled || raft.stalled || isInstalling(raft)) return false;
-  if (!isVoter(inForce(raft.configurations), raft.key)) return false;
+  if (!mayBeNeeded(raft)) return false;
   return raft.applied >= configurationFor(raft.configurations, raft.commit).index;
+}
+
+/** Whose log ends with its own removal may have the longest one: then nobody else can win (thesis 4.2.2). */
+function mayBeNeeded(raft: Raft): boolean {
+  return openConfigurations(raft.configurations, raft.commit).some((each) => isVoter(each, raft.key));
 }
 
 /** Asks who would vote. An early one leaves the normal time-out running, so a lost one goes on with it (S1). */
 function askPreVotes(raft: Raft, early: boolean): void {
   if (!early) restartTimer(raft);
-  const term = raft.hard.term + 1;
-  const attempt = ++raft.attempt;
+  const { term, attempt } = sendPreVotes(raft);
   raft.role = { type: 'candidate', stage: 'pre', term, attempt, votes: new Map([[raft.key, true]]) };
   raft.leader = undefined;
+  decide(raft);
+}
+
+/**
+ * Who does not count and hears no leader may have been removed without hearing of that, too: it asks like a candidate,
+ * counts no answer, and a leader that does not list it says so (S3).
+ */
+function askWhetherListed(raft: Raft): void {
+  restartTimer(raft);
+  sendPreVotes(raft);
+}
+
+function sendPreVotes(raft: Raft): { readonly term: number; readonly attempt: number } {
+  const term = raft.hard.term + 1;
+  const attempt = ++raft.attempt;
   const last = lastPosition(raft.log);
   for (const { member } of otherVoters(raft)) {
     send(raft, { type: 'preVote', from: raft.options.self, to: member, term, last, attempt });
   }
-  decide(raft);
+  return { term, attempt };
 }
 
 /** Stands for election in the next term. The requests leave, and the own vote counts, when that vote is durable (P3). */
@@ -89,9 +112,13 @@ function otherVoters(raft: Raft): readonly Listed[] {
   return inForce(raft.configurations).members.filter((listed) => listed.voter && listed.key !== raft.key);
 }
 
-/** A leader, whose configuration is the newest, tells a pair that it does not list; everybody else answers everybody (S3). */
+/**
+ * A leader, whose configuration is the newest, tells a pair that it does not list; everybody else answers everybody (S3).
+ * Not before the configuration that dropped it is committed: until then it may be the only one that can win.
+ */
 function refuseUnlisted(raft: Raft, from: Member): boolean {
-  if (raft.role.type !== 'leader' || isListed(inForce(raft.configurations), keyOf(from))) return false;
+  if (raft.role.type !== 'leader') return false;
+  if (openConfigurations(raft.configurations, raft.commit).some((each) => isListed(each, keyOf(from)))) return false;
   send(raft, { type: 'notMember', from: raft.options.self, to: from, term: raft.hard.term });
   return true;
 }
@@ -149,7 +176,7 @@ function mayVoteFor(raft: Raft, candidate: Member): boolean {
 export function onVoteReply(raft: Raft, message: VoteReply): void {
   const { role } = raft;
   if (role.type !== 'candidate' || role.stage !== 'real') return;
-  assert(role.term === raft.hard.term, `a candidate of term ${role.term} is in term ${raft.hard.term}`);
+  assert(role.term === raft.hard.term, () => `a candidate of term ${role.term} is in term ${raft.hard.term}`);
   if (message.term !== role.term || message.attempt !== role.attempt) return;
   count(raft, role.votes, message);
 }
@@ -170,8 +197,8 @@ export function onTimeoutNow(raft: Raft, message: TimeoutNow): void {
 
 /** The leader does not list this pair: stops campaigning until a leader speaks to it as to a member. */
 export function onNotMember(raft: Raft, message: NotMember): void {
-  // One of an older term may know less than this member.
-  if (message.term < raft.hard.term || raft.role.type === 'leader') return;
+  // One of an older term may know less than this member, and who has a leader is a member again.
+  if (message.term < raft.hard.term || raft.leader !== undefined) return;
   raft.expelled = true;
   if (raft.role.type === 'candidate') becomeFollower(raft, raft.hard.term, undefined);
   emit(raft, { type: 'notMember', leader: message.from });

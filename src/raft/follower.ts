@@ -36,7 +36,10 @@ export function onAppend(raft: Raft, message: Append): void {
 function conflictHint(raft: Raft, prev: Position): Position | undefined {
   const { log, commit } = raft;
   if (prev.index < log.anchor.index || termAt(log, prev.index) === prev.term) return undefined;
-  assert(prev.index > commit, `the leader has another entry at ${prev.index}, at or below the commit index ${commit}`);
+  assert(
+    prev.index > commit,
+    () => `the leader has another entry at ${prev.index}, at or below the commit index ${commit}`,
+  );
   const index = Math.max(commit, lastAtOrBelow(log, prev.index, prev.term));
   return { index, term: termAt(log, index) ?? 0 };
 }
@@ -72,7 +75,7 @@ export function onInstallSnapshot(raft: Raft, message: InstallSnapshot): void {
 
 /** Tells the leader of an older term that its term is over; without it a member with a higher term stays outside (E1). */
 export function answerPast(raft: Raft, message: Append | Heartbeat | InstallSnapshot): void {
-  assert(message.term < raft.hard.term, `a message of term ${message.term} is not of the past`);
+  assert(message.term < raft.hard.term, () => `a message of term ${message.term} is not of the past`);
   if (message.type === 'heartbeat') {
     sendWhenTermDurable(raft, heartbeatReply(raft, message, 0));
     return;

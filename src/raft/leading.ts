@@ -9,15 +9,18 @@ import { sendHeartbeats } from './rounds.js';
 import { tickHandover } from './transfer.js';
 import { emit } from './state.js';
 import type { Leading, Raft } from './state.js';
-import type { EntryKind, Input } from './types.js';
+import type { Entry, Input } from './types.js';
 
 const EMPTY = new Uint8Array(0);
 
 /** Takes over the term that it won, and opens it with a no-op: only entries of the own term commit by counting. */
 export function becomeLeader(raft: Raft): void {
   const { role, log, options } = raft;
-  assert(role.type === 'candidate' && role.stage === 'real', `a ${role.type} becomes leader`);
-  assert(sameMember(raft.hard.vote, options.self), `the leader of term ${raft.hard.term} has not voted for itself`);
+  assert(role.type === 'candidate' && role.stage === 'real', () => `a ${role.type} becomes leader`);
+  assert(
+    sameMember(raft.hard.vote, options.self),
+    () => `the leader of term ${raft.hard.term} has not voted for itself`,
+  );
   const next = lastIndexOf(log) + 1;
   const others = inForce(raft.configurations).members.filter((listed) => listed.key !== raft.key);
   const leading: Leading = {
@@ -31,7 +34,7 @@ export function becomeLeader(raft: Raft): void {
   };
   raft.role = leading;
   raft.leader = options.self;
-  appendOwn(raft, leading, 'noop', EMPTY);
+  appendOwn(raft, leading, { kind: 'noop', payload: EMPTY });
 }
 
 /** One tick of a leader: steps down when it has not heard a quorum within a least election time-out (E8), else keeps its followers. */
@@ -40,7 +43,7 @@ export function tickLeader(raft: Raft, leading: Leading): void {
   const heard = quorumValue(inForce(raft.configurations).halves, (voter) =>
     voter === raft.key ? raft.ticks : (leading.peers.get(voter)?.heardAt ?? 0),
   );
-  assert(heard <= raft.ticks, `a quorum was heard at tick ${heard}, now is ${raft.ticks}`);
+  assert(heard <= raft.ticks, () => `a quorum was heard at tick ${heard}, now is ${raft.ticks}`);
   if (raft.ticks - heard >= electionMinTicks) {
     becomeFollower(raft, raft.hard.term, undefined);
     return;
@@ -69,15 +72,16 @@ export function propose(raft: Raft, input: Extract<Input, { type: 'propose' }>):
   } else if (input.exempt !== true && raft.commit - raft.applied > options.maxUnappliedEntries) {
     emit(raft, { type: 'rejected', reason: 'unappliedLimit' });
   } else {
-    const index = appendOwn(raft, role, 'command', input.payload);
+    const index = appendOwn(raft, role, { kind: 'command', payload: input.payload });
     emit(raft, { type: 'proposed', index, term: raft.hard.term });
   }
 }
 
-function appendOwn(raft: Raft, leading: Leading, kind: EntryKind, payload: Uint8Array): number {
-  const entry = { index: lastIndexOf(raft.log) + 1, term: raft.hard.term, kind, payload };
+/** Appends an entry of the term that this member leads; returns its index. Not subject to the limits of {@link propose}. */
+export function appendOwn(raft: Raft, leading: Leading, body: Omit<Entry, 'index' | 'term'>): number {
+  const entry = { index: lastIndexOf(raft.log) + 1, term: raft.hard.term, ...body };
   appendEntry(raft.log, entry);
   adopt(raft.configurations, entry);
-  leading.uncommittedBytes += payload.length;
+  leading.uncommittedBytes += entry.payload.length;
   return entry.index;
 }

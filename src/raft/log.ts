@@ -39,28 +39,31 @@ export function isUpToDate(other: Position, own: Position): boolean {
 /** Adds one entry at the end. */
 export function appendEntry(log: Log, entry: Entry): void {
   const last = lastPosition(log);
-  assert(entry.index === last.index + 1, `entry ${entry.index} does not follow the last entry ${last.index}`);
-  assert(entry.term >= last.term, `entry ${entry.index} has term ${entry.term} after term ${last.term}`);
+  assert(entry.index === last.index + 1, () => `entry ${entry.index} does not follow the last entry ${last.index}`);
+  assert(entry.term >= last.term, () => `entry ${entry.index} has term ${entry.term} after term ${last.term}`);
   log.entries.push(entry);
 }
 
 /** Removes the entries at and above `from`. Never a committed one: that would be a lost write. */
 export function cutEntries(log: Log, from: number, commit: number): void {
-  assert(from > commit, `the log would be cut at ${from}, at or below the commit index ${commit}`);
-  assert(from > log.anchor.index, `the log would be cut at ${from}, at or below its anchor ${log.anchor.index}`);
+  assert(from > commit, () => `the log would be cut at ${from}, at or below the commit index ${commit}`);
+  assert(from > log.anchor.index, () => `the log would be cut at ${from}, at or below its anchor ${log.anchor.index}`);
   log.entries.length = Math.max(0, from - log.anchor.index - 1);
 }
 
 /** Entries after `after` up to and including `to`. */
 export function entriesIn(log: Log, after: number, to: number): readonly Entry[] {
-  assert(after >= log.anchor.index, `entries after ${after} were asked for, the log begins after ${log.anchor.index}`);
-  assert(to <= lastIndexOf(log), `entries up to ${to} were asked for, the log ends at ${lastIndexOf(log)}`);
+  assert(
+    after >= log.anchor.index,
+    () => `entries after ${after} were asked for, the log begins after ${log.anchor.index}`,
+  );
+  assert(to <= lastIndexOf(log), () => `entries up to ${to} were asked for, the log ends at ${lastIndexOf(log)}`);
   return log.entries.slice(after - log.anchor.index, Math.max(after, to) - log.anchor.index);
 }
 
 /** Entries from `first` on with at most `maxBytes` of payload; one entry always fits. */
 export function entriesWithin(log: Log, first: number, maxBytes: number): readonly Entry[] {
-  assert(first > log.anchor.index, `entry ${first} was asked for, the log begins after ${log.anchor.index}`);
+  assert(first > log.anchor.index, () => `entry ${first} was asked for, the log begins after ${log.anchor.index}`);
   const begin = first - log.anchor.index - 1;
   let end = begin;
   let bytes = 0;
@@ -104,14 +107,17 @@ export function firstUnknown(log: Log, prev: Position, entries: readonly Entry[]
 export function compactLog(log: Log, index: number): void {
   if (index <= log.anchor.index) return;
   const term = termAt(log, index);
-  assert(term !== undefined, `the log cannot be compacted to ${index}, it ends at ${lastIndexOf(log)}`);
+  assert(term !== undefined, () => `the log cannot be compacted to ${index}, it ends at ${lastIndexOf(log)}`);
   log.entries.splice(0, index - log.anchor.index);
   log.anchor = { index, term };
 }
 
 /** Drops everything: the log begins after a snapshot at `anchor`. */
 export function resetLog(log: Log, anchor: Position): void {
-  assert(anchor.index > log.anchor.index, `a snapshot at ${anchor.index} lies behind the anchor ${log.anchor.index}`);
+  assert(
+    anchor.index > log.anchor.index,
+    () => `a snapshot at ${anchor.index} lies behind the anchor ${log.anchor.index}`,
+  );
   log.entries = [];
   log.anchor = { index: anchor.index, term: anchor.term };
 }

@@ -23,8 +23,8 @@ export function createPersistence(lastIndex: number, term: number): Persistence 
 /** Sets term and vote together (P2). A term never falls, and a vote stands as long as its term (P1). */
 export function setHard(raft: Raft, hard: HardState): void {
   const old = raft.hard;
-  assert(hard.term >= old.term, `term ${hard.term} comes after term ${old.term}`);
-  assert(hard.term > old.term || old.vote === undefined, `a second vote in term ${hard.term}`);
+  assert(hard.term >= old.term, () => `term ${hard.term} comes after term ${old.term}`);
+  assert(hard.term > old.term || old.vote === undefined, () => `a second vote in term ${hard.term}`);
   raft.hard = hard;
   raft.persistence.hardChanged = true;
 }
@@ -45,8 +45,8 @@ export function cutLog(raft: Raft, from: number): void {
 /** Switches to a staged snapshot: it replaces the log, the configurations and every cut that waits. */
 export function installSnapshot(raft: Raft, meta: SnapshotMeta): void {
   const { persistence } = raft;
-  assert(meta.index > raft.commit, `a snapshot at ${meta.index} would undo the commit index ${raft.commit}`);
-  assert(!isInstalling(raft), `a snapshot at ${meta.index} comes while another one is being installed`);
+  assert(meta.index > raft.commit, () => `a snapshot at ${meta.index} would undo the commit index ${raft.commit}`);
+  assert(!isInstalling(raft), () => `a snapshot at ${meta.index} comes while another one is being installed`);
   resetLog(raft.log, meta);
   raft.configurations = startConfigurations(meta);
   raft.snapshot = meta;
@@ -75,7 +75,10 @@ export function settleWrite(raft: Raft): void {
   if (persistence.underWay !== undefined || !isGathered(raft)) return;
   const end = lastIndexOf(log);
   const { cutFrom, install, handedTo } = persistence;
-  assert(cutFrom === undefined || cutFrom === handedTo + 1, `cut at ${cutFrom ?? 0}, but entries follow ${handedTo}`);
+  assert(
+    cutFrom === undefined || cutFrom === handedTo + 1,
+    () => `cut at ${cutFrom ?? 0}, but entries follow ${handedTo}`,
+  );
   persistence.seq++;
   persistence.underWay = { seq: persistence.seq, term: raft.hard.term, install: install !== undefined, end };
   const entries = entriesIn(log, handedTo, end);
@@ -90,9 +93,12 @@ export function settleWrite(raft: Raft): void {
 export function completeWrite(raft: Raft, seq: number): readonly Message[] {
   const { persistence } = raft;
   const { underWay, held } = persistence;
-  assert(underWay?.seq === seq, `write ${seq} is reported durable, under way is ${underWay?.seq ?? 'none'}`);
+  assert(underWay?.seq === seq, () => `write ${seq} is reported durable, under way is ${underWay?.seq ?? 'none'}`);
   persistence.underWay = undefined;
-  assert(underWay.end <= lastIndexOf(raft.log), `entries up to ${underWay.end} are durable beyond the end of the log`);
+  assert(
+    underWay.end <= lastIndexOf(raft.log),
+    () => `entries up to ${underWay.end} are durable beyond the end of the log`,
+  );
   persistence.stable = underWay.end;
   persistence.durableTerm = underWay.term;
   const due = held.findIndex((message) => message.needs > seq);
@@ -124,7 +130,7 @@ function refreshed(raft: Raft, message: Message): Message {
   const { result } = message;
   assert(
     result.type === 'conflict' || result.index <= stable,
-    `entry ${result.type === 'proved' ? result.index : 0} would be acknowledged, durable is ${stable}`,
+    () => `entry ${result.type === 'proved' ? result.index : 0} would be acknowledged, durable is ${stable}`,
   );
   return { ...message, durable: stable, diskLow: raft.diskLow };
 }

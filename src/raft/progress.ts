@@ -27,7 +27,7 @@ export type Flow =
 export interface Peer {
   readonly member: Member;
   readonly key: MemberKey;
-  readonly voter: boolean;
+  voter: boolean;
   flow: Flow;
   /** The last index proved to be durable there. Never falls. */
   match: number;
@@ -72,7 +72,7 @@ export function createPeer(listed: Listed, next: number, tick: number): Peer {
 
 /** Enters a flow with everything that counted in the old one forgotten (R14). */
 function enter(peer: Peer, flow: Flow, next: number): void {
-  assert(next > peer.match, `next ${next} of ${peer.key} is not above its match ${peer.match}`);
+  assert(next > peer.match, () => `next ${next} of ${peer.key} is not above its match ${peer.match}`);
   peer.flow = flow;
   peer.next = next;
   peer.since = peer.request + 1;
@@ -90,7 +90,7 @@ export function becomeReplicate(peer: Peer): void {
 
 /** Waits for a snapshot at `index`, which takes a request number of its own. */
 export function becomeSnapshot(peer: Peer, index: number): void {
-  assert(index > peer.match, `a snapshot at ${index} does not help ${peer.key}, whose match is ${peer.match}`);
+  assert(index > peer.match, () => `a snapshot at ${index} does not help ${peer.key}, whose match is ${peer.match}`);
   peer.request++;
   peer.flow = { type: 'snapshot', index, request: peer.request, sentAt: undefined };
   peer.since = peer.request;
@@ -101,7 +101,7 @@ export function windowLeft(
   flow: Extract<Flow, { type: 'replicate' }>,
   limits: { readonly maxInflightAppends: number; readonly maxInflightBytes: number },
 ): number {
-  assert(flow.inflight.length <= limits.maxInflightAppends, `${flow.inflight.length} appends are under way`);
+  assert(flow.inflight.length <= limits.maxInflightAppends, () => `${flow.inflight.length} appends are under way`);
   if (flow.inflight.length === limits.maxInflightAppends) return 0;
   return Math.max(0, limits.maxInflightBytes - flow.bytes);
 }
@@ -115,5 +115,5 @@ export function raiseMatch(peer: Peer, index: number): void {
   while (flow.inflight[0] !== undefined && flow.inflight[0].end <= peer.match) {
     flow.bytes -= flow.inflight.shift()?.bytes ?? 0;
   }
-  assert(flow.inflight.length > 0 || flow.bytes === 0, `${flow.bytes} bytes are under way in no append`);
+  assert(flow.inflight.length > 0 || flow.bytes === 0, () => `${flow.bytes} bytes are under way in no append`);
 }

@@ -10,7 +10,8 @@ export function halvesOf(configuration: Configuration): Halves {
   assert(configuration.voters.length > 0, 'a configuration must have at least one voter');
   const halves = [configuration.voters, configuration.outgoing].filter((half) => half.length > 0);
   const keys = halves.map((half) => half.map(keyOf));
-  for (const half of keys) assert(new Set(half).size === half.length, `voters must be distinct: ${half.join(', ')}`);
+  for (const half of keys)
+    assert(new Set(half).size === half.length, () => `voters must be distinct: ${half.join(', ')}`);
   return keys;
 }
 

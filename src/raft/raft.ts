@@ -31,10 +31,11 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
     if (entry.index > snapshot.index) adopt(configurations, entry);
   }
   const last = lastPosition(log);
-  assert(hard.term >= last.term, `term ${hard.term} was restored with a log that ends in term ${last.term} (P4)`);
+  assert(hard.term >= last.term, () => `term ${hard.term} was restored with a log that ends in term ${last.term} (P4)`);
   assert(
     termAt(log, snapshot.index) === snapshot.term,
-    `the cut at ${snapshot.index}, term ${snapshot.term}, is not in the restored log from ${log.anchor.index} to ${last.index}`,
+    () =>
+      `the cut at ${snapshot.index}, term ${snapshot.term}, is not in the restored log from ${log.anchor.index} to ${last.index}`,
   );
   const key = keyOf(options.self);
   // Members that were given one seed must still draw different time-outs (E6).
@@ -65,15 +66,18 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
 
 /** The entries after `fromExclusive` up to and including `toInclusive`, for whoever applies them. Both must be in the kept log. */
 export function entriesBetween(raft: Raft, fromExclusive: number, toInclusive: number): readonly Entry[] {
-  assert(fromExclusive <= toInclusive, `entries after ${fromExclusive} up to ${toInclusive} were asked for`);
+  assert(fromExclusive <= toInclusive, () => `entries after ${fromExclusive} up to ${toInclusive} were asked for`);
   return entriesIn(raft.log, fromExclusive, toInclusive);
 }
 
 function checkOptions(options: RaftOptions): void {
   const { heartbeatTicks, electionMinTicks, electionMaxTicks } = options;
-  assert(heartbeatTicks >= 1, `heartbeatTicks must be at least 1, not ${heartbeatTicks}`);
-  assert(electionMinTicks > heartbeatTicks, `electionMinTicks ${electionMinTicks} must exceed ${heartbeatTicks}`);
-  assert(electionMaxTicks >= electionMinTicks, `electionMaxTicks ${electionMaxTicks} must reach ${electionMinTicks}`);
+  assert(heartbeatTicks >= 1, () => `heartbeatTicks must be at least 1, not ${heartbeatTicks}`);
+  assert(electionMinTicks > heartbeatTicks, () => `electionMinTicks ${electionMinTicks} must exceed ${heartbeatTicks}`);
+  assert(
+    electionMaxTicks >= electionMinTicks,
+    () => `electionMaxTicks ${electionMaxTicks} must reach ${electionMinTicks}`,
+  );
   assert(options.maxInflightAppends >= 1 && options.maxInflightBytes >= 1, 'the windows must let one append through');
   assert(options.maxAppendBytes >= 1, 'an append must have room for an entry');
 }

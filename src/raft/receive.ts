@@ -11,7 +11,7 @@ import type { AppendReply, HeartbeatReply, Message, VoteReply } from './types.js
 export function receive(raft: Raft, message: Message): void {
   // Meant for a directory that this node no longer has: to answer would count for a pair that is gone (F10).
   if (!sameMember(message.to, raft.options.self)) return;
-  assert(!sameMember(message.from, raft.options.self), `a ${message.type} came from this member itself`);
+  assert(!sameMember(message.from, raft.options.self), () => `a ${message.type} came from this member itself`);
   switch (message.type) {
     // These may carry a term that nobody is in, or must not move this member by it.
     case 'preVote':

@@ -40,7 +40,7 @@ function feed(raft: Raft, peer: Peer): void {
 function sendAppend(raft: Raft, peer: Peer, maxBytes: number): void {
   const { log, commit } = raft;
   const last = lastIndexOf(log);
-  assert(peer.next <= last + 1, `next ${peer.next} of ${peer.key} lies beyond the end of the log ${last}`);
+  assert(peer.next <= last + 1, () => `next ${peer.next} of ${peer.key} lies beyond the end of the log ${last}`);
   const prev = peer.next - 1;
   const prevTerm = termAt(log, prev);
   if (prevTerm === undefined) {
@@ -75,7 +75,7 @@ function sendSnapshot(raft: Raft, peer: Peer): void {
   const { snapshot: meta, log } = raft;
   assert(
     meta.index >= log.anchor.index,
-    `the newest cut ${meta.index} lies before the log's anchor ${log.anchor.index}`,
+    () => `the newest cut ${meta.index} lies before the log's anchor ${log.anchor.index}`,
   );
   becomeSnapshot(peer, meta.index);
   emit(raft, { type: 'sendSnapshot', to: peer.member, meta, request: peer.request });
@@ -107,7 +107,7 @@ function watchLength(raft: Raft, peer: Peer, message: AppendReply): void {
 function onProved(raft: Raft, leading: Leading, peer: Peer, request: number, index: number): void {
   assert(
     index <= lastIndexOf(raft.log),
-    `${peer.key} has entry ${index}, the leader's log ends at ${lastIndexOf(raft.log)}`,
+    () => `${peer.key} has entry ${index}, the leader's log ends at ${lastIndexOf(raft.log)}`,
   );
   raiseMatch(peer, index);
   const { flow } = peer;

@@ -22,7 +22,7 @@ export function restartTimer(raft: Raft): void {
  * candidate that cannot win does not hold up one that can.
  */
 export function becomeFollower(raft: Raft, term: number, leader: Member | undefined): void {
-  assert(term >= raft.hard.term, `a follower of term ${term} was of term ${raft.hard.term}`);
+  assert(term >= raft.hard.term, () => `a follower of term ${term} was of term ${raft.hard.term}`);
   if (term > raft.hard.term) {
     setHard(raft, { term, vote: undefined });
     raft.timer.heardAt = undefined;
@@ -39,10 +39,10 @@ export function becomeFollower(raft: Raft, term: number, leader: Member | undefi
 /** Takes note of a message that only the leader of the present term sends. */
 export function hearLeader(raft: Raft, leader: Member): void {
   const { term } = raft.hard;
-  assert(raft.role.type !== 'leader', `${leader.node} leads term ${term}, which this member leads`);
+  assert(raft.role.type !== 'leader', () => `${leader.node} leads term ${term}, which this member leads`);
   assert(
     raft.leader === undefined || sameMember(raft.leader, leader),
-    `${leader.node} leads term ${term}, which ${raft.leader?.node ?? 'nobody'} leads`,
+    () => `${leader.node} leads term ${term}, which ${raft.leader?.node ?? 'nobody'} leads`,
   );
   becomeFollower(raft, term, leader);
   raft.timer.elapsed = 0;

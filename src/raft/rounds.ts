@@ -35,19 +35,25 @@ export function settleRounds(raft: Raft, leading: Leading): void {
 
 /** Counts the answer of one member. Only answers of this term get here; the caller has checked. */
 export function countRound(raft: Raft, leading: Leading, peer: Peer, message: HeartbeatReply): void {
-  assert(message.term === raft.hard.term, `a reply of term ${message.term} would confirm a round of ${raft.hard.term}`);
+  assert(
+    message.term === raft.hard.term,
+    () => `a reply of term ${message.term} would confirm a round of ${raft.hard.term}`,
+  );
   if (message.round > leading.rounds.issued) return;
   peer.round = Math.max(peer.round, message.round);
   confirmRounds(raft, leading);
 }
 
-/** The leader counts itself where it is a voter, at once: it knows that it has not voted in a higher term. */
-function confirmRounds(raft: Raft, leading: Leading): void {
+/**
+ * Confirms what a quorum has answered: after each answer, and when those who count have changed. The leader counts itself
+ * where it is a voter, at once: it knows that it has not voted in a higher term.
+ */
+export function confirmRounds(raft: Raft, leading: Leading): void {
   const { rounds } = leading;
   const answered = quorumValue(inForce(raft.configurations).halves, (voter) =>
     voter === raft.key ? rounds.issued : (leading.peers.get(voter)?.round ?? 0),
   );
-  assert(answered <= rounds.issued, `round ${answered} was answered, the newest is ${rounds.issued}`);
+  assert(answered <= rounds.issued, () => `round ${answered} was answered, the newest is ${rounds.issued}`);
   if (answered <= rounds.confirmed) return;
   rounds.confirmed = answered;
   emit(raft, { type: 'confirmed', round: answered });

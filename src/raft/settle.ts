@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.js';
+import { settleMembership } from './membership.js';
 import { settleWrite } from './persist.js';
 import { settleAppends } from './replication.js';
 import { settleRounds } from './rounds.js';
@@ -13,6 +14,7 @@ import type { Effect } from './types.js';
  */
 export function settle(raft: Raft): Effect[] {
   assert(raft.effects.length === 0, 'effects of an earlier step were not taken');
+  if (raft.role.type === 'leader') settleMembership(raft, raft.role);
   settleWrite(raft);
   if (raft.role.type === 'leader') {
     settleRounds(raft, raft.role);

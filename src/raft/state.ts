@@ -42,7 +42,7 @@ export interface Handover {
 export interface Leading {
   readonly type: 'leader';
   /** Everybody else who is listed, in order of key. */
-  readonly peers: ReadonlyMap<MemberKey, Peer>;
+  peers: ReadonlyMap<MemberKey, Peer>;
   /** Index of the no-op that opened the term. */
   readonly termStart: number;
   /** Payload of everything above the commit index. */

@@ -5,6 +5,7 @@ import { onPeerDown, onStalled, onVoteReply, tickElection } from './election.js'
 import { propose, tickLeader } from './leading.js';
 import { compactLog } from './log.js';
 import { sameMember } from './member.js';
+import { reconfigure } from './membership.js';
 import { completeWrite } from './persist.js';
 import { receive } from './receive.js';
 import { onSnapshotSent, onUnreachable } from './replication.js';
@@ -39,6 +40,9 @@ function dispatch(raft: Raft, input: Input): void {
     case 'propose':
       propose(raft, input);
       return;
+    case 'reconfigure':
+      reconfigure(raft, input.to);
+      return;
     case 'confirm':
       requestRound(raft);
       return;
@@ -49,7 +53,7 @@ function dispatch(raft: Raft, input: Input): void {
       onWritten(raft, input.seq);
       return;
     case 'applied':
-      assert(input.index <= raft.commit, `entry ${input.index} was applied, committed is ${raft.commit}`);
+      assert(input.index <= raft.commit, () => `entry ${input.index} was applied, committed is ${raft.commit}`);
       // A late report may come after a snapshot has set a greater one.
       raft.applied = Math.max(raft.applied, input.index);
       return;
@@ -59,7 +63,7 @@ function dispatch(raft: Raft, input: Input): void {
     case 'compact':
       assert(
         input.index <= raft.snapshot.index,
-        `the log would be compacted to ${input.index}, past the newest cut ${raft.snapshot.index}`,
+        () => `the log would be compacted to ${input.index}, past the newest cut ${raft.snapshot.index}`,
       );
       compactLog(raft.log, input.index);
       return;
@@ -86,7 +90,7 @@ function onWritten(raft: Raft, seq: number): void {
     if (!sameMember(message.to, raft.options.self)) {
       send(raft, message);
     } else {
-      assert(message.type === 'voteReply', `a ${message.type} was addressed to this member itself`);
+      assert(message.type === 'voteReply', () => `a ${message.type} was addressed to this member itself`);
       onVoteReply(raft, message);
     }
   }
@@ -95,12 +99,12 @@ function onWritten(raft: Raft, seq: number): void {
 
 function onSnapshotTaken(raft: Raft, meta: SnapshotMeta): void {
   if (meta.index <= raft.snapshot.index) return;
-  assert(meta.index <= raft.applied, `a cut at ${meta.index} lies above the applied index ${raft.applied}`);
+  assert(meta.index <= raft.applied, () => `a cut at ${meta.index} lies above the applied index ${raft.applied}`);
   const { stable } = raft.persistence;
   // Otherwise a crash would leave a table that is ahead of its log, and the member would refuse to start.
   assert(
     meta.index <= stable,
-    `a cut at ${meta.index} became durable before the log, which is durable up to ${stable}`,
+    () => `a cut at ${meta.index} became durable before the log, which is durable up to ${stable}`,
   );
   raft.snapshot = meta;
   trimConfigurations(raft.configurations, meta.index);

@@ -37,7 +37,7 @@ export function settleHandover(raft: Raft, leading: Leading): void {
   const { handover } = leading;
   if (handover === undefined || handover.sent) return;
   const target = leading.peers.get(handover.key);
-  assert(target !== undefined, `the target ${handover.key} of a hand-over is not listed`);
+  assert(target !== undefined, () => `the target ${handover.key} of a hand-over is not listed`);
   if (target.match < lastIndexOf(raft.log)) return;
   handover.sent = true;
   send(raft, { type: 'timeoutNow', from: raft.options.self, to: handover.to, term: raft.hard.term });

@@ -13,11 +13,27 @@ export interface Member {
 /** {@link Member} as one string, for maps and tallies: `node/directory`. */
 export type MemberKey = Brand<string, 'MemberKey'>;
 
-/** Who counts. Joint while `outgoing` is not empty: then every quorum is one of `voters` and one of `outgoing`. */
-export interface Configuration {
+/** Where a node is found. Apart from identity: it may change while the member stays the same. */
+export interface MemberAddress {
+  readonly node: NodeId;
+  /** `host:port` of its peer listener; resolved at every dial. */
+  readonly peerAddress: string;
+}
+
+/** Who is to be a member, and where each node is found: what a change of the members aims at. */
+export interface Roster {
   readonly voters: readonly Member[];
-  readonly outgoing: readonly Member[];
   readonly learners: readonly Member[];
+  /**
+   * One for each node, sorted by node; the core only keeps them. Empty until the first change: the members of a new
+   * cluster find each other by their configuration files.
+   */
+  readonly addresses: readonly MemberAddress[];
+}
+
+/** Who counts. Joint while `outgoing` is not empty: then every quorum is one of `voters` and one of `outgoing`. */
+export interface Configuration extends Roster {
+  readonly outgoing: readonly Member[];
 }
 
 /** `noop` opens a term; `command` is the state machine's; `configuration` is a {@link Configuration}, in force when appended. */
@@ -177,6 +193,8 @@ export interface RaftOptions {
   readonly maxUnappliedEntries: number;
   /** Seeds the core's own random numbers. */
   readonly seed: number;
+  /** The payload of a configuration entry. Pure. */
+  readonly encodeConfiguration: (configuration: Configuration) => Uint8Array;
 }
 
 /** What the core starts from: the disk of a crashed node, or Genesis. */
@@ -198,7 +216,8 @@ export type Rejection =
   | 'uncommittedLimit'
   | 'unappliedLimit'
   | 'ownTermNotCommitted'
-  | 'notVoter';
+  | 'notVoter'
+  | 'reconfiguring';
 
 /** Everything that can happen to the core. */
 export type Input =
@@ -212,6 +231,11 @@ export type Input =
       /** Not subject to the limits: no-op, Expire, Void … (S9). */
       readonly exempt?: boolean;
     }
+  /**
+   * Begins to change who is a member; answered as `propose` is. Voters change by a joint configuration, which the leader
+   * leaves by itself. One change at a time, and none before an entry of the own term is committed (M1).
+   */
+  | { readonly type: 'reconfigure'; readonly to: Roster }
   /** Starts or joins a confirmation round. */
   | { readonly type: 'confirm' }
   /** Hands leadership to `to`, or to the voter furthest ahead. */

@@ -1,5 +1,5 @@
 /** Read-only views of the core. */
-import { configurationFor } from './configuration.js';
+import { configurationFor, inForce, isListed } from './configuration.js';
 import { lastIndexOf, termAt } from './log.js';
 import * as persist from './persist.js';
 import type { Raft } from './state.js';
@@ -63,6 +63,23 @@ export function isInstalling(raft: Raft): boolean {
 export function configurationAt(raft: Raft, index: number): { configuration: Configuration; index: number } {
   const found = configurationFor(raft.configurations, index);
   return { configuration: found.configuration, index: found.index };
+}
+
+/** The configuration in force, which need not be committed; another object whenever another one came into force. */
+export function membershipOf(raft: Raft): {
+  readonly configuration: Configuration;
+  /** Of the entry that set it. */
+  readonly index: number;
+  /** It is committed and not joint: the next change may begin. */
+  readonly settled: boolean;
+} {
+  const { configuration, index } = inForce(raft.configurations);
+  return { configuration, index, settled: index <= raft.commit && configuration.outgoing.length === 0 };
+}
+
+/** False when the configuration in force does not list this member, and when a leader said that it does not. */
+export function isMember(raft: Raft): boolean {
+  return isListed(inForce(raft.configurations), raft.key) && !raft.expelled;
 }
 
 /** What a leader knows of another member. */

@@ -40,7 +40,7 @@ export function answerGranted(context: Context, leadership: Leadership, served: 
       return;
     }
     const state = leaseState(context.lease, lease);
-    assert(state.type === 'ended', `lease ${lease.domain} is live under another object`);
+    assert(state.type === 'ended', () => `lease ${lease.domain} is live under another object`);
     answerAcquire(context, served, state);
   });
 }
@@ -49,7 +49,7 @@ type AcquireOutcome = Extract<Extract<CallResult, { type: 'answer' }>['answer'],
 
 /** Answers an acquire. */
 export function answerAcquire(context: Context, served: Served, outcome: AcquireOutcome): void {
-  assert(served.call.type === 'acquire', `a ${served.call.type} is answered as an acquire`);
+  assert(served.call.type === 'acquire', () => `a ${served.call.type} is answered as an acquire`);
   answer(context, served, { type: 'acquire', requestId: served.call.requestId, outcome });
 }
 
@@ -65,7 +65,7 @@ export function answerResult(
       return;
     case 'overQuota': {
       const { of, what, limit } = result;
-      refuse(context, served, 'QUOTA_EXCEEDED', `${of} has as many ${what} as it may: ${limit}`);
+      refuseForGood(context, served, 'QUOTA_EXCEEDED', `${of} has as many ${what} as it may: ${limit}`);
       return;
     }
     case 'ended':
@@ -110,7 +110,7 @@ export function answerNotGranted(
   reason: NotGrantedReason,
   current: Lease | undefined,
 ): void {
-  assert(served.call.type === 'acquire', `a ${served.call.type} is answered as an acquire`);
+  assert(served.call.type === 'acquire', () => `a ${served.call.type} is answered as an acquire`);
   const { domain } = served.call;
   answerAcquire(context, served, {
     type: 'notGranted',
@@ -123,7 +123,7 @@ export function answerNotGranted(
 
 /** The id stands for something else. */
 export function refuseReuse(context: Context, served: Served, difference: string): void {
-  refuse(context, served, 'REQUEST_ID_REUSED', `the request id was used before with another ${difference}`);
+  refuseForGood(context, served, 'REQUEST_ID_REUSED', `the request id was used before with another ${difference}`);
 }
 
 function endedUnless(released: boolean, ended: EndedView | undefined): EndedView | undefined {
@@ -139,6 +139,11 @@ export function answer(
 ): void {
   const revision = revisionAt(context.genesis.history, context.applied);
   complete(context, served, { type: 'answer', answer: value, revision });
+}
+
+/** Ends a call with an error because the state refuses it: nothing was done, though an entry may have been appended for it. */
+function refuseForGood(context: Context, served: Served, reason: Reason, message: string): void {
+  complete(context, served, failed(failure(reason, message, { outcome: 'not-done' })));
 }
 
 /** Ends a call with an error that says so in the table's words; unknown, when an entry was appended for it. */

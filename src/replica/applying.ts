@@ -23,7 +23,7 @@ import { changesLost, noteChanges } from './watch-delivery.js';
 /** Applies everything up to `index`, which is committed. */
 export function applyUpTo(context: Context, index: number): void {
   for (const entry of entriesBetween(context.raft, context.applied, index)) applyEntry(context, entry);
-  assert(context.applied === index, `applied ${context.applied} of ${index} committed`);
+  assert(context.applied === index, () => `applied ${context.applied} of ${index} committed`);
   step(context.raft, { type: 'applied', index });
 }
 
@@ -32,9 +32,9 @@ export function restore(context: Context, meta: SnapshotMeta): void {
   const { incoming, genesis } = context;
   assert(
     incoming?.meta.index === meta.index && incoming.meta.term === meta.term,
-    `no staged snapshot at ${meta.index}`,
+    () => `no staged snapshot at ${meta.index}`,
   );
-  assert(meta.index > context.applied, `snapshot at ${meta.index} is behind the applied ${context.applied}`);
+  assert(meta.index > context.applied, () => `snapshot at ${meta.index} is behind the applied ${context.applied}`);
   context.incoming = undefined;
   const revision = revisionAt(genesis.history, meta.index);
   const before = context.lease.limits;
@@ -44,14 +44,12 @@ export function restore(context: Context, meta: SnapshotMeta): void {
   context.appliedTerm = meta.term;
   resetCuts(context, meta);
   changesLost(context, revision);
-  // A cut of before is dropped by the store and never reported.
-  context.watchdog.writes.delete('cut');
   step(context.raft, { type: 'applied', index: meta.index });
   log(context, 'info', 'installed a snapshot', { index: meta.index, records: incoming.records.length });
 }
 
 function applyEntry(context: Context, entry: Entry): void {
-  assert(entry.index === context.applied + 1, `entry ${entry.index} follows applied ${context.applied}`);
+  assert(entry.index === context.applied + 1, () => `entry ${entry.index} follows applied ${context.applied}`);
   const { leadership } = context;
   const pending = takePending(leadership, entry);
   const command = entry.kind === 'command' ? (pending?.command ?? context.codec.decode(entry.payload)) : undefined;
@@ -66,7 +64,7 @@ function applyEntry(context: Context, entry: Entry): void {
   if (leadership === undefined) return;
   if (leadership.ready !== undefined) settle(context, leadership, applied, pending, entry.index);
   else if (entry.term === leadership.term) {
-    assert(entry.kind === 'noop', `the first entry of term ${entry.term} is a ${entry.kind}`);
+    assert(entry.kind === 'noop', () => `the first entry of term ${entry.term} is a ${entry.kind}`);
     becomeReady(context, leadership);
   }
   audit(context, command, applied, revision);
@@ -77,7 +75,7 @@ function takePending(leadership: Leadership | undefined, entry: Entry): PendingE
   if (pending === undefined) return undefined;
   assert(
     pending.term === entry.term,
-    `entry ${entry.index} of term ${entry.term} was proposed in term ${pending.term}`,
+    () => `entry ${entry.index} of term ${entry.term} was proposed in term ${pending.term}`,
   );
   leadership?.pending.delete(entry.index);
   return pending;
@@ -102,7 +100,7 @@ function settle(
   if (pending !== undefined) {
     const { command } = pending;
     if (command.type === 'expire' || command.type === 'checkpoint') leadership.timedOnTheWay -= command.leases.length;
-    assert(leadership.timedOnTheWay >= 0, `${leadership.timedOnTheWay} leases are on their way`);
+    assert(leadership.timedOnTheWay >= 0, () => `${leadership.timedOnTheWay} leases are on their way`);
     answerEntry(context, leadership, pending, applied);
     pending.resume?.();
     watchSeen(context, pending);

@@ -14,14 +14,14 @@ export function attachmentOf(context: Context, leadership: Leadership, waiter: W
   const { attachments, found } = leadership.waits;
   const known = attachments.get(waiter.requestId);
   if (known !== undefined) return known;
-  assert(found !== undefined, `waiter ${waiter.requestId} is not known to the leader`);
+  assert(found !== undefined, () => `waiter ${waiter.requestId} is not known to the leader`);
   return begin(context, leadership, waiter, false, found.from);
 }
 
 function begin(context: Context, leadership: Leadership, waiter: Waiter, seen: boolean, from: number): Attachment {
   const { requestId, waitMs } = waiter;
   const { attachments } = leadership.waits;
-  assert(!attachments.has(requestId), `waiter ${requestId} is known twice`);
+  assert(!attachments.has(requestId), () => `waiter ${requestId} is known twice`);
   const attachment: Attachment = {
     waiter,
     calls: new Set(),

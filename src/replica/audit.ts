@@ -42,7 +42,7 @@ export function audit(context: Context, command: Command | undefined, applied: A
 
 /** What each limit was and is. */
 function tellOfChange(context: Context, { by }: CommandOf<'limits'>, result: Result, revision: Revision): void {
-  assert(result.type === 'limitsChanged', `a change of limits came to ${result.type}`);
+  assert(result.type === 'limitsChanged', () => `a change of limits came to ${result.type}`);
   const [before, after] = [limitTexts(result.before), limitTexts(result.after)];
   const changes = Object.entries(after).map(([name, now]) => {
     const was = before[name] ?? '';

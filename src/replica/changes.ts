@@ -3,14 +3,15 @@
  * last, as many as fit. Everybody applies the same entries, so every node has the same changes in the same order.
  */
 import { assert } from '../base/assert.js';
-import type { EndedView, LeaseRef } from '../base/api.js';
+import type { EndedView } from '../base/api.js';
 import type { Domain } from '../base/ids.js';
+import { ZERO_REVISION } from '../base/revision.js';
 import type { Revision } from '../base/revision.js';
 import { utf8Length } from '../base/utf8.js';
 import type { ChangeView } from '../base/watch.js';
 import { at, createFifo, push, shift } from '../lease/fifo.js';
 import type { Fifo } from '../lease/fifo.js';
-import { describeEnd, queueOf } from '../lease/lookup.js';
+import { currentToken, finishedLease, queueOf } from '../lease/lookup.js';
 import type { State } from '../lease/state.js';
 import type { Applied, Lease } from '../lease/types.js';
 import { leaseView } from './views.js';
@@ -18,7 +19,7 @@ import { leaseView } from './views.js';
 /** What an entry changed that a watcher is told. */
 export type Change =
   | { readonly type: 'granted'; readonly domain: Domain; readonly lease: Lease }
-  | { readonly type: 'ended'; readonly domain: Domain; readonly ended: EndedView & { readonly lease: LeaseRef } }
+  | ({ readonly type: 'ended'; readonly domain: Domain; readonly token: Revision } & Omit<EndedView, 'lease'>)
   | { readonly type: 'queueChanged'; readonly domain: Domain; readonly queueLength: number };
 
 /** All changes of one entry; at least one. */
@@ -56,9 +57,14 @@ export function clearRing(ring: ChangeRing, oldest: Revision): void {
 /** What the entry that was just applied to `state` changed: ends first, then grants, then queues. */
 export function changesOf(state: State, applied: Applied): Change[] {
   const changes: Change[] = [];
-  for (const { lease } of applied.ended) {
+  for (const { lease, reason } of applied.ended) {
     const { domain, token } = lease;
-    changes.push({ type: 'ended', domain, ended: { ...describeEnd(state, lease), lease: { domain, token } } });
+    const request = finishedLease(state, lease);
+    assert(request !== undefined, () => `the end of lease ${token} of ${domain} is not remembered`);
+    const { by, note } = request;
+    // Only this entry can have granted it again.
+    const current = applied.granted.length === 0 ? ZERO_REVISION : currentToken(state, domain);
+    changes.push({ type: 'ended', domain, token, reason, by, note, currentToken: current });
   }
   for (const lease of applied.granted) changes.push({ type: 'granted', domain: lease.domain, lease });
   const names = new Set(applied.left.map(({ domain }) => domain));
@@ -72,7 +78,7 @@ export function changesOf(state: State, applied: Applied): Change[] {
 /** Adds the changes of the newest revision and drops the oldest ones for it; the newest are kept whatever they take. */
 export function remember(ring: ChangeRing, of: RevisionChanges, maxBytes: number): void {
   const { recent } = ring;
-  assert(of.revision >= ring.oldest, `changes of ${of.revision} are older than the kept ${ring.oldest}`);
+  assert(of.revision >= ring.oldest, () => `changes of ${of.revision} are older than the kept ${ring.oldest}`);
   push(recent, of);
   ring.bytes += sizeOf(of);
   while (ring.bytes > maxBytes && recent.length > 1) {
@@ -105,7 +111,7 @@ export function bytesOf(change: Change): number {
       return bytes;
     }
     case 'ended':
-      return CHANGE_BYTES + change.domain.length + utf8Length(change.ended.by) + utf8Length(change.ended.note);
+      return CHANGE_BYTES + change.domain.length + utf8Length(change.by) + utf8Length(change.note);
     case 'queueChanged':
       return CHANGE_BYTES + change.domain.length;
   }
@@ -116,8 +122,10 @@ export function changeView(revision: Revision, change: Change): ChangeView {
   switch (change.type) {
     case 'granted':
       return { revision, type: 'granted', lease: leaseView(change.lease) };
-    case 'ended':
-      return { revision, type: 'ended', ended: change.ended };
+    case 'ended': {
+      const { type, domain, token, reason, by, note, currentToken: current } = change;
+      return { revision, type, ended: { lease: { domain, token }, reason, by, note, currentToken: current } };
+    }
     case 'queueChanged': {
       const { type, domain, queueLength } = change;
       return { revision, type, domain, queueLength };

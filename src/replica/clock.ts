@@ -81,10 +81,10 @@ export function timedOf(clock: ExpiryClock, lease: Lease): Timed {
   const { timed, found } = clock;
   const known = timed.get(lease.domain);
   if (known === undefined) {
-    assert(found !== undefined, `live lease of ${lease.domain} is not timed`);
+    assert(found !== undefined, () => `live lease of ${lease.domain} is not timed`);
     return startTiming(clock, lease, found.from, leftWhenFound(lease));
   }
-  assert(known.token === lease.token, `lease ${lease.token} of ${lease.domain} lives, timed is ${known.token}`);
+  assert(known.token === lease.token, () => `lease ${lease.token} of ${lease.domain} lives, timed is ${known.token}`);
   return known;
 }
 
@@ -102,7 +102,7 @@ function leftWhenFound({ ttlMs, checkpointLeftMs }: Lease): number {
 
 /** Begins to time a lease: one that this leader sees granted, from the arrival of its call, or one that it found. */
 export function startTiming(clock: ExpiryClock, lease: Lease, from: number, leftMs: number): Timed {
-  assert(clock.timed.get(lease.domain) === undefined, `domain ${lease.domain} is timed already`);
+  assert(clock.timed.get(lease.domain) === undefined, () => `domain ${lease.domain} is timed already`);
   const timed: Timed = {
     domain: lease.domain,
     token: lease.token,
@@ -122,7 +122,7 @@ export function startTiming(clock: ExpiryClock, lease: Lease, from: number, left
 
 /** A renewal arrived at `at`. Never shortens; an expiring lease must wait for its outcome instead. */
 export function renewTimed(timed: Timed, at: number): void {
-  assert(timed.expiring === undefined, `lease ${timed.domain} is renewed while its Expire is open`);
+  assert(timed.expiring === undefined, () => `lease ${timed.domain} is renewed while its Expire is open`);
   timed.deadline = Math.max(timed.deadline, at + leaderTtl(timed.ttlMs));
   timed.renewedAt = Math.max(timed.renewedAt, at);
 }
@@ -141,9 +141,10 @@ export function stopTiming(clock: ExpiryClock, domain: Domain, token: Revision):
       clock.dead = 0;
     }
   }
-  const waiting = [...(timed.expiring ?? []), ...(timed.voidWanted ?? [])];
+  const { expiring = [], voidWanted } = timed;
+  if (voidWanted === undefined) return expiring;
   timed.voidWanted = undefined;
-  return waiting;
+  return [...expiring, ...voidWanted];
 }
 
 /** An Expire of the lease was decided against: it lives and is timed again. Returns what waited for the outcome. */

@@ -39,7 +39,7 @@ export function settleCoolDowns(context: Context, leadership: Leadership, applie
 
 function beginCooling({ cooling, coolingDue }: Leadership, coolDown: CoolDown, from: number): void {
   const { domain, ms } = coolDown;
-  assert(!cooling.has(domain), `domain ${domain} cools down twice`);
+  assert(!cooling.has(domain), () => `domain ${domain} cools down twice`);
   const begun: Cooling = { coolDown, until: from + ms, dueAt: Infinity };
   cooling.set(domain, begun);
   setDue(coolingDue, begun, begun.until);

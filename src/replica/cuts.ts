@@ -50,10 +50,10 @@ export function cutIfDue(context: Context): void {
 export function cutWritten(context: Context, index: number): void {
   const { cuts, raft } = context;
   const { underWay } = cuts;
-  // A cut of before an installed snapshot was dropped by the store; it may still report the index (S4.2).
+  // One of before an installed snapshot says nothing about the state that replaced it (S4.2).
   if (underWay?.meta.index !== index) return;
   cuts.underWay = undefined;
-  assert(index >= cuts.durable, `cut at ${index} is behind the durable one at ${cuts.durable}`);
+  assert(index >= cuts.durable, () => `cut at ${index} is behind the durable one at ${cuts.durable}`);
   cuts.durable = index;
   step(raft, { type: 'snapshotTaken', meta: underWay.meta });
   if (underWay.keepFrom > raft.log.anchor.index + 1) step(raft, { type: 'compact', index: underWay.keepFrom - 1 });

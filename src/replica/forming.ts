@@ -1,24 +1,21 @@
 /**
- * Forming (design 3; F1–F3, F14, S2.3, S10): how a history begins, before any election. All initial members, each new,
- * exchange who they are; the one with the smallest node id writes one Genesis, stores it, offers it; each accepts one
- * in its life. A machine of its own beside the replica: events in, effects out. It goes on for as long as the process
- * lives, because every holder offers the record to listed directories that lack it.
+ * Forming (design 3; F1–F3, F14, S2.3, S10): how a history begins, before any election, and how a directory that is
+ * added later gets its record. All initial members, each new, exchange who they are; the one with the smallest node id
+ * writes one Genesis, stores it, offers it; each accepts one in its life. A machine of its own beside the replica:
+ * events in, effects out. It goes on for as long as the process lives, because every holder offers the record to listed
+ * directories that lack it.
  */
 import { assert } from '../base/assert.js';
 import { digestBytes, digestText } from '../base/digest.js';
-import type { BootId, Incarnation, NodeId } from '../base/ids.js';
-import {
-  BUILD_DATE_UNIX_MS,
-  MAX_CLOCK_AFTER_BUILD_MS,
-  MAX_FLOOR_AHEAD_US,
-  MAX_FORMING_CLOCK_SPREAD_MS,
-} from '../base/limits.js';
+import type { BootId, DirectoryId, Incarnation, NodeId } from '../base/ids.js';
+import { MAX_FORMING_CLOCK_SPREAD_MS } from '../base/limits.js';
 import type { Revision } from '../base/revision.js';
 import { encodeUtf8 } from '../base/utf8.js';
 import type { StateLimits } from '../lease/types.js';
 import { sameMember } from '../raft/member.js';
-import type { Member } from '../raft/types.js';
-import type { FormRequest, FormResponse, Genesis, MemberAddress, Time } from './types.js';
+import type { Member, MemberAddress } from '../raft/types.js';
+import { clockFault, clocksApart, formingWaits, notAddedYet, notAdmitted } from './forming-texts.js';
+import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from './types.js';
 
 /** The newest format of frames and records that this release speaks. */
 export const FORMAT = 1;
@@ -50,18 +47,20 @@ export interface FormingOptions {
 /** Everything that can happen while forming and after. */
 export type FormingEvent =
   | { readonly type: 'tick' }
-  /** What a member that was asked answered. */
-  | { readonly type: 'answered'; readonly node: NodeId; readonly response: FormResponse }
+  /** What a process that was asked answered. */
+  | { readonly type: 'answered'; readonly peer: MemberAddress; readonly response: FormResponse }
   /** It could not be asked. */
-  | { readonly type: 'unreachable'; readonly node: NodeId }
+  | { readonly type: 'unreachable'; readonly peer: MemberAddress }
   /** Another member asks; answered by one `respond` effect with the same id. */
   | { readonly type: 'asked'; readonly id: number; readonly request: FormRequest }
   /** The record is durable and the directory is a member's. */
-  | { readonly type: 'stored' };
+  | { readonly type: 'stored' }
+  /** Whom the configuration in force lists now; after `formed` only. */
+  | { readonly type: 'configured'; readonly members: readonly ListedMember[] };
 
 /** What the caller does, in order. */
 export type FormingEffect =
-  | { readonly type: 'ask'; readonly node: NodeId; readonly request: FormRequest }
+  | { readonly type: 'ask'; readonly peer: MemberAddress; readonly request: FormRequest }
   | { readonly type: 'respond'; readonly id: number; readonly response: FormResponse }
   /** Make the directory a member's with this record; then `stored`. */
   | { readonly type: 'store'; readonly genesis: Genesis }
@@ -77,7 +76,7 @@ export interface Forming {
 }
 
 interface Peer {
-  readonly node: NodeId;
+  readonly address: MemberAddress;
   /** The last answer; undefined when the last ask failed. */
   answer: FormResponse | undefined;
   /** An ask has ended, one way or the other. */
@@ -88,14 +87,18 @@ interface Peer {
 
 interface Machine {
   readonly options: FormingOptions;
-  readonly peers: readonly Peer[];
+  peers: readonly Peer[];
+  /** Whom a holder of the record offers it to. */
+  listed: readonly Member[];
+  /** A member of a history of this name that asked although this node's list does not name it. */
+  stranger: FormRequest | undefined;
   state:
     | { readonly type: 'seeking' }
     | { readonly type: 'storing'; readonly genesis: Genesis }
     | { readonly type: 'member'; readonly genesis: Genesis }
     | { readonly type: 'refusing'; readonly message: string; readonly since: number; told: boolean };
   /** Asks that are answered once the record is stored. */
-  readonly waiting: number[];
+  readonly waiting: { readonly id: number; readonly request: FormRequest }[];
   said: { readonly text: string; readonly at: number } | undefined;
   time: Time;
   out: FormingEffect[];
@@ -103,12 +106,12 @@ interface Machine {
 
 /** The machine for one start of one directory. */
 export function createForming(options: FormingOptions): Forming {
-  const { genesis, self } = options;
+  const { genesis } = options;
   const machine: Machine = {
     options,
-    peers: options.members
-      .filter((member) => member.node !== self.node)
-      .map(({ node }) => ({ node, answer: undefined, tried: false, asking: false, askedAt: -Infinity })),
+    peers: peersAt(options, options.members),
+    listed: genesis?.members ?? [],
+    stranger: undefined,
     state: genesis === undefined ? { type: 'seeking' } : { type: 'member', genesis },
     waiting: [],
     said: undefined,
@@ -127,40 +130,53 @@ export function createForming(options: FormingOptions): Forming {
   };
 }
 
+/** Everybody else, each node once: of two directories of one node there is one process. */
+function peersAt({ self }: FormingOptions, members: readonly MemberAddress[]): Peer[] {
+  const addresses = new Map(members.map(({ node, peerAddress }) => [node, { node, peerAddress }]));
+  return [...addresses.values()]
+    .filter(({ node, peerAddress }) => node !== self.node && peerAddress !== '')
+    .map((address) => ({ address, answer: undefined, tried: false, asking: false, askedAt: -Infinity }));
+}
+
 function take(machine: Machine, event: FormingEvent): void {
   switch (event.type) {
     case 'tick':
       tick(machine);
       return;
-    case 'answered': {
-      const peer = machine.peers.find((each) => each.node === event.node);
-      if (peer === undefined) return;
-      peer.asking = false;
-      peer.tried = true;
-      peer.answer = event.response;
+    case 'answered':
+      takeAnswer(machine, event.peer, event.response);
       if (machine.state.type === 'seeking') consider(machine);
       return;
-    }
-    case 'unreachable': {
-      const peer = machine.peers.find((each) => each.node === event.node);
-      if (peer === undefined) return;
-      peer.asking = false;
-      peer.tried = true;
-      peer.answer = undefined;
+    case 'unreachable':
+      takeAnswer(machine, event.peer, undefined);
       return;
-    }
     case 'asked':
       takeAsk(machine, event.id, event.request);
       return;
     case 'stored': {
       const { state } = machine;
-      assert(state.type === 'storing', `a record was stored while ${state.type}`);
+      assert(state.type === 'storing', () => `a record was stored while ${state.type}`);
       machine.state = { type: 'member', genesis: state.genesis };
+      machine.listed = state.genesis.members;
       machine.out.push({ type: 'formed', genesis: state.genesis });
-      for (const id of machine.waiting.splice(0)) respond(machine, id);
+      for (const { id, request } of machine.waiting.splice(0)) respond(machine, id, request);
       for (const peer of machine.peers) peer.askedAt = -Infinity;
+      return;
     }
+    case 'configured':
+      machine.listed = event.members;
+      // Who held the record may have another directory now, or be elsewhere: everybody is asked anew.
+      machine.peers = peersAt(machine.options, event.members);
   }
+}
+
+function takeAnswer(machine: Machine, { node, peerAddress }: MemberAddress, answer: FormResponse | undefined): void {
+  // Not that of a process at an address where the node no longer is.
+  const peer = machine.peers.find(({ address }) => address.node === node && address.peerAddress === peerAddress);
+  if (peer === undefined) return;
+  peer.asking = false;
+  peer.tried = true;
+  peer.answer = answer;
 }
 
 function tick(machine: Machine): void {
@@ -178,7 +194,8 @@ function tick(machine: Machine): void {
     if (state.type === 'member' && peer.answer?.genesis !== undefined) continue;
     peer.asking = true;
     peer.askedAt = time.nowMs;
-    machine.out.push({ type: 'ask', node: peer.node, request: ownRequest(machine) });
+    const request = ownRequest(machine, peer.address.node, peer.answer?.hello.directory);
+    machine.out.push({ type: 'ask', peer: peer.address, request });
   }
   if (state.type === 'seeking') {
     consider(machine);
@@ -188,34 +205,31 @@ function tick(machine: Machine): void {
 
 /** Another member asks, and perhaps offers a record. */
 function takeAsk(machine: Machine, id: number, request: FormRequest): void {
-  const { state, options } = machine;
-  const { genesis } = request;
-  if (state.type === 'seeking' && genesis?.cluster === options.cluster && lists(genesis, options.self))
-    store(machine, genesis);
-  else if (genesis !== undefined) judgeStranger(machine, genesis, request);
-  if (machine.state.type === 'storing') machine.waiting.push(id);
-  else respond(machine, id);
+  const { genesis, hello } = request;
+  if (machine.state.type === 'seeking') {
+    if (genesis !== undefined && mayAccept(machine, genesis, request)) store(machine, genesis);
+    // Nobody here would ask it, so this is the only moment to learn that its cluster exists (S10).
+    else if (isHolder(machine, request) && !machine.peers.some(({ address }) => address.node === hello.node))
+      machine.stranger = request;
+  }
+  if (machine.state.type === 'storing') machine.waiting.push({ id, request });
+  else respond(machine, id, request);
 }
 
-/**
- * A member of a living cluster of this name asks, and this node's list does not name it: nobody here would ask it, so
- * this is the only moment to learn that its cluster exists (S10). Those listed are judged by their answers.
- */
-function judgeStranger(machine: Machine, genesis: Genesis, request: FormRequest): void {
-  const { state, options, peers } = machine;
-  if (state.type !== 'seeking' || !options.form || genesis.cluster !== options.cluster) return;
-  if (peers.some(({ node }) => node === request.hello.node)) return;
-  refuse(machine, notListed(machine, genesis, [{ ...request, forming: false }]));
+function respond(machine: Machine, id: number, { hello }: FormRequest): void {
+  const forming = machine.state.type === 'seeking' && machine.options.form && holderOf(machine) === undefined;
+  machine.out.push({
+    type: 'respond',
+    id,
+    response: { ...ownRequest(machine, hello.node, hello.directory), forming },
+  });
 }
 
-function respond(machine: Machine, id: number): void {
-  const forming = machine.state.type === 'seeking' && machine.options.form;
-  machine.out.push({ type: 'respond', id, response: { ...ownRequest(machine), forming } });
-}
-
-function ownRequest(machine: Machine): FormRequest {
+/** What this member says to `node`, which runs with `directory` as far as is known. */
+function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | undefined): FormRequest {
   const { options, state, time } = machine;
   const genesis = state.type === 'member' ? state.genesis : undefined;
+  const listed = machine.listed.filter((member) => member.node === node).map((member) => member.directory);
   return {
     hello: {
       cluster: options.cluster,
@@ -229,6 +243,7 @@ function ownRequest(machine: Machine): FormRequest {
     unixUs: Math.floor(time.unixMs * 1_000),
     stateDigest: '',
     genesis,
+    listedDirectory: listed.find((each) => each === directory) ?? listed[0] ?? '',
   };
 }
 
@@ -238,8 +253,30 @@ function membersDigest(members: readonly MemberAddress[]): string {
   return digestText(digestBytes(encodeUtf8(names.join('\n'))));
 }
 
-function lists(genesis: Genesis, member: Member): boolean {
-  return genesis.members.some((each) => sameMember(each, member));
+/**
+ * Whether this directory may take the record that `holder` has. An initial member may, unless another history of this
+ * name is known (S10). Any other needs a configuration that lists exactly this directory: somebody had it added, or had
+ * it replace a lost one. It then is a member that never voted; as the lost one it can never speak (F10).
+ */
+function mayAccept(machine: Machine, genesis: Genesis, { listedDirectory }: FormRequest): boolean {
+  const { self, cluster } = machine.options;
+  if (genesis.cluster !== cluster) return false;
+  if (!genesis.members.some((each) => sameMember(each, self))) return listedDirectory === self.directory;
+  return holderOf(machine, genesis.incarnation) === undefined;
+}
+
+/** Somebody who belongs to a history of this name, other than `but`. While there is one, no other history may begin. */
+function holderOf(machine: Machine, but?: Incarnation): FormRequest | undefined {
+  const known = machine.stranger === undefined ? answersOf(machine) : [...answersOf(machine), machine.stranger];
+  return known.find((each) => isHolder(machine, each) && each.hello.incarnation !== but);
+}
+
+function isHolder({ options }: Machine, { hello }: FormRequest): boolean {
+  return hello.cluster === options.cluster && hello.incarnation !== '';
+}
+
+function answersOf({ peers }: Machine): readonly FormResponse[] {
+  return peers.flatMap(({ answer }) => (answer === undefined ? [] : [answer]));
 }
 
 function store(machine: Machine, genesis: Genesis): void {
@@ -257,62 +294,36 @@ function consider(machine: Machine): void {
   const { options, peers } = machine;
   // What one answer means may depend on the others (how many hold a record): everybody is asked once before.
   if (!peers.every(({ tried }) => tried)) return;
-  const answers = peers.flatMap(({ answer }) => (answer === undefined ? [] : [answer]));
-  const fault = answers.map((answer) => faultOf(machine, answer, answers)).find((each) => each !== undefined);
+  const answers = answersOf(machine);
+  const offer = answers.find((each) => each.genesis !== undefined && mayAccept(machine, each.genesis, each));
+  if (offer?.genesis !== undefined) {
+    store(machine, offer.genesis);
+    return;
+  }
+  const fault = answers.map((answer) => faultOf(machine, answer)).find((each) => each !== undefined);
   if (fault !== undefined) {
     refuse(machine, fault);
     return;
   }
-  const offered = answers.find(({ genesis }) => genesis !== undefined)?.genesis;
-  if (offered !== undefined) {
-    store(machine, offered);
-    return;
-  }
-  const smallest = peers.every(({ node }) => options.self.node < node);
-  if (options.form && smallest && answers.length === peers.length && answers.every(({ forming }) => forming))
-    write(machine, answers);
+  const smallest = peers.every(({ address }) => options.self.node < address.node);
+  if (!options.form || !smallest || holderOf(machine) !== undefined) return;
+  if (answers.length === peers.length && answers.every(({ forming }) => forming)) write(machine, answers);
 }
 
 /** Why this member cannot go on with what `answer` says; undefined when it can. */
-function faultOf(machine: Machine, answer: FormResponse, answers: readonly FormResponse[]): string | undefined {
+function faultOf(machine: Machine, answer: FormResponse): string | undefined {
   const { options } = machine;
-  const { hello, genesis } = answer;
+  const { hello } = answer;
   if (hello.cluster !== options.cluster) {
     return `${hello.node} belongs to cluster "${hello.cluster}" and this node to "${options.cluster}": correct "cluster" or "members" in the configuration`;
   }
-  if (genesis !== undefined) return lists(genesis, options.self) ? undefined : notListed(machine, genesis, answers);
-  if (!options.form) return undefined;
+  // What only those need who begin a history together.
+  if (!options.form || holderOf(machine) !== undefined) return undefined;
   if (answer.initialMembersDigest !== membersDigest(options.members)) {
     return `${hello.node} was started with another list of members than this node: give all of them the same "members"`;
   }
   const apartMs = Math.abs(answer.unixUs / 1_000 - machine.time.unixMs);
   return apartMs > MAX_FORMING_CLOCK_SPREAD_MS ? clocksApart(`${hello.node} and of this node`, apartMs) : undefined;
-}
-
-function clocksApart(whose: string, apartMs: number): string {
-  return (
-    `the wall clocks of ${whose} are ${Math.round(apartMs / 1_000)} s apart and may differ by ${MAX_FORMING_CLOCK_SPREAD_MS / 1_000} s ` +
-    'at forming (tokens begin at the clock): set the clocks, then start again'
-  );
-}
-
-function notListed(machine: Machine, genesis: Genesis, answers: readonly FormResponse[]): string {
-  const { self, cluster } = machine.options;
-  const known = genesis.members.find(({ node }) => node === self.node);
-  const holders = answers.filter((answer) => answer.genesis?.incarnation === genesis.incarnation).length;
-  const allSeen = answers.length >= genesis.members.length - 1;
-  const majority = Math.floor(genesis.members.length / 2) + 1;
-  if (known === undefined) {
-    return `cluster "${cluster}" exists already (incarnation ${genesis.incarnation}) and has no member ${self.node}: have it added as a member, or form under another name`;
-  }
-  const what = `cluster "${cluster}" knows ${self.node} with data directory ${known.directory}, and this one is ${self.directory}: the disk was wiped or replaced, or this is another node's directory`;
-  if (allSeen && holders < majority) {
-    return (
-      `${what}. Only ${holders} of ${genesis.members.length} members hold its record. If the others never did, forming was broken off and nothing was granted: ` +
-      'empty the data directories of all members and form again. If they lost it, leases may be in force: put the old disks back, or form again with --hold-ms'
-    );
-  }
-  return `${what}. A wiped member has forgotten its votes and may not come back as the same. The other members go on without it: put the old disk back, or have the member replaced (cluster/README.md, "A disk is lost")`;
 }
 
 /** All are there, new and agreed: begin the history. */
@@ -346,18 +357,6 @@ function write(machine: Machine, answers: readonly FormResponse[]): void {
   });
 }
 
-/** F1, S8.4: a clock or a floor that no history may begin with. */
-function clockFault(clockUs: number, floor: Revision | undefined): string | undefined {
-  const clockMs = clockUs / 1_000;
-  if (clockMs < BUILD_DATE_UNIX_MS)
-    return 'the wall clock is before the date of this release: set the clock, then start again';
-  if (clockMs > BUILD_DATE_UNIX_MS + MAX_CLOCK_AFTER_BUILD_MS)
-    return 'the wall clock is more than 20 years after the date of this release: set the clock, then start again';
-  if (floor !== undefined && floor > clockUs + MAX_FLOOR_AHEAD_US)
-    return `the floor ${floor} is more than 10 years ahead of the clock ${clockUs}: give a floor that was read at a resource`;
-  return undefined;
-}
-
 /** Says what this member waits for: when that changes, and again now and then. */
 function sayWhatIsMissing(machine: Machine): void {
   const { time, said } = machine;
@@ -367,15 +366,14 @@ function sayWhatIsMissing(machine: Machine): void {
   machine.out.push({ type: 'log', message: text });
 }
 
-function whatIsMissing({ options, peers }: Machine): string {
-  if (!options.form) {
-    return 'the data directory is empty and this node was started without --form: it waits to be added to a cluster. To begin a new cluster, start all members with --form';
-  }
-  const silent = peers.filter(({ tried, answer }) => tried && answer === undefined).map(({ node }) => node);
-  const notForming = peers.filter(({ answer }) => answer !== undefined && !answer.forming).map(({ node }) => node);
-  const waits = [
-    ...(silent.length > 0 ? [`for ${silent.join(', ')} to answer`] : []),
-    ...(notForming.length > 0 ? [`for ${notForming.join(', ')} to be started with --form`] : []),
-  ];
-  return waits.length === 0 ? '' : `forming waits ${waits.join(' and ')}`;
+function whatIsMissing(machine: Machine): string {
+  const { options, peers } = machine;
+  if (!peers.every(({ tried }) => tried)) return '';
+  const holder = holderOf(machine);
+  if (holder !== undefined) return notAdmitted(options, holder, answersOf(machine));
+  if (!options.form) return notAddedYet(options);
+  return formingWaits(
+    peers.filter(({ answer }) => answer === undefined).map(({ address }) => address.node),
+    peers.filter(({ answer }) => answer?.forming === false).map(({ address }) => address.node),
+  );
 }

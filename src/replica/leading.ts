@@ -13,6 +13,7 @@ import { scanCoolDowns, takeOverCoolDowns } from './cooling.js';
 import { createDueList, MAX_DUE_A_TICK } from './due.js';
 import { freeingBatches } from './passing.js';
 import { batches } from './batches.js';
+import { foundChange } from './members.js';
 import { proposeInternal } from './proposing.js';
 import { isFlagged } from './renewal.js';
 import { handBack, serveWaiting } from './serving.js';
@@ -23,6 +24,11 @@ import { createWaits, holdEnded, takeOverWaits } from './waiting.js';
 
 /** What could not be proposed, because a hand-over is under way or there is too much work, is tried again after this. */
 const RETRY_MS = 50;
+/**
+ * Leases that one tick brings on their way, of {@link MAX_DUE_A_TICK} that may be: while a majority writes one half, all
+ * members apply the other. In one go the leader and the followers would work in turn.
+ */
+const TIMED_A_TICK = MAX_DUE_A_TICK / 2;
 
 /** The core's role, term or leader changed: begins or ends the leadership to match. */
 export function followRole(context: Context): void {
@@ -55,6 +61,8 @@ export function followRole(context: Context): void {
       coolingDue: createDueList(),
       coolingFound: undefined,
       endHoldProposed: false,
+      memberWork: [],
+      memberChange: foundChange(context),
     };
     log(context, 'info', 'elected leader', { term });
   }
@@ -62,7 +70,7 @@ export function followRole(context: Context): void {
 
 /** The own no-op is applied: every Expire of earlier terms is decided, and each lease gets its time from here. */
 export function becomeReady(context: Context, leadership: Leadership): void {
-  assert(leadership.ready === undefined, `term ${leadership.term} is ready twice`);
+  assert(leadership.ready === undefined, () => `term ${leadership.term} is ready twice`);
   const { nowMs } = context.time;
   leadership.ready = { since: nowMs };
   takeOver(leadership.clock, liveLeases(context.lease), nowMs);
@@ -78,7 +86,7 @@ export function leaderTick(context: Context, leadership: Leadership): void {
   const { nowMs } = context.time;
   timeFound(clock, context.options.timedPerTick);
   // No faster than they are applied, or calls would wait behind all leases that are due together.
-  const limit = Math.max(0, MAX_DUE_A_TICK - leadership.timedOnTheWay);
+  const limit = Math.min(TIMED_A_TICK, Math.max(0, MAX_DUE_A_TICK - leadership.timedOnTheWay));
   const due = takeDue(clock, nowMs, limit, (timed) => isFlagged(context, timed));
   proposeExpire(context, leadership, due.expire);
   proposeCheckpoints(context, leadership, due.checkpoint);
@@ -107,7 +115,7 @@ function proposeExpire(context: Context, leadership: Leadership, due: readonly T
     const batch = part.map(({ item }) => item);
     const leases = part.map(({ item: { domain, token }, detached }) => {
       const lease = leaseOf(context.lease, domain);
-      assert(lease?.token === token, `timed lease ${domain} is not the live one`);
+      assert(lease?.token === token, () => `timed lease ${domain} is not the live one`);
       return { domain, token, version: lease.version, detached };
     });
     const atUnixMs = context.time.unixMs;

@@ -15,12 +15,14 @@ import { revisionAt } from '../base/revision.js';
 import { hashState } from '../lease/hash.js';
 import { leaseOf, listNames, queueOf } from '../lease/lookup.js';
 import { sameMember } from '../raft/member.js';
-import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } from '../raft/view.js';
+import { commitIndex, followers, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../raft/view.js';
 import type { Context } from './state.js';
 import type { CallResult } from './types.js';
 import { deadlineOf } from './clock.js';
 import { coolDownLeftMs } from './cooling.js';
 import { limitsAlarm, sharedLimits } from './limits.js';
+import { configurationInForce, listedMembers } from './listed.js';
+import { directoryAlarms } from './peers.js';
 import { leaseState, leaseView, waiterView } from './views.js';
 
 /** The answer, or undefined when the call has to go to the leader. */
@@ -55,6 +57,7 @@ function answerFor(context: Context, call: Call): Answer | undefined {
     case 'forceRelease':
     case 'transferLeadership':
     case 'changeLimits':
+    case 'changeMembers':
       return undefined;
   }
 }
@@ -105,8 +108,14 @@ function status(context: Context): GetStatusAnswer {
     durableRevision: revisionAt(history, stableIndex(raft)),
     committedRevision: revisionAt(history, commitIndex(raft)),
     appliedRevision: revisionAt(history, context.applied),
-    members: members(context),
-    alarms: [...context.alarms.values(), ...holdAlarm(context), ...otherLimits(context)],
+    members: memberViews(context),
+    alarms: [
+      ...context.alarms.values(),
+      ...noMemberAlarm(context),
+      ...directoryAlarms(context),
+      ...holdAlarm(context),
+      ...otherLimits(context),
+    ],
     limits: sharedLimits(context.lease.limits),
   };
 }
@@ -125,20 +134,32 @@ function otherLimits({ options, lease }: Context): readonly string[] {
   return alarm === undefined ? [] : [alarm];
 }
 
-function members(context: Context): MemberView[] {
-  const { raft, options, genesis } = context;
+/** Everybody whom the configuration in force lists; a leader alone knows who is reachable and who lags. */
+export function memberViews(context: Context): MemberView[] {
+  const { raft, options } = context;
+  const { voters, outgoing } = configurationInForce(context);
   const seen = followers(raft);
   const last = lastIndex(raft);
-  return genesis.members.map((member) => {
+  return listedMembers(context).map(({ node, directory, peerAddress }) => {
+    const member = { node, directory };
     const peer = seen.find((each) => sameMember(each.member, member));
-    const self = sameMember(member, options.self);
     return {
-      node: member.node,
-      directory: member.directory,
-      peerAddress: options.addresses.find((each) => each.node === member.node)?.peerAddress ?? '',
-      voter: true,
-      reachable: self || (peer?.active ?? false),
+      ...member,
+      peerAddress,
+      voter: [...voters, ...outgoing].some((voter) => sameMember(voter, member)),
+      reachable: sameMember(member, options.self) || (peer?.active ?? false),
       lag: peer === undefined ? 0 : Math.max(0, last - peer.match),
     };
   });
+}
+
+/** What to do about a node that belongs to a history and is no member of it, as far as it knows or was told. */
+function noMemberAlarm({ raft, options }: Context): readonly string[] {
+  const { node, directory } = options.self;
+  if (isMember(raft)) return [];
+  return [
+    `${node} is no member with this data directory (${directory}): it does not vote, nor does it serve for long. If it was ` +
+      `removed, stop it and delete the directory; if its disk was replaced, fencepost member replace ${node} lets it take ` +
+      'the place of the old one; if it was added just now, it waits for the leader',
+  ];
 }

@@ -27,9 +27,11 @@ export interface Freeing<T> {
 export function passedOver(context: Context, leadership: Leadership, name: Domain, frees = 1): RequestId[] {
   const detached: RequestId[] = [];
   const listed: RequestId[] = [];
+  const queue = queueOf(context.lease, name);
+  if (queue.length === 0) return listed;
   let left = mayBeFree(context, leadership, name) + frees;
   if (left === 0) return listed;
-  for (const waiter of queueOf(context.lease, name)) {
+  for (const waiter of queue) {
     const { requestId } = waiter;
     const attachment = attachmentOf(context, leadership, waiter);
     if (isDetached(context, attachment)) detached.push(requestId);
@@ -58,7 +60,7 @@ export function freedBy(command: Command): readonly Domain[] {
 export function countFreeing({ waits: { freeing } }: Leadership, names: readonly Domain[], by: 1 | -1): void {
   for (const name of names) {
     const now = (freeing.get(name) ?? 0) + by;
-    assert(now >= 0, `${now} entries that free ${name} are on their way`);
+    assert(now >= 0, () => `${now} entries that free ${name} are on their way`);
     if (now === 0) freeing.delete(name);
     else freeing.set(name, now);
   }

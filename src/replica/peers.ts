@@ -7,6 +7,7 @@ import type { BootId, DirectoryId, NodeId } from '../base/ids.js';
 import { step } from '../raft/raft.js';
 import type { Effect as RaftEffect } from '../raft/types.js';
 import { leaderOf } from '../raft/view.js';
+import { listedMembers } from './listed.js';
 import { log } from './state.js';
 import type { Context, PeerView } from './state.js';
 
@@ -40,14 +41,28 @@ export function takeHello(context: Context, node: NodeId, directory: DirectoryId
   const peer = viewOf(context, node);
   const before = peer.boot;
   peer.boot = boot;
-  const listed = context.genesis.members.find((member) => member.node === node);
-  if (listed !== undefined && listed.directory !== directory) {
-    const text = `node ${node} runs with another data directory (${directory}) than the cluster knows (${listed.directory}): its votes are not counted`;
-    if (!context.alarms.has(`directory ${node}`)) log(context, 'warn', text);
-    context.alarms.set(`directory ${node}`, text);
-  } else context.alarms.delete(`directory ${node}`);
+  if (peer.directory !== directory) {
+    peer.directory = directory;
+    const alarm = directoryAlarm(context, node, directory);
+    if (alarm !== undefined) log(context, 'warn', alarm);
+  }
   if (before === undefined || before === boot || peer.silentSince === undefined) return [];
   return reportDown(context, node, peer);
+}
+
+/** A line for each node that runs with a directory that is no member. */
+export function directoryAlarms(context: Context): readonly string[] {
+  return [...context.peers].flatMap(([node, { directory }]) => {
+    const alarm = directory === undefined ? undefined : directoryAlarm(context, node, directory);
+    return alarm === undefined ? [] : [alarm];
+  });
+}
+
+function directoryAlarm(context: Context, node: NodeId, directory: DirectoryId): string | undefined {
+  const known = listedMembers(context).filter((member) => member.node === node);
+  if (known.length === 0 || known.some((member) => member.directory === directory)) return undefined;
+  const others = known.map((member) => member.directory).join(', ');
+  return `node ${node} runs with another data directory (${directory}) than the cluster knows (${others}): its votes are not counted. fencepost member replace ${node} lets the new one take its place`;
 }
 
 /** Looks again where a stream ended and no outcome came yet. Called at each tick. */
@@ -78,7 +93,7 @@ function isLeader(context: Context, node: NodeId): boolean {
 function viewOf(context: Context, node: NodeId): PeerView {
   let peer = context.peers.get(node);
   if (peer === undefined) {
-    peer = { boot: undefined, silentSince: undefined, probesLeft: 0, nextProbeAt: 0 };
+    peer = { boot: undefined, directory: undefined, silentSince: undefined, probesLeft: 0, nextProbeAt: 0 };
     context.peers.set(node, peer);
   }
   return peer;

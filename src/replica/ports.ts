@@ -4,13 +4,15 @@
  */
 import type { Header } from '../base/api.js';
 import type { Command } from '../lease/commands.js';
-import type { LogWrite } from '../raft/types.js';
+import type { Configuration, LogWrite } from '../raft/types.js';
 import type { CallId, CallResult, Cut, Effect, Loaded, SnapshotChunk } from './types.js';
 
-/** The bytes of a command. Pure and total: `decode` throws on bytes that no version of `encode` made. */
-export interface CommandCodec {
+/** The bytes in an entry. Pure and total: `decode` throws on bytes that no version of `encode` made. */
+export interface EntryCodec {
   encode(command: Command): Uint8Array;
   decode(bytes: Uint8Array): Command;
+  /** A configuration comes back with its entry: the core looks into it. */
+  encodeConfiguration(configuration: Configuration): Uint8Array;
 }
 
 /** The effects that go to other members. */
@@ -23,6 +25,8 @@ export type PeerEffect = Extract<
       | 'forwardCancel'
       | 'forwardResult'
       | 'probe'
+      | 'peers'
+      | 'identify'
       | 'sendSnapshot'
       | 'abortSnapshot'
       | 'refuseChunks'

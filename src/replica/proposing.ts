@@ -37,7 +37,7 @@ export function acquireBytes({ options }: Context): number {
 
 /** Proposes the acquire of a call that is held for a waiter; false when it was not taken. */
 export function proposeAcquire(context: Context, leadership: Leadership, served: Served): boolean {
-  assert(served.call.type === 'acquire', `a ${served.call.type} is proposed as an acquire`);
+  assert(served.call.type === 'acquire', () => `a ${served.call.type} is proposed as an acquire`);
   const command = acquireCommand(context, served, served.call);
   return tryPropose(context, leadership, command, served).type === 'proposed';
 }

@@ -29,7 +29,10 @@ export function isFlagged(context: Context, timed: Timed): boolean {
 /** Runs `resume` when a round sent after now is confirmed. Dropped when this node stops leading. */
 export function afterRound(context: Context, leadership: Leadership, resume: () => void): void {
   const [effect] = step(context.raft, { type: 'confirm' });
-  assert(effect?.type === 'pendingRound', `a ready leader's confirm was answered by ${effect?.type ?? 'nothing'}`);
+  assert(
+    effect?.type === 'pendingRound',
+    () => `a ready leader's confirm was answered by ${effect?.type ?? 'nothing'}`,
+  );
   leadership.rounds.push({ round: effect.round, resume });
 }
 

@@ -14,8 +14,10 @@ import { createCuts, cutIfDue, cutWritten, entryApplied } from './cuts.js';
 import { takeDiskFree } from './disk.js';
 import { createDueList } from './due.js';
 import { followRole, leaderTick } from './leading.js';
+import { listedMembers, showMembers } from './listed.js';
+import { advanceMemberWork, takeIdentified } from './members.js';
 import { heardFrom, probeAgain, probed, streamEnded, takeHello } from './peers.js';
-import type { CommandCodec } from './ports.js';
+import type { EntryCodec } from './ports.js';
 import { proposeVoids, roundConfirmed } from './renewal.js';
 import { cancelCall, forwardLost, returnResults, routeAll, scanCalls, takeCall, takeForwardResult } from './routing.js';
 import { abandon, complete } from './answers.js';
@@ -47,7 +49,7 @@ export interface Replica {
 }
 
 /** A member with the state that its disk held. */
-export function createReplica(options: ReplicaOptions, codec: CommandCodec, loaded: Loaded): Replica {
+export function createReplica(options: ReplicaOptions, codec: EntryCodec, loaded: Loaded): Replica {
   const context = createContext(options, codec, loaded);
   return {
     context,
@@ -66,14 +68,14 @@ export function createReplica(options: ReplicaOptions, codec: CommandCodec, load
   };
 }
 
-function createContext(options: ReplicaOptions, codec: CommandCodec, loaded: Loaded): Context {
+function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loaded): Context {
   const { genesis, snapshot, anchor, entries, hard } = loaded;
   const last = entries.at(-1)?.index ?? anchor.index;
   assert(
     snapshot.index >= anchor.index && snapshot.index <= last,
-    `cut at ${snapshot.index} outside the log ${anchor.index}–${last}`,
+    () => `cut at ${snapshot.index} outside the log ${anchor.index}–${last}`,
   );
-  const raft = createRaft(raftOptions(options, nextUint32(createRandom(options.seed))), {
+  const raft = createRaft(raftOptions(options, codec, nextUint32(createRandom(options.seed))), {
     hard,
     snapshot,
     anchor,
@@ -103,6 +105,7 @@ function createContext(options: ReplicaOptions, codec: CommandCodec, loaded: Loa
     watching: createWatching(revisionAt(genesis.history, snapshot.index), options.watch),
     diskFree: undefined,
     alarms: new Map(),
+    shownMembers: undefined,
     serving: undefined,
     stopping: undefined,
     lastTickAt: undefined,
@@ -112,7 +115,7 @@ function createContext(options: ReplicaOptions, codec: CommandCodec, loaded: Loa
   return context;
 }
 
-function raftOptions(options: ReplicaOptions, seed: number): RaftOptions {
+function raftOptions(options: ReplicaOptions, codec: EntryCodec, seed: number): RaftOptions {
   const ticks = (ms: number): number => Math.max(1, Math.round(ms / options.tickMs));
   const { self, maxAppendBytes, maxInflightAppends, maxInflightBytes, maxUncommittedBytes, maxUnappliedEntries } =
     options;
@@ -127,6 +130,7 @@ function raftOptions(options: ReplicaOptions, seed: number): RaftOptions {
     maxUncommittedBytes,
     maxUnappliedEntries,
     seed,
+    encodeConfiguration: (configuration) => codec.encodeConfiguration(configuration),
   };
 }
 
@@ -172,12 +176,15 @@ function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
       streamEnded(context, event.node);
       return;
     case 'unreachable':
-      for (const to of context.genesis.members) {
-        if (to.node === event.node) handle(context, step(context.raft, { type: 'unreachable', to }));
+      for (const { node, directory } of listedMembers(context)) {
+        if (node === event.node) handle(context, step(context.raft, { type: 'unreachable', to: { node, directory } }));
       }
       return;
     case 'probed':
       handle(context, probed(context, event.node, event.outcome));
+      return;
+    case 'identified':
+      takeIdentified(context, event);
       return;
     case 'hello':
       handle(context, takeHello(context, event.node, event.directory, event.boot));
@@ -237,7 +244,10 @@ function tick(context: Context): void {
 /** Gathers what the batch brought about, until nothing more follows from it. */
 function finishStep(context: Context): void {
   for (;;) {
-    if (context.leadership !== undefined) proposeVoids(context, context.leadership);
+    if (context.leadership !== undefined) {
+      proposeVoids(context, context.leadership);
+      advanceMemberWork(context, context.leadership);
+    }
     const effects = settle(context.raft);
     handle(context, effects);
     returnResults(context);
@@ -246,6 +256,7 @@ function finishStep(context: Context): void {
   deliverChanges(context);
   cutIfDue(context);
   if (context.cuts.underWay !== undefined && !context.watchdog.writes.has('cut')) writeBegun(context, 'cut');
+  showMembers(context);
   showServing(context);
   stopWhenIdle(context);
 }
@@ -289,14 +300,13 @@ function handleOne(context: Context, effect: RaftEffect): void {
       transferAborted(context);
       if (context.leadership?.ready !== undefined) serveWaiting(context, context.leadership);
       return;
-    case 'notMember': {
-      const text =
-        `leader ${effect.leader.node} does not list this node with directory ${context.options.self.directory}: it does not campaign. ` +
-        'Its disk was replaced or it was removed; have it replaced as a member';
-      context.alarms.set('member', text);
-      log(context, 'error', text);
+    case 'notMember':
+      log(
+        context,
+        'error',
+        `leader ${effect.leader.node} says that this node is no member: fencepost status says what to do`,
+      );
       return;
-    }
     case 'logShrank': {
       const { member, acknowledged, durable } = effect;
       const text = `the log of ${member.node} ends at ${durable} although it acknowledged ${acknowledged}: it was brought back from a copy; stop it and replace it`;
@@ -307,7 +317,7 @@ function handleOne(context: Context, effect: RaftEffect): void {
     case 'proposed':
     case 'pendingRound':
     case 'rejected':
-      assert(false, `${effect.type} answers a proposal and reaches nobody here`);
+      assert(false, () => `${effect.type} answers a proposal and reaches nobody here`);
   }
 }
 

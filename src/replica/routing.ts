@@ -6,10 +6,16 @@ import { assert } from '../base/assert.js';
 import type { Call, ForwardableCall } from '../base/api.js';
 import { failure } from '../base/errors.js';
 import type { Failure, Reason } from '../base/errors.js';
-import { ACQUIRE_SHARE, ANSWER_BEFORE_DEADLINE_MS, HOLD_WITHOUT_LEADER_MS, MAX_HOLD_MS } from '../base/limits.js';
+import {
+  ACQUIRE_SHARE,
+  ANSWER_BEFORE_DEADLINE_MS,
+  HOLD_WITHOUT_LEADER_MS,
+  MAX_HOLD_MS,
+  MEMBER_CHANGE_HOLD_MS,
+} from '../base/limits.js';
 import type { NodeId } from '../base/ids.js';
 import { revisionAt } from '../base/revision.js';
-import { commitIndex, lastIndex, leaderOf } from '../raft/view.js';
+import { commitIndex, isMember, lastIndex, leaderOf } from '../raft/view.js';
 import { dropDue, setDue, takeDue } from './due.js';
 import { abandon } from './answers.js';
 import { serve } from './serving.js';
@@ -23,8 +29,8 @@ import type { CallId, CallResult, Event } from './types.js';
 const RETRY_FORWARD_MS = 20;
 
 /**
- * A queued acquire is held until the moment at which other calls are given up. Its own call is given up only when this part
- * of the time left then has passed: the answer of a leader elsewhere has to come back first.
+ * A call that the leader holds is held until the moment at which other calls are given up. Here it is given up only when
+ * this part of the time left then has passed: the answer of a leader elsewhere has to come back first.
  */
 const HOLD_MARGIN = 0.4;
 
@@ -34,7 +40,7 @@ const OPERATORS_CALLS: ReadonlySet<Call['type']> = new Set(['forceRelease', 'tra
 /** A client's call arrived. */
 export function takeCall(context: Context, event: Extract<Event, { type: 'call' }>): void {
   const { id, principal, timeoutMs, call } = event;
-  assert(!context.calls.has(id), `call ${id} is open already`);
+  assert(!context.calls.has(id), () => `call ${id} is open already`);
   const here = answerHere(context, call);
   if (here !== undefined) {
     deliver(context, id, here);
@@ -52,7 +58,7 @@ export function takeCall(context: Context, event: Extract<Event, { type: 'call' 
     principal,
     call: stamped(context, call as ForwardableCall),
     answerBy,
-    giveUpAt: call.type === 'acquire' ? answerBy + marginMs * HOLD_MARGIN : answerBy,
+    giveUpAt: call.type === 'acquire' || call.type === 'changeMembers' ? answerBy + marginMs * HOLD_MARGIN : answerBy,
     deadline: nowMs + timeoutMs,
     holdUntil: holdUntil(call, nowMs, answerBy),
     attempted: false,
@@ -64,8 +70,9 @@ export function takeCall(context: Context, event: Extract<Event, { type: 'call' 
   route(context, entry);
 }
 
-/** How long an acquire that is queued may be held. */
+/** How long the leader may hold a call: an acquire that is queued, a change of the members that has to wait. */
 function holdUntil(call: Call, now: number, answerBy: number): number {
+  if (call.type === 'changeMembers') return Math.min(now + MEMBER_CHANGE_HOLD_MS, answerBy);
   return call.type === 'acquire' ? Math.min(now + call.ttlMs / 2, now + MAX_HOLD_MS, answerBy) : now;
 }
 
@@ -90,7 +97,7 @@ function lookAt({ at, answerBy, giveUpAt }: EntryCall, now: number): number {
 
 function pass(context: Context, entry: EntryCall): void {
   const { at } = entry;
-  assert(at.type === 'held', `call ${entry.id} is routed while ${at.type}`);
+  assert(at.type === 'held', () => `call ${entry.id} is routed while ${at.type}`);
   const { nowMs } = context.time;
   const { leadership } = context;
   if (leadership !== undefined) {
@@ -124,6 +131,14 @@ function pass(context: Context, entry: EntryCall): void {
       holdMs: Math.max(0, entry.holdUntil - nowMs),
       call,
     });
+    return;
+  }
+  if (leader === undefined && !isMember(context.raft)) {
+    // Nobody tells it who leads, so there is nothing to wait for.
+    const { node } = context.options.self;
+    finish(context, entry.id);
+    const outcome = entry.attempted ? 'unknown' : 'not-done';
+    fail(context, entry.id, 'NO_LEADER', `node ${node} is not a member of the cluster: call another node`, outcome);
     return;
   }
   const { maxHeldCalls } = context.options;
@@ -175,7 +190,7 @@ export function forwardLost(context: Context, node: NodeId): void {
  * operator's call is not repeated: it ends as unknown.
  */
 function takeBack(context: Context, entry: EntryCall, outcome: Failure['outcome'], notBefore: number): void {
-  assert(entry.at.type !== 'held', `call ${entry.id} is taken back while held`);
+  assert(entry.at.type !== 'held', () => `call ${entry.id} is taken back while held`);
   if (outcome === 'unknown') entry.attempted = true;
   if (OPERATORS_CALLS.has(entry.call.type)) {
     finish(context, entry.id);

@@ -17,6 +17,7 @@ import { timedOf } from './clock.js';
 import { diskIsLow } from './disk.js';
 import { stateChange } from './limits.js';
 import { domainAnswer, listAnswer } from './local.js';
+import { changeMembers } from './members.js';
 import { passedOver } from './passing.js';
 import { acquireBytes, acquireCommand, ownerOf, tryPropose } from './proposing.js';
 import { afterRound, renewNow } from './renewal.js';
@@ -112,6 +113,12 @@ function start(context: Context, leadership: Leadership, served: Served): void {
         answer(context, served, listAnswer(context, call));
       });
       return;
+    case 'changeMembers':
+      // Also what needs no change is answered by a leader only.
+      afterRound(context, leadership, () => {
+        changeMembers(leadership, served, call);
+      });
+      return;
     case 'transferLeadership':
       transferTo(context, served, call.to);
       return;
@@ -121,7 +128,7 @@ function start(context: Context, leadership: Leadership, served: Served): void {
 /** Starts an acquire, or starts it again once what it waited for is decided. */
 export function startAcquire(context: Context, leadership: Leadership, served: Served): void {
   const { call } = served;
-  assert(call.type === 'acquire', `a ${call.type} is started as an acquire`);
+  assert(call.type === 'acquire', () => `a ${call.type} is started as an acquire`);
   if (waitsForItsEnd(context, leadership, served)) return;
   const known = findRequest(context.lease, call.requestId);
   switch (known?.type) {
@@ -183,7 +190,7 @@ function propose(context: Context, leadership: Leadership, command: Command, ser
 }
 
 function rejected(context: Context, leadership: Leadership, served: Served, effect: RaftEffect): void {
-  assert(effect.type === 'rejected', `a proposal was answered by ${effect.type}`);
+  assert(effect.type === 'rejected', () => `a proposal was answered by ${effect.type}`);
   switch (effect.reason) {
     case 'uncommittedLimit': {
       const most = context.options.maxUncommittedBytes;
@@ -209,8 +216,9 @@ function rejected(context: Context, leadership: Leadership, served: Served, effe
     case 'notLeader':
     case 'termChanged':
     case 'ownTermNotCommitted':
+    case 'reconfiguring':
     case 'notVoter':
-      assert(false, `a ready leader's proposal was rejected: ${effect.reason}`);
+      assert(false, () => `a ready leader's proposal was rejected: ${effect.reason}`);
   }
 }
 

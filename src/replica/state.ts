@@ -4,18 +4,28 @@
  */
 import type { BigMap } from '../base/big-map.js';
 import type { Failure } from '../base/errors.js';
-import type { ForwardableCall } from '../base/api.js';
-import type { BootId, Domain, NodeId, RequestId } from '../base/ids.js';
+import type { ChangeMembersCall, ForwardableCall } from '../base/api.js';
+import type { BootId, DirectoryId, Domain, NodeId, RequestId } from '../base/ids.js';
 import type { Command } from '../lease/commands.js';
 import type { Queue } from '../lease/queue.js';
 import type { CoolDown, StateRecord, StateSummary, Waiter } from '../lease/types.js';
 import type { State } from '../lease/state.js';
 import type { Raft } from '../raft/raft.js';
-import type { Member, SnapshotMeta } from '../raft/types.js';
+import type { Configuration, Member, SnapshotMeta } from '../raft/types.js';
 import type { ExpiryClock, Timed } from './clock.js';
 import type { Due, DueList } from './due.js';
-import type { CommandCodec } from './ports.js';
-import type { CallId, CallResult, Effect, Genesis, LogFields, Principal, ReplicaOptions, Time } from './types.js';
+import type { EntryCodec } from './ports.js';
+import type {
+  CallId,
+  CallResult,
+  Effect,
+  Genesis,
+  Identity,
+  LogFields,
+  Principal,
+  ReplicaOptions,
+  Time,
+} from './types.js';
 import type { Watching } from './watchers.js';
 
 /** A client's call that this node took, until it is answered (design 8, "any node takes any call"). */
@@ -105,6 +115,18 @@ export interface Leadership {
   coolingFound: FoundCoolDowns | undefined;
   /** Set while an EndHold is under way. */
   endHoldProposed: boolean;
+  /** Calls that change the members, and what the audit line of the change under way will say; see `members.ts`. */
+  memberWork: MemberWork[];
+  memberChange: { readonly by: string; readonly change: string } | undefined;
+}
+
+/** A call that changes the members. */
+export interface MemberWork {
+  readonly served: Served;
+  readonly call: ChangeMembersCall;
+  /** The address at which the leader asked who runs there. */
+  asked: string | undefined;
+  found: Identity | undefined;
 }
 
 /** One waiter as this leader sees it. `dueAt` is when its next hold, its wait or its grace ends. */
@@ -192,6 +214,7 @@ export interface Outgoing {
 /** What was last seen of another member's process (S1, S7). */
 export interface PeerView {
   boot: BootId | undefined;
+  directory: DirectoryId | undefined;
   /** Set while the stream on which its messages arrive is known to have ended and nothing arrived since. */
   silentSince: number | undefined;
   probesLeft: number;
@@ -201,7 +224,7 @@ export interface PeerView {
 /** One member. */
 export interface Context {
   readonly options: ReplicaOptions;
-  readonly codec: CommandCodec;
+  readonly codec: EntryCodec;
   readonly genesis: Genesis;
   readonly raft: Raft;
   /** Replaced as a whole when a snapshot is installed. */
@@ -231,6 +254,8 @@ export interface Context {
   diskFree: number | undefined;
   /** Alarms by name, one line each. */
   readonly alarms: Map<string, string>;
+  /** The configuration whose members were told to the surroundings last. */
+  shownMembers: Configuration | undefined;
   serving: { readonly serving: boolean; readonly leader: NodeId | undefined } | undefined;
   stopping:
     | { readonly since: number; /** Leadership is to be handed over first. */ handingOver: boolean; done: boolean }

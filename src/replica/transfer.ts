@@ -6,13 +6,15 @@ import { revisionAt } from '../base/revision.js';
 import { step } from '../raft/raft.js';
 import { leaderOf } from '../raft/view.js';
 import type { Member } from '../raft/types.js';
+import { configurationInForce } from './listed.js';
 import { failed, log, originKey } from './state.js';
 import type { Context, Served, TransferWaiter } from './state.js';
 
 /** Begins a hand-over; answered when the new leader has applied its first entry (`newLeaderApplied`). */
 export function transferTo(context: Context, served: Served, to: NodeId | undefined): void {
   const { options, raft } = context;
-  const target: Member | undefined = context.genesis.members.find((member) => member.node === to);
+  const { voters, learners } = configurationInForce(context);
+  const target: Member | undefined = [...voters, ...learners].find((member) => member.node === to);
   if (to !== undefined && target === undefined) {
     finishTransfer(context, served, failed(failure('UNKNOWN_MEMBER', `no member is named ${to}`)));
     return;
@@ -88,7 +90,7 @@ function led(context: Context, leader: NodeId): Context['completed'][number]['re
 }
 
 function finishTransfer(context: Context, served: Served, result: Context['completed'][number]['result']): void {
-  assert(served.call.type === 'transferLeadership', `a ${served.call.type} ends as a hand-over`);
+  assert(served.call.type === 'transferLeadership', () => `a ${served.call.type} ends as a hand-over`);
   if (served.done) return;
   served.done = true;
   context.leadership?.served.delete(originKey(served.origin));

@@ -9,7 +9,16 @@ import type { BootId, DirectoryId, Incarnation, NodeId } from '../base/ids.js';
 import type { History } from '../base/revision.js';
 import type { WatchCall, WatchNews } from '../base/watch.js';
 import type { StateChanges, StateLimits, StateRecord, StateSummary } from '../lease/types.js';
-import type { Entry, HardState, LogWrite, Member, Message, Position, SnapshotMeta } from '../raft/types.js';
+import type {
+  Entry,
+  HardState,
+  LogWrite,
+  Member,
+  MemberAddress,
+  Message,
+  Position,
+  SnapshotMeta,
+} from '../raft/types.js';
 
 /** The clocks at the moment a batch of events is handled. */
 export interface Time {
@@ -17,13 +26,6 @@ export interface Time {
   readonly nowMs: number;
   /** Wall clock, whole milliseconds since 1970. Shown to people; decides nothing after forming. */
   readonly unixMs: number;
-}
-
-/** A member as the configuration file names it; the directory id is learnt by forming. */
-export interface MemberAddress {
-  readonly node: NodeId;
-  /** `host:port` of its peer listener; resolved at every dial. */
-  readonly peerAddress: string;
 }
 
 /** Begins a history (design 3): the snapshot at `history.start`. Every member accepts one in its life. */
@@ -65,6 +67,11 @@ export interface FormRequest {
   readonly stateDigest: string;
   /** The record, when it is offered. */
   readonly genesis: Genesis | undefined;
+  /**
+   * The directory that the speaker's configuration lists for the node spoken to, its own if that is among them; '' for
+   * none. A directory that Genesis does not list accepts the record only from who lists it.
+   */
+  readonly listedDirectory: DirectoryId | '';
 }
 
 /** What the asked one is and has. */
@@ -72,6 +79,22 @@ export interface FormResponse extends FormRequest {
   /** True when it was started with `--form` and has not accepted a record yet. */
   readonly forming: boolean;
 }
+
+/** Whom the configuration in force lists, and where its node is found. */
+export interface ListedMember extends Member, MemberAddress {}
+
+/** What the process at an address said of itself. */
+export type Identity =
+  | {
+      readonly type: 'answered';
+      readonly cluster: string;
+      /** '' for a directory that belongs to no history yet. */
+      readonly incarnation: Incarnation | '';
+      readonly node: NodeId;
+      readonly directory: DirectoryId;
+    }
+  /** Nothing can be said of it; `reason` is for people. */
+  | { readonly type: 'failed'; readonly reason: string };
 
 /** Numbers a client's call at the node that took it. */
 export type CallId = number;
@@ -146,6 +169,8 @@ export type Event =
   | { readonly type: 'unreachable'; readonly node: NodeId }
   /** Outcome of a `probe`: ECONNREFUSED, or anything else (a process that took its place says hello with another boot id). */
   | { readonly type: 'probed'; readonly node: NodeId; readonly outcome: 'refused' | 'other' }
+  /** The answer to an `identify` effect with the same node and address. */
+  | { readonly type: 'identified'; readonly node: NodeId; readonly peerAddress: string; readonly outcome: Identity }
   /** A hello arrived on a new stream from `node`. */
   | { readonly type: 'hello'; readonly node: NodeId; readonly directory: DirectoryId; readonly boot: BootId }
   /** The log write with this number is durable. */
@@ -201,6 +226,13 @@ export type Effect =
   | { readonly type: 'forwardResult'; readonly to: NodeId; readonly id: CallId; readonly result: CallResult }
   /** Connect to `node`'s peer address, beginning now, and report `probed`. */
   | { readonly type: 'probe'; readonly node: NodeId }
+  /**
+   * The nodes to hold streams with from now on, each once, without this one: at the start, and whenever the
+   * configuration in force changes. What is under way to one that is no longer among them is reported as lost.
+   */
+  | { readonly type: 'peers'; readonly peers: readonly MemberAddress[] }
+  /** Ask the process at this address who it is, taking it for `node`; report `identified`. It need be no member. */
+  | { readonly type: 'identify'; readonly node: NodeId; readonly peerAddress: string }
   /** Send the newest durable cut, which is at or after `meta`, to this follower; report `snapshotSent`. */
   | { readonly type: 'sendSnapshot'; readonly to: Member; readonly term: number; readonly request: number }
   | { readonly type: 'abortSnapshot'; readonly to: Member }
@@ -212,6 +244,8 @@ export type Effect =
   | { readonly type: 'chunksDone'; readonly from: Member; readonly request: number }
   /** Whether this node can serve: it knows a leader and follows it. For health. */
   | { readonly type: 'serving'; readonly serving: boolean; readonly leader: NodeId | undefined }
+  /** Whom the configuration in force lists, this member too: at the start, and whenever it changes. For forming. */
+  | { readonly type: 'configured'; readonly members: readonly ListedMember[] }
   /** A line for the log. `audit` lines say who lost what; see `audit.ts`. */
   | {
       readonly type: 'log';

@@ -20,7 +20,7 @@ export function waiterView({ holder, metadata, queuedAtUnixMs }: Waiter): Waiter
 /** How a request that is over ended. */
 export function endedView(state: State, requestId: RequestId): EndedView {
   const found = findRequest(state, requestId);
-  assert(found?.type === 'finished', `request ${requestId} is not over`);
+  assert(found?.type === 'finished', () => `request ${requestId} is not over`);
   return endedRequest(state, found.request);
 }
 

@@ -156,8 +156,9 @@ function whenConfirmed(
 function offer(context: Context, leadership: Leadership, name: Domain): void {
   const { attachments, unoffered } = leadership.waits;
   unoffered.delete(name);
-  if (context.lease.holding || freePlace(context.lease, name) === undefined) return;
-  for (const { requestId } of queueOf(context.lease, name)) {
+  const queue = queueOf(context.lease, name);
+  if (queue.length === 0 || context.lease.holding || freePlace(context.lease, name) === undefined) return;
+  for (const { requestId } of queue) {
     const attachment = attachments.get(requestId);
     if (attachment === undefined || attachment.ending !== undefined) continue;
     if (attachment.offered !== undefined) return;

@@ -72,7 +72,7 @@ function setBehind(watching: Watching, watcher: Watcher): void {
 function deliver(context: Context, watcher: Watcher): number {
   const { watching, options } = context;
   const { ring } = watching;
-  assert(watcher.behind && watcher.ready, `watch ${watcher.id} has no turn`);
+  assert(watcher.behind && watcher.ready, () => `watch ${watcher.id} has no turn`);
   if (watcher.from < ring.oldest) {
     sendNews(context, watcher, appliedRevision(context), { type: 'compacted', oldest: ring.oldest });
     return 1;
@@ -114,7 +114,7 @@ function sendPart(context: Context, watcher: Watcher, of: RevisionChanges, skip:
     events.push(changeView(of.revision, change));
     bytes += more;
   }
-  assert(read < of.changes.length, `revision ${of.revision} was sent in parts and fits into one message`);
+  assert(read < of.changes.length, () => `revision ${of.revision} was sent in parts and fits into one message`);
   watcher.from = of.revision;
   watcher.skip = read;
   sendNews(context, watcher, (of.revision - 1) as Revision, { type: 'events', events });

@@ -41,7 +41,10 @@ export interface Watching {
 /** Nobody watches; changes are known from the first entry behind `applied` on. */
 export function createWatching(applied: Revision, { batchBytes, messageBytes }: WatchLimits): Watching {
   // A revision that comes in parts takes a message for itself: nothing that was gathered before may be left with it.
-  assert(batchBytes <= messageBytes, `a batch of ${batchBytes} bytes does not fit into a message of ${messageBytes}`);
+  assert(
+    batchBytes <= messageBytes,
+    () => `a batch of ${batchBytes} bytes does not fit into a message of ${messageBytes}`,
+  );
   return {
     ring: createRing(next(applied)),
     watchers: new Map(),

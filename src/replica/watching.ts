@@ -21,7 +21,7 @@ import type { Watcher } from './watchers.js';
 export function openWatch(context: Context, event: Extract<Event, { type: 'watch' }>): void {
   const { watching, time } = context;
   const { id, principal, call } = event;
-  assert(!watching.streams.has(id), `watch ${id} is open already`);
+  assert(!watching.streams.has(id), () => `watch ${id} is open already`);
   const count = watching.principals.get(principal.name) ?? 0;
   const refusal = refusalOf(context, principal.name, count);
   if (refusal !== undefined) {
@@ -50,7 +50,7 @@ export function openWatch(context: Context, event: Extract<Event, { type: 'watch
 export function watchReady({ watching }: Context, id: WatchId): void {
   const watcher = watching.watchers.get(id);
   if (watcher === undefined) return;
-  assert(!watcher.ready, `watch ${id} is ready twice`);
+  assert(!watcher.ready, () => `watch ${id} is ready twice`);
   watcher.ready = true;
   if (watcher.behind) watching.due.add(watcher);
 }
@@ -70,7 +70,7 @@ export function watchClosed({ watching }: Context, id: WatchId): void {
 /** Sends a message; the next one waits until it has left. */
 export function sendNews(context: Context, watcher: Watcher, revision: Revision, news: WatchNews): void {
   const { id } = watcher;
-  assert(watcher.ready, `watch ${id} is sent to while a message is under way`);
+  assert(watcher.ready, () => `watch ${id} is sent to while a message is under way`);
   context.out.push({ type: 'watchNews', id, header: headerAt(context, revision), news });
   watcher.ready = false;
   watcher.sentAt = context.time.nowMs;

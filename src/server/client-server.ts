@@ -62,6 +62,7 @@ export function createClientServer(
     TransferLeadership: handler,
     ForceRelease: handler,
     ChangeLimits: handler,
+    ChangeMembers: handler,
     GetStateHash: handler,
   });
   const health = new HealthImplementation({ [ALWAYS]: 'SERVING' });

@@ -75,7 +75,7 @@ function handle(
   const id = context.calls.open(principal, timeoutMs, call, (header, result) => {
     // Runs inside the replica's turn. A wrong answer is a defect and ends the node; one that cannot be sent does not.
     if (result.type === 'answer') {
-      assert(result.answer.type === call.type, `a call of ${call.type} was answered by ${result.answer.type}`);
+      assert(result.answer.type === call.type, () => `a call of ${call.type} was answered by ${result.answer.type}`);
     }
     guarded(() => {
       respondWith(context, header, result, respond);

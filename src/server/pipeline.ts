@@ -123,7 +123,7 @@ export class Pipelines {
     const parsed = parseRequest(request, this.#context.limits);
     if ('faults' in parsed) return failure('INVALID_REQUEST', parsed.faults.join('; '));
     const { ok } = parsed;
-    assert(ok.type === request.type, `a ${request.type} was read as a ${ok.type}`);
+    assert(ok.type === request.type, () => `a ${request.type} was read as a ${ok.type}`);
     if (ok.type !== 'acquire') return ok;
     return { ...ok, requestId: ok.requestId ?? (randomUUID() as RequestId) };
   }
@@ -145,7 +145,7 @@ function outcomeOf(type: string, result: CallResult): OperationOutcome {
   switch (result.type) {
     case 'answer': {
       const { answer } = result;
-      assert(answer.type === type, `a call of ${type} was answered by ${answer.type}`);
+      assert(answer.type === type, () => `a call of ${type} was answered by ${answer.type}`);
       return { type: 'answer', answer: answer as Extract<OperationOutcome, { readonly type: 'answer' }>['answer'] };
     }
     case 'failure':

@@ -3,7 +3,6 @@
  * last rename the directory is `new`, has promised nothing, and what is half built in it is thrown away (S2.3).
  */
 import { ZERO_DIGEST } from '../base/digest.js';
-import type { DirectoryId } from '../base/ids.js';
 import { ZERO_REVISION } from '../base/revision.js';
 import type { Member } from '../raft/types.js';
 import type { Genesis } from '../replica/types.js';
@@ -21,24 +20,20 @@ import { DirectoryRefused } from './refused.js';
 
 const FIRST_WRITE = 1;
 const FIRST_PREFIX = 1;
-const NOT_LISTED = 'The cluster formed without this node: have it added as a new member';
 
 /**
- * Accepts `genesis` for the prepared directory with the id `directory`. Durable when it resolves; the directory can
- * then be opened. Throws {@link DirectoryRefused} unless the record lists it, and it is `new` and has that id.
+ * Accepts `genesis` for the prepared directory of `self`, which the record need not list: a member may have been added
+ * later, and whether this one was, forming has judged. Durable when it resolves; the directory can then be opened.
+ * Throws {@link DirectoryRefused} unless it is `new` and has that id.
  */
 export async function storeGenesis(
   path: string,
   genesis: Genesis,
-  directory: DirectoryId,
+  self: Member,
   { files, databases }: Pick<StoragePorts, 'files' | 'databases'> = nodeStorage,
 ): Promise<void> {
   const { cluster, incarnation } = genesis;
-  const self = genesis.members.find((member) => member.directory === directory);
-  if (self === undefined) {
-    throw new DirectoryRefused(path, `is directory ${directory}, which the Genesis record does not list`, NOT_LISTED);
-  }
-  const { node } = self;
+  const { node, directory } = self;
   await checkNew(path, cluster, self, files);
   const database = join(path, DATABASE);
   await files.remove(database);
@@ -76,7 +71,7 @@ async function checkNew(path: string, cluster: string, { node, directory }: Memb
 
 async function writeFirstState(databases: Databases, location: string, genesis: Genesis): Promise<void> {
   const { incarnation, history, startTerm } = genesis;
-  const configuration = { voters: genesis.members, outgoing: [], learners: [] };
+  const configuration = { voters: genesis.members, outgoing: [], learners: [], addresses: [] };
   const meta = {
     prefix: FIRST_PREFIX,
     snapshot: { index: history.start, term: startTerm, configuration, configurationIndex: history.start },

@@ -67,7 +67,7 @@ export class LogIndex {
 
   /** Adds a block at the end; it takes the place of an empty one that begins there. */
   append(block: BlockContents): void {
-    assert(block.first === this.last.index + 1, `block ${block.first} does not follow entry ${this.last.index}`);
+    assert(block.first === this.last.index + 1, () => `block ${block.first} does not follow entry ${this.last.index}`);
     if (this.#blocks.at(-1)?.first === block.first) this.#blocks.pop();
     this.#blocks.push({ first: block.first, terms: [...block.terms], chains: [...block.chains] });
   }
@@ -99,6 +99,9 @@ function lastOf(block: Block): number {
 function positionIn(block: Block, index: number): ChainPosition {
   const term = block.terms[index - block.first];
   const chain = block.chains[index - block.first];
-  assert(term !== undefined && chain !== undefined, `entry ${index} is not in the block that begins at ${block.first}`);
+  assert(
+    term !== undefined && chain !== undefined,
+    () => `entry ${index} is not in the block that begins at ${block.first}`,
+  );
   return { index, term, chain };
 }

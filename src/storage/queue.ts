@@ -93,10 +93,10 @@ export class WriteQueue {
         return;
       }
       case 'cut':
-        if (await performCut(disk, job.cut))
-          this.#report((listener) => {
-            listener.cutWritten(job.cut.snapshot.index);
-          });
+        await performCut(disk, job.cut);
+        this.#report((listener) => {
+          listener.cutWritten(job.cut.snapshot.index);
+        });
         return;
       case 'stage': {
         const left = await performStage(disk, job.chunk);

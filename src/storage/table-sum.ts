@@ -19,15 +19,19 @@ export class TableSum {
 
   /** A record was added, or took the place of the one under its key. */
   put(key: Uint8Array, value: Uint8Array): void {
-    this.remove(key);
+    const name = nameOf(key);
+    this.#drop(name);
     const digest = recordDigest(key, value);
-    this.#digests.set(nameOf(key), digest);
+    this.#digests.set(name, digest);
     this.#sum = addDigest(this.#sum, digest);
   }
 
   /** The record under this key was removed, if there was one. */
   remove(key: Uint8Array): void {
-    const name = nameOf(key);
+    this.#drop(nameOf(key));
+  }
+
+  #drop(name: string): void {
     const digest = this.#digests.get(name);
     if (digest === undefined) return;
     this.#digests.delete(name);

@@ -48,7 +48,7 @@ export async function performLogWrite(disk: DiskState, write: MergedWrite): Prom
     const stays = disk.log.at(from - 1);
     assert(
       stays !== undefined && from > disk.table.snapshot.index,
-      `a cut from ${from} reaches below what was applied`,
+      () => `a cut from ${from} reaches below what was applied`,
     );
     await disk.mark.lower(markAt(disk, stays));
     operations.push(...disk.log.cut(from).map(deleteBlock));
@@ -63,8 +63,8 @@ function appendBlock(disk: DiskState, entries: readonly Entry[]): Operation {
   const first = index + 1;
   const terms = entries.map((entry) => entry.term);
   for (const [i, entry] of entries.entries()) {
-    assert(entry.index === first + i, `entry ${entry.index} was given where ${first + i} belongs`);
-    assert(entry.term >= (terms[i - 1] ?? term), `entry ${entry.index} has a lower term than the one before it`);
+    assert(entry.index === first + i, () => `entry ${entry.index} was given where ${first + i} belongs`);
+    assert(entry.term >= (terms[i - 1] ?? term), () => `entry ${entry.index} has a lower term than the one before it`);
   }
   const { value, chains } = encodeBlock(first, chain, entries);
   disk.log.append({ first, terms, chains });
@@ -74,9 +74,12 @@ function appendBlock(disk: DiskState, entries: readonly Entry[]): Operation {
 /** The part of a batch that puts the staged table in force and drops the log. */
 async function switchTable(disk: DiskState, meta: SnapshotMeta): Promise<readonly Operation[]> {
   const staged = checkStaged(disk.staging, meta);
-  assert(meta.index >= disk.table.snapshot.index, `snapshot ${meta.index} lies below cut ${disk.table.snapshot.index}`);
+  assert(
+    meta.index >= disk.table.snapshot.index,
+    () => `snapshot ${meta.index} lies below cut ${disk.table.snapshot.index}`,
+  );
   const stays = disk.log.at(Math.min(meta.index, disk.log.last.index));
-  assert(stays !== undefined, `snapshot ${meta.index} lies below the log's anchor ${disk.log.anchor.index}`);
+  assert(stays !== undefined, () => `snapshot ${meta.index} lies below the log's anchor ${disk.log.anchor.index}`);
   await disk.mark.lower(markAt(disk, stays));
   const { incarnation, history } = disk.genesis;
   const anchor = chainStart(disk.genesis, meta.index, meta.term);

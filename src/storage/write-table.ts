@@ -33,15 +33,18 @@ export function encodeCut({ meta, changes, keepFrom }: Cut): EncodedCut {
   return { snapshot: meta, summary, put: put.map(encodeStateRecord), remove: remove.map(recordKey), keepFrom };
 }
 
-/** Writes a cut. False when it is older than the table, which an installed snapshot has replaced meanwhile: it is dropped. */
-export async function performCut(disk: DiskState, cut: EncodedCut): Promise<boolean> {
+/** Writes a cut. It was handed over before a snapshot that replaces what it is of, and so it is written before (S4.2). */
+export async function performCut(disk: DiskState, cut: EncodedCut): Promise<void> {
   const { snapshot, summary } = cut;
-  const { prefix, sum } = disk.table;
-  if (snapshot.index < disk.table.snapshot.index) return false;
+  const { prefix, sum, snapshot: newest } = disk.table;
+  assert(
+    snapshot.index >= newest.index,
+    () => `a cut at ${snapshot.index} comes behind the table at ${newest.index} (S4.2)`,
+  );
   const { last } = disk.log;
   assert(
     snapshot.index <= last.index,
-    `a cut at ${snapshot.index} overtook the log, which ends at ${last.index} (S2.4)`,
+    () => `a cut at ${snapshot.index} overtook the log, which ends at ${last.index} (S2.4)`,
   );
   const operations: Operation[] = [];
   const keyOf = tableKeys(prefix);
@@ -62,7 +65,6 @@ export async function performCut(disk: DiskState, cut: EncodedCut): Promise<bool
   operations.push({ type: 'put', key: metaKey(prefix), value: encodeCutMeta(meta) });
   disk.table = { prefix, sum, snapshot };
   await commit(disk, operations);
-  return true;
 }
 
 /** Writes a chunk under the staging prefix. The first one of a transfer begins a new prefix; returns the one it leaves. */

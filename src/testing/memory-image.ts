@@ -53,7 +53,7 @@ export interface MemoryImage {
 export function newImage(genesis: Genesis): MemoryImage {
   const { history, startTerm, members, limits, holdMs } = genesis;
   const position = { index: history.start, term: startTerm };
-  const configuration = { voters: members, outgoing: [], learners: [] };
+  const configuration = { voters: members, outgoing: [], learners: [], addresses: [] };
   return {
     genesis,
     hard: { term: startTerm, vote: undefined },
@@ -186,7 +186,9 @@ function switchTable(image: MemoryImage, meta: SnapshotMeta): void {
 
 function applyCut(image: MemoryImage, { meta, changes, keepFrom }: Cut): void {
   const { table } = image;
-  if (meta.index < table.snapshot.index) return;
+  if (meta.index < table.snapshot.index) {
+    throw new Error(`a cut at ${meta.index} comes behind the table at ${table.snapshot.index}`);
+  }
   for (const key of changes.remove) removeRecord(table, key);
   for (const record of changes.put) putRecord(table, record);
   table.snapshot = meta;

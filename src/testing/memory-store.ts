@@ -233,9 +233,7 @@ export class MemoryStore implements Store {
         this.#listener?.written(batch.write.seq);
         return;
       case 'cut':
-        // An older cut than the table in force was dropped.
-        if (batch.cut.meta.index === this.#disk.image.table.snapshot.index)
-          this.#listener?.cutWritten(batch.cut.meta.index);
+        this.#listener?.cutWritten(batch.cut.meta.index);
         return;
       case 'stage':
         this.#listener?.staged(batch.chunk.request, batch.chunk.sequence);

@@ -1,7 +1,8 @@
 /** The asking side of forming: one call, on a connection of its own that is closed afterwards. */
 import * as grpc from '@grpc/grpc-js';
 import type { NodeId } from '../base/ids.js';
-import type { FormRequest, FormResponse, MemberAddress } from '../replica/types.js';
+import type { MemberAddress } from '../raft/types.js';
+import type { FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
 import { decodeFormResponse, encodeFormRequest } from '../wire/hello.js';
 import { asBuffer, identity, messageOf, PATHS } from './channel.js';
 import { Connection } from './connection.js';
@@ -11,11 +12,14 @@ export class AskFailed extends Error {
   override readonly name = 'AskFailed';
   readonly node: NodeId;
   readonly kind: 'unreachable' | 'timedOut' | 'refused' | 'closed';
+  /** The message without whom it is about. */
+  readonly detail: string;
 
   constructor(peer: MemberAddress, kind: AskFailed['kind'], detail: string) {
     super(`node ${peer.node} at ${peer.peerAddress}: ${detail}`);
     this.node = peer.node;
     this.kind = kind;
+    this.detail = detail;
   }
 }
 
@@ -25,6 +29,23 @@ export interface Ask {
   readonly answer: Promise<FormResponse>;
   /** Ends it: rejects as `closed`. */
   cancel(): void;
+}
+
+/** The question who somebody is, asked by a member as which `self` runs. Offers nothing. */
+export function identityRequest(self: Hello, unixMs: number): FormRequest {
+  return {
+    hello: self,
+    initialMembersDigest: '',
+    unixUs: unixMs * 1_000,
+    stateDigest: '',
+    genesis: undefined,
+    listedDirectory: '',
+  };
+}
+
+/** What an answer says of who gave it. */
+export function identityOf({ hello: { cluster, incarnation, node, directory } }: FormResponse): Identity {
+  return { type: 'answered', cluster, incarnation, node, directory };
 }
 
 /** Asks `peer`; gives up after `timeoutMs`, the connect included. */
@@ -65,7 +86,9 @@ export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number
 
 function failureOf(peer: MemberAddress, error: grpc.ServiceError, timeoutMs: number): AskFailed {
   const { code, details } = error;
-  if (code === grpc.status.UNAVAILABLE) return new AskFailed(peer, 'unreachable', `unreachable: ${details}`);
+  // Of what grpc-js writes around it, the system's name of the error is what tells.
+  if (code === grpc.status.UNAVAILABLE)
+    return new AskFailed(peer, 'unreachable', /\bE[A-Z_]{3,}\b/.exec(details)?.[0] ?? details);
   if (code === grpc.status.DEADLINE_EXCEEDED)
     return new AskFailed(peer, 'timedOut', `no answer within ${timeoutMs} ms`);
   if (code === grpc.status.CANCELLED) return new AskFailed(peer, 'closed', 'the question was given up');

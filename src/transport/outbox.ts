@@ -44,7 +44,7 @@ export class Outbox {
   push(part: Uint8Array): boolean {
     assert(
       part.byteLength <= MAX_FRAME_BYTES,
-      `a message between nodes has ${part.byteLength} bytes, at most ${MAX_FRAME_BYTES} fit a frame`,
+      () => `a message between nodes has ${part.byteLength} bytes, at most ${MAX_FRAME_BYTES} fit a frame`,
     );
     if (this.#parts.length >= this.#limits.count || this.#bytes + part.byteLength > this.#limits.bytes) return false;
     this.#parts.push(part);

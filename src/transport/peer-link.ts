@@ -4,7 +4,6 @@
  * whose hello is never answered is ended by a watchdog, which closes the client and builds another.
  */
 import * as grpc from '@grpc/grpc-js';
-import type { MemberAddress } from '../replica/types.js';
 import type { ClientStream, LaneKind } from './channel.js';
 import { asBuffer, CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, identity, faultOf, PATHS } from './channel.js';
 import { Connection } from './connection.js';
@@ -26,13 +25,17 @@ export type LinkPhase =
   | { readonly type: 'backoff'; readonly failures: number }
   | { readonly type: 'closed' };
 
-/** What moves a link: `stuck` is the watchdog, `retry` the end of the pause, `wake` a sign of life from the peer. */
-export type LinkSignal = 'start' | 'accepted' | 'ended' | 'stuck' | 'retry' | 'wake' | 'close';
+/**
+ * What moves a link: `stuck` is the watchdog, `retry` the end of the pause, `wake` a sign of life from the peer, `rest`
+ * the order to leave it until the next `start`.
+ */
+export type LinkSignal = 'start' | 'rest' | 'accepted' | 'ended' | 'stuck' | 'retry' | 'wake' | 'close';
 
 /** The one transition function of a link; the same object comes back when the signal changes nothing. */
 export function transition(phase: LinkPhase, signal: LinkSignal): LinkPhase {
   if (phase.type === 'closed') return phase;
   if (signal === 'close') return { type: 'closed' };
+  if (signal === 'rest') return phase.type === 'idle' ? phase : { type: 'idle' };
   switch (phase.type) {
     case 'idle':
       return signal === 'start' ? { type: 'connecting', failures: 0 } : phase;
@@ -55,6 +58,8 @@ export function backoffMs(failures: number): number {
 
 /** What a link needs of its owner. Both frame functions throw to end the stream: the bytes are wrong, or the peer is. */
 export interface LinkOwner {
+  /** Where the peer is now, `host:port`; asked at every dial. */
+  address(): string;
   /** The first frame of every stream. */
   hello(): Uint8Array;
   /** The first frame of the answer: checks who answered. */
@@ -78,7 +83,6 @@ interface Dial {
 
 /** See the head of this file. */
 export class PeerLink {
-  readonly #peer: MemberAddress;
   readonly #kind: LaneKind;
   readonly #owner: LinkOwner;
   readonly #outbox: Outbox;
@@ -87,8 +91,7 @@ export class PeerLink {
   #timer: NodeJS.Timeout | undefined;
   #dropped = false;
 
-  constructor(peer: MemberAddress, kind: LaneKind, limits: OutboxLimits, owner: LinkOwner) {
-    this.#peer = peer;
+  constructor(kind: LaneKind, limits: OutboxLimits, owner: LinkOwner) {
     this.#kind = kind;
     this.#owner = owner;
     this.#outbox = new Outbox(limits);
@@ -102,6 +105,11 @@ export class PeerLink {
   /** Begins to dial. */
   start(): void {
     this.#signal('start');
+  }
+
+  /** Leaves the stream, and with it what is under way, and dials no more until the next start. */
+  rest(): void {
+    this.#signal('rest');
   }
 
   /** The peer has just dialled us: no need to wait any longer before dialling it. */
@@ -178,7 +186,7 @@ export class PeerLink {
     const dial = this.#dial;
     this.#dial = undefined;
     if (dial !== undefined) hangUp(dial);
-    if (dial === undefined && !wasOpen && this.#phase.type !== 'closed') return;
+    if (dial === undefined && this.#phase.type === 'connecting') return;
     const waiting = this.#dropped || !this.#outbox.empty;
     this.#outbox.detach();
     this.#dropped = false;
@@ -186,7 +194,7 @@ export class PeerLink {
   }
 
   #connect(): void {
-    const connection = new Connection(this.#peer.peerAddress);
+    const connection = new Connection(this.#owner.address());
     const stream = connection.client.makeBidiStreamRequest(PATHS[this.#kind], identity, identity);
     const dial = { connection, stream };
     this.#dial = dial;

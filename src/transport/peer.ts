@@ -1,7 +1,9 @@
 /** Everything that goes out to one peer: its three lanes, and what they report. */
 import { MAX_HELD_CALLS, MAX_INFLIGHT_BYTES } from '../base/limits.js';
+import { assert } from '../base/assert.js';
+import type { NodeId } from '../base/ids.js';
 import type { Message } from '../raft/types.js';
-import type { CallId, Effect, Event, Hello, MemberAddress } from '../replica/types.js';
+import type { CallId, Effect, Event, Hello } from '../replica/types.js';
 import { decodeForwardedResult, encodeForwardedCall } from '../wire/forward.js';
 import { decodeHello, encodeHello } from '../wire/hello.js';
 import { encodeMessage } from '../wire/message.js';
@@ -9,6 +11,7 @@ import { decodeFrame, helloFrame, numberFrame, partFrame } from '../wire/peer-fr
 import type { LaneKind, Log } from './channel.js';
 import { ForwardIds } from './forward-ids.js';
 import { helloFault } from './greeting.js';
+import { takeMessages } from './message-stream.js';
 import type { OutboxLimits } from './outbox.js';
 import type { LinkOwner } from './peer-link.js';
 import { PeerLink } from './peer-link.js';
@@ -22,29 +25,45 @@ const LIMITS: Readonly<Record<LaneKind, OutboxLimits>> = {
 
 type Forward = Extract<Effect, { readonly type: 'forward' }>;
 
-/** See the head of this file. */
+/** See the head of this file. Stays the same for as long as the process runs, wherever the node is and whether it is listed. */
 export class Peer {
-  readonly address: MemberAddress;
+  readonly #self: Hello;
+  readonly #node: NodeId;
   readonly #emit: (event: Event) => void;
   readonly #log: Log;
   readonly #lanes: Readonly<Record<LaneKind, PeerLink>>;
-  #self: Hello | undefined;
-  #forwarded: ForwardIds | undefined;
+  readonly #forwarded: ForwardIds;
+  #address: string | undefined;
+  /** Who answered on the control lane. */
+  #other: Hello | undefined;
   /** Why this peer cannot be spoken with, as logged already: the same reason is not logged with every dial. */
   #reported: string | undefined;
 
-  constructor(address: MemberAddress, emit: (event: Event) => void, log: Log) {
-    this.address = address;
+  constructor(self: Hello, node: NodeId, emit: (event: Event) => void, log: Log) {
+    this.#self = self;
+    this.#node = node;
+    this.#forwarded = new ForwardIds(self.boot);
     this.#emit = emit;
     this.#log = log;
     this.#lanes = { control: this.#link('control'), append: this.#link('append'), forward: this.#link('forward') };
   }
 
-  /** Begins to dial, under this name. */
-  start(self: Hello): void {
-    this.#self = self;
-    this.#forwarded = new ForwardIds(self.boot);
-    for (const lane of Object.values(this.#lanes)) lane.start();
+  /** Where the peer is, `host:port`; undefined while it is not dialled. */
+  get address(): string | undefined {
+    return this.#address;
+  }
+
+  /** Whether votes, heartbeats and answers reach it over a stream of this node. */
+  get connected(): boolean {
+    return this.#lanes.control.phase === 'open';
+  }
+
+  /** Dials the peer at this address from now on; undefined ends that. What is under way elsewhere is reported as lost. */
+  moveTo(address: string | undefined): void {
+    if (address === this.#address) return;
+    this.#address = address;
+    for (const lane of Object.values(this.#lanes)) lane.rest();
+    if (address !== undefined) for (const lane of Object.values(this.#lanes)) lane.start();
   }
 
   /** The peer has dialled this node: what waits to dial it again does so at once. */
@@ -59,18 +78,17 @@ export class Peer {
 
   /** Queues a client's call; false when there is no room. */
   forward({ id: of, term, principal, timeoutMs, holdMs, call }: Forward): boolean {
-    const id = this.#forwarded?.issue(of);
-    if (id === undefined) return false;
+    const id = this.#forwarded.issue(of);
     const sent = this.#lanes.forward.send(
       partFrame(encodeForwardedCall({ id, term, principal, timeoutMs, holdMs, call })),
     );
-    if (!sent) this.#forwarded?.take(of);
+    if (!sent) this.#forwarded.take(of);
     return sent;
   }
 
   /** Tells the peer that a call's client has gone. */
   forwardCancel(call: CallId): void {
-    const id = this.#forwarded?.take(call);
+    const id = this.#forwarded.take(call);
     if (id !== undefined) this.#lanes.forward.send(numberFrame(id));
   }
 
@@ -80,28 +98,39 @@ export class Peer {
   }
 
   #link(kind: LaneKind): PeerLink {
-    const { node } = this.address;
+    const node = this.#node;
     const lost: Event = kind === 'forward' ? { type: 'forwardLost', node } : { type: 'unreachable', node };
     const owner: LinkOwner = {
-      hello: () => helloFrame(encodeHello(this.#hello())),
+      address: () => {
+        assert(this.#address !== undefined, () => `node ${node} is dialled without an address`);
+        return this.#address;
+      },
+      hello: () => helloFrame(encodeHello(this.#self)),
       accepted: (frame) => {
         const { hello } = decodeFrame(frame, 'first answer');
         if (hello === undefined) throw new Error('the first answer carries no hello');
-        const fault = helloFault(this.#hello(), decodeHello(hello), node);
+        const other = decodeHello(hello);
+        const fault = helloFault(this.#self, other, node);
         if (fault !== undefined) throw new Error(fault);
+        if (kind === 'control') this.#other = other;
       },
       frame: (frame) => {
-        // Control and append streams carry nothing back but signs of life.
+        // Append streams carry nothing back but signs of life.
+        if (kind === 'control' && this.#other !== undefined)
+          takeMessages(frame, this.#self.node, this.#other, this.#emit);
         if (kind !== 'forward') return;
         for (const part of decodeFrame(frame, 'forward answer').parts) {
           const { id: number, result } = decodeForwardedResult(part);
-          const id = this.#forwarded?.returned(number);
+          const id = this.#forwarded.returned(number);
           if (id !== undefined) this.#emit({ type: 'forwardResult', from: node, id, result });
         }
       },
       lost: () => {
-        if (kind === 'forward') this.#forwarded?.clear();
-        this.#emit(lost);
+        if (kind === 'forward') this.#forwarded.clear();
+        // Not from within the effect that moves the peer.
+        queueMicrotask(() => {
+          this.#emit(lost);
+        });
       },
       dropped: () => {
         // A forwarded call that found no room was answered then and there.
@@ -110,20 +139,15 @@ export class Peer {
       opened: () => {
         if (kind !== 'control') return;
         this.#reported = undefined;
-        this.#log('info', 'connected to a peer', { peer: node, address: this.address.peerAddress });
+        this.#log('info', 'connected to a peer', { peer: node, address: this.#address ?? '' });
       },
       failed: (reason) => {
         if (reason === this.#reported) return;
         this.#reported = reason;
-        this.#log('warn', 'no connection to a peer', { peer: node, address: this.address.peerAddress, kind, reason });
+        this.#log('warn', 'no connection to a peer', { peer: node, address: this.#address ?? '', kind, reason });
       },
     };
-    return new PeerLink(this.address, kind, LIMITS[kind], owner);
-  }
-
-  #hello(): Hello {
-    if (this.#self === undefined) throw new Error('a lane was started before this node had an incarnation');
-    return this.#self;
+    return new PeerLink(kind, LIMITS[kind], owner);
   }
 }
 

@@ -66,6 +66,11 @@ export class SnapshotSender {
     );
   }
 
+  /** Ends the transfer as failed. */
+  fail(reason: string): void {
+    this.#end(reason);
+  }
+
   /** Ends the transfer. */
   abort(): void {
     this.#aborted = true;

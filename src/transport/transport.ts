@@ -8,16 +8,17 @@
 import { assert } from '../base/assert.js';
 import { failure } from '../base/errors.js';
 import type { NodeId } from '../base/ids.js';
-import type { Member } from '../raft/types.js';
+import type { Member, MemberAddress, Message } from '../raft/types.js';
 import type { PeerEffect, PeerPort, SnapshotReader } from '../replica/ports.js';
-import type { Event, FormRequest, FormResponse, Hello, MemberAddress } from '../replica/types.js';
+import type { Event, FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
 import { placeOf } from './address.js';
 import type { Log } from './channel.js';
+import { messageOf } from './channel.js';
 import type { Ask } from './forming.js';
-import { ask, AskFailed } from './forming.js';
+import { ask, AskFailed, identityOf, identityRequest } from './forming.js';
 import { ForwardedStream } from './forwarded-stream.js';
 import type { Incoming, StreamHandler } from './incoming.js';
-import { messageStream } from './message-stream.js';
+import { isAnswer, MessageStream } from './message-stream.js';
 import { Peer } from './peer.js';
 import { PeerServer } from './peer-server.js';
 import type { Probe } from './probe.js';
@@ -25,12 +26,13 @@ import { probe } from './probe.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender } from './snapshot-sender.js';
 
+/** How long a process gets to say who it is, in milliseconds. */
+const IDENTIFY_TIMEOUT_MS = 2_000;
+
 /** What a transport is made of. */
 export interface TransportOptions {
   /** This node. */
   readonly node: NodeId;
-  /** The other members and where they listen; this node's own entry is passed over. */
-  readonly peers: readonly MemberAddress[];
   /** `host:port` of this node's peer listener. */
   readonly bind: string;
   /** Takes every event, in order. Never called from within `perform`. */
@@ -46,9 +48,9 @@ export interface TransportOptions {
 export interface Transport extends PeerPort {
   /** Listens; resolves to the port. Rejects with an Error that names the address, for one in use with the next step. */
   listen(): Promise<number>;
-  /** Asks a member while forming; needs no incarnation. Rejects with {@link AskFailed}. */
-  ask(node: NodeId, request: FormRequest, timeoutMs: number): Promise<FormResponse>;
-  /** The history has begun: dials the peers and admits their streams. Called once, with an incarnation. */
+  /** Asks a process who it is and what it has; needs no incarnation. Rejects with {@link AskFailed}. */
+  ask(peer: MemberAddress, request: FormRequest, timeoutMs: number): Promise<FormResponse>;
+  /** The history has begun: admits the streams of its nodes, and may be told of `peers`. Called once, with an incarnation. */
   activate(hello: Hello): void;
   /** The chunk that an event `chunk` brought is durable: its sender may go on. Called for every `staged` of the store. */
   chunkStaged(request: number, sequence: number): void;
@@ -65,6 +67,8 @@ class GrpcTransport implements Transport {
   readonly #options: TransportOptions;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #server: PeerServer;
+  /** The control streams of other nodes: the way back for answers to those that are not reached otherwise. */
+  readonly #callers = new Map<NodeId, MessageStream>();
   readonly #forwarded = new Map<NodeId, ForwardedStream>();
   readonly #receivers = new Map<NodeId, SnapshotReceiver>();
   /** The transfer under way to each follower … */
@@ -84,10 +88,6 @@ class GrpcTransport implements Transport {
       if (!this.#closing) options.listener(event);
     };
     placeOf(options.bind);
-    for (const address of options.peers) {
-      placeOf(address.peerAddress);
-      if (address.node !== options.node) this.#peers.set(address.node, new Peer(address, this.#emit, options.log));
-    }
     this.#server = new PeerServer({
       bind: options.bind,
       admitted: (incoming, hello) => this.#admitted(incoming, hello),
@@ -100,11 +100,9 @@ class GrpcTransport implements Transport {
     return this.#server.listen();
   }
 
-  async ask(node: NodeId, request: FormRequest, timeoutMs: number): Promise<FormResponse> {
-    const address = this.#peers.get(node)?.address;
-    assert(address !== undefined, `node ${node} is asked while forming but is no configured member`);
-    if (this.#closing) throw new AskFailed(address, 'closed', 'this node is stopping');
-    const question = ask(address, request, timeoutMs);
+  async ask(peer: MemberAddress, request: FormRequest, timeoutMs: number): Promise<FormResponse> {
+    if (this.#closing) throw new AskFailed(peer, 'closed', 'this node is stopping');
+    const question = ask(peer, request, timeoutMs);
     this.#asks.add(question);
     try {
       return await question.answer;
@@ -117,19 +115,19 @@ class GrpcTransport implements Transport {
     assert(this.#self === undefined, 'the transport is activated twice');
     assert(
       hello.incarnation !== '' && hello.node === this.#options.node,
-      `the transport of ${this.#options.node} is activated as ${hello.node} of incarnation "${hello.incarnation}"`,
+      () =>
+        `the transport of ${this.#options.node} is activated as ${hello.node} of incarnation "${hello.incarnation}"`,
     );
     if (this.#closing) return;
     this.#self = hello;
     this.#server.activate(hello);
-    for (const peer of this.#peers.values()) peer.start(hello);
   }
 
   perform(effect: PeerEffect): void {
     if (this.#closing) return;
     switch (effect.type) {
       case 'send':
-        this.#peers.get(effect.message.to.node)?.send(effect.message);
+        this.#send(effect.message);
         return;
       case 'forward':
         this.#forward(effect);
@@ -142,6 +140,12 @@ class GrpcTransport implements Transport {
         return;
       case 'probe':
         this.#probe(effect.node);
+        return;
+      case 'peers':
+        this.#dial(effect.peers);
+        return;
+      case 'identify':
+        this.#identify({ node: effect.node, peerAddress: effect.peerAddress });
         return;
       case 'sendSnapshot':
         this.#sendSnapshot(effect.to, effect.term, effect.request);
@@ -189,8 +193,13 @@ class GrpcTransport implements Transport {
     this.#peers.get(hello.node)?.wake();
     switch (incoming.kind) {
       case 'control':
-      case 'append':
-        return messageStream(this.#options.node, hello, this.#emit);
+      case 'append': {
+        const stream = new MessageStream(this.#options.node, incoming, hello, this.#emit, (ended) => {
+          if (this.#callers.get(ended.node) === ended) this.#callers.delete(ended.node);
+        });
+        if (incoming.kind === 'control') this.#callers.set(hello.node, stream);
+        return stream;
+      }
       case 'forward': {
         const stream = new ForwardedStream(incoming, hello, this.#emit, (ended) => {
           if (this.#forwarded.get(ended.node) === ended) this.#forwarded.delete(ended.node);
@@ -208,19 +217,57 @@ class GrpcTransport implements Transport {
     }
   }
 
+  /** The nodes to hold streams with from now on. */
+  #dial(peers: readonly MemberAddress[]): void {
+    const self = this.#self;
+    assert(self !== undefined, 'a node without a history dials others');
+    const addresses = new Map(peers.map(({ node, peerAddress }) => [node, peerAddress]));
+    for (const node of addresses.keys())
+      if (!this.#peers.has(node)) this.#peers.set(node, new Peer(self, node, this.#emit, this.#options.log));
+    for (const [node, peer] of this.#peers) {
+      const address = addresses.get(node);
+      if (address !== peer.address) this.#senders.get(node)?.fail('the node is listed there no more');
+      peer.moveTo(address);
+    }
+  }
+
+  #send(message: Message): void {
+    const { node } = message.to;
+    const peer = this.#peers.get(node);
+    const caller = peer?.connected !== true && isAnswer(message) ? this.#callers.get(node) : undefined;
+    if (caller === undefined) peer?.send(message);
+    else caller.answer(message);
+  }
+
   #forward(effect: Extract<PeerEffect, { readonly type: 'forward' }>): void {
     const { to, id } = effect;
     const peer = this.#peers.get(to);
     if (peer?.forward(effect) === true) return;
     const fault =
-      peer === undefined
-        ? failure('NO_LEADER', `node ${to} leads, but this node's configuration has no peer address for it: add it`)
+      peer?.address === undefined
+        ? failure('NO_LEADER', `node ${to} leads, and this node does not know yet where it is`)
         : failure('OVERLOADED', `too many calls wait to be forwarded to node ${to}`);
     this.#report({ type: 'forwardResult', from: to, id, result: { type: 'failure', failure: fault } });
   }
 
+  #identify(address: MemberAddress): void {
+    const self = this.#self;
+    assert(self !== undefined, 'a node without a history asks who somebody is');
+    const report = (outcome: Identity): void => {
+      this.#emit({ type: 'identified', ...address, outcome });
+    };
+    this.ask(address, identityRequest(self, Date.now()), IDENTIFY_TIMEOUT_MS).then(
+      (response) => {
+        report(identityOf(response));
+      },
+      (error: unknown) => {
+        report({ type: 'failed', reason: error instanceof AskFailed ? error.detail : messageOf(error) });
+      },
+    );
+  }
+
   #probe(node: NodeId): void {
-    const address = this.#peers.get(node)?.address.peerAddress;
+    const address = this.#peers.get(node)?.address;
     if (address === undefined) {
       this.#report({ type: 'probed', node, outcome: 'other' });
       return;
@@ -235,7 +282,7 @@ class GrpcTransport implements Transport {
   #sendSnapshot(to: Member, term: number, request: number): void {
     this.#abortSnapshot(to.node);
     const self = this.#self;
-    const address = this.#peers.get(to.node)?.address.peerAddress;
+    const address = this.#peers.get(to.node)?.address;
     if (self === undefined || address === undefined) {
       this.#report({ type: 'snapshotSent', to, index: 0, ok: false });
       return;

@@ -1,8 +1,9 @@
 /** Commands of the state machine ↔ the payload of a log entry (`record.proto`, Command). */
 import { unreachable } from '../base/assert.js';
 import type { Command, LeaseKey, Passing, Stamped } from '../lease/commands.js';
-import type { CommandCodec } from '../replica/ports.js';
+import type { EntryCodec } from '../replica/ports.js';
 import { acquireBytes, releaseBytes } from './command-bytes.js';
+import { encodeConfiguration } from './configuration.js';
 import { CorruptBytes } from './corrupt.js';
 import {
   checkFormat,
@@ -131,8 +132,8 @@ export function decodeCommand(bytes: Uint8Array): Command {
   }
 }
 
-/** Both directions, for the replica. */
-export const commandCodec: CommandCodec = { encode: encodeCommand, decode: decodeCommand };
+/** What the replica needs of entries. */
+export const entryCodec: EntryCodec = { encode: encodeCommand, decode: decodeCommand, encodeConfiguration };
 
 function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release' }>): Fields {
   switch (command.type) {

@@ -1,6 +1,6 @@
 /** Members, configurations and positions of snapshots ↔ their messages. */
-import type { Configuration, Member, SnapshotMeta } from '../raft/types.js';
-import { checkFormat, directoryId, integer, nodeId, part, parts } from './fields.js';
+import type { Configuration, Member, MemberAddress, SnapshotMeta } from '../raft/types.js';
+import { checkFormat, directoryId, integer, name, nodeId, part, parts, wellFormed } from './fields.js';
 import { uint64 } from './numbers.js';
 import { decodeFields, encodeFields, FORMAT, messageType } from './proto.js';
 import type { Fields } from './proto.js';
@@ -24,6 +24,7 @@ export function configurationFields(configuration: Configuration): Fields {
     voters: configuration.voters.map(memberFields),
     outgoing: configuration.outgoing.map(memberFields),
     learners: configuration.learners.map(memberFields),
+    addresses: configuration.addresses.map(addressFields),
   };
 }
 
@@ -35,6 +36,7 @@ export function readConfiguration(fields: Fields): Configuration {
     voters: parts(fields, 'voters', what).map((member) => readMember(member, what)),
     outgoing: parts(fields, 'outgoing', what).map((member) => readMember(member, what)),
     learners: parts(fields, 'learners', what).map((member) => readMember(member, what)),
+    addresses: parts(fields, 'addresses', what).map((address) => readAddress(address, what)),
   };
 }
 
@@ -46,6 +48,14 @@ export function memberFields(member: Member): Fields {
 /** The pair, from a part of another message. */
 export function readMember(fields: Fields, what: string): Member {
   return { node: nodeId(fields, 'nodeId', what), directory: directoryId(fields, 'directoryId', what) };
+}
+
+function addressFields({ node, peerAddress }: MemberAddress): Fields {
+  return { nodeId: node, peerAddress: wellFormed(peerAddress, 'peerAddress') };
+}
+
+function readAddress(fields: Fields, what: string): MemberAddress {
+  return { node: nodeId(fields, 'nodeId', what), peerAddress: name(fields, 'peerAddress', what) };
 }
 
 /** What a snapshot stands for, as a part of another message. */

@@ -15,7 +15,7 @@ export const ENTRY_KINDS: Names<EntryKind> = ['noop', 'command', 'configuration'
 export function entriesFields(entries: readonly Entry[]): readonly Fields[] {
   const first = entries[0]?.index ?? 0;
   return entries.map((entry, at) => {
-    assert(entry.index === first + at, `entry ${entry.index} stands where ${first + at} belongs`);
+    assert(entry.index === first + at, () => `entry ${entry.index} stands where ${first + at} belongs`);
     return { term: uint64(entry.term, 'term'), kind: enumNumber(ENTRY_KINDS, entry.kind), payload: entry.payload };
   });
 }

@@ -10,16 +10,19 @@ const BYTES = 2;
 
 /** At most so many bytes has a varint of a number up to 2^53 − 1. */
 const MAX_VARINT = 8;
-const FIRST_BYTES = 4_096;
+/** Messages share memory in pieces of this size: one of its own for each costs more than the bytes in it. */
+const PIECE_BYTES = 16 * 1024;
 
-/** Writes one message after the other into memory of its own. */
+/** Writes one message after the other. */
 export class FieldWriter {
-  #bytes = new Uint8Array(FIRST_BYTES);
+  #bytes = new Uint8Array(PIECE_BYTES);
+  /** Where the message under way begins. */
+  #start = 0;
   #at = 0;
 
   /** Begins a message; what was written of one that failed is gone. */
   clear(): void {
-    this.#at = 0;
+    this.#at = this.#start;
   }
 
   /** An integer from 0 to 2^53 − 1, which `numbers.ts` has checked. */
@@ -56,16 +59,16 @@ export class FieldWriter {
     this.#reserve(2);
     this.#tag(field, BYTES);
     // Mostly its length will have one byte.
-    return this.#at++;
+    return this.#at++ - this.#start;
   }
 
   /** Ends the message that began at `begun`. */
   end(begun: number): void {
-    const start = begun + 1;
+    this.#reserve(MAX_VARINT);
+    const start = this.#start + begun + 1;
     const end = this.#at;
     const length = end - start;
-    this.#reserve(MAX_VARINT);
-    this.#at = begun;
+    this.#at = start - 1;
     if (length >= 0x80) {
       let more = 0;
       for (let rest = length; rest >= 0x80; rest = Math.floor(rest / 0x80)) more++;
@@ -75,9 +78,11 @@ export class FieldWriter {
     this.#at += length;
   }
 
-  /** The bytes of what was written, as a copy. */
+  /** The bytes of what was written. Nothing else writes into them; the next message begins behind. */
   take(): Uint8Array {
-    return this.#bytes.slice(0, this.#at);
+    const taken = this.#bytes.subarray(this.#start, this.#at);
+    this.#start = this.#at;
+    return taken;
   }
 
   #encoded(field: number, text: Uint8Array): void {
@@ -100,10 +105,11 @@ export class FieldWriter {
   }
 
   #reserve(more: number): void {
-    const needed = this.#at + more;
-    if (needed <= this.#bytes.length) return;
-    const grown = new Uint8Array(Math.max(needed, 2 * this.#bytes.length));
-    grown.set(this.#bytes.subarray(0, this.#at));
-    this.#bytes = grown;
+    if (this.#at + more <= this.#bytes.length) return;
+    const written = this.#bytes.subarray(this.#start, this.#at);
+    this.#bytes = new Uint8Array(Math.max(PIECE_BYTES, 2 * (written.length + more)));
+    this.#bytes.set(written);
+    this.#start = 0;
+    this.#at = written.length;
   }
 }

@@ -189,7 +189,7 @@ export type Names<T extends string> = readonly T[];
 /** The number on the wire. */
 export function enumNumber<T extends string>(names: Names<T>, value: T): number {
   const at = names.indexOf(value);
-  assert(at >= 0, `'${value}' has no number on the wire`);
+  assert(at >= 0, () => `'${value}' has no number on the wire`);
   return at + 1;
 }
 
@@ -203,7 +203,7 @@ export function enumName<T extends string>(names: Names<T>, fields: Fields, fiel
 
 /** `value` if it is well formed: a lone surrogate would come back as another text. A failed assertion otherwise. */
 export function wellFormed(value: string, what: string): string {
-  assert(isClean(value), `${what} is not well-formed text`);
+  assert(isClean(value), () => `${what} is not well-formed text`);
   return value;
 }
 

@@ -45,6 +45,7 @@ export const FORWARDED_METHODS: Names<ForwardableCall['type']> = [
   'transferLeadership',
   'list',
   'changeLimits',
+  'changeMembers',
 ];
 /** In the order of their numbers on the wire. */
 export const FAILURE_OUTCOMES: Names<Outcome> = ['not-done', 'unknown'];

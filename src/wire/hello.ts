@@ -87,6 +87,7 @@ function requestFields(request: FormRequest): Fields {
     unixUs: uint64(request.unixUs, 'unixUs'),
     stateDigest: wellFormed(request.stateDigest, 'stateDigest'),
     genesis: request.genesis === undefined ? undefined : genesisFields(request.genesis),
+    listedDirectoryId: request.listedDirectory,
   };
 }
 
@@ -97,5 +98,7 @@ function readRequest(fields: Fields, what: string): FormRequest {
     unixUs: integer(fields, 'unixUs', what),
     stateDigest: text(fields, 'stateDigest', what),
     genesis: has(fields, 'genesis') ? readGenesis(part(fields, 'genesis', what)) : undefined,
+    listedDirectory:
+      text(fields, 'listedDirectoryId', what) === '' ? '' : directoryId(fields, 'listedDirectoryId', what),
   };
 }

@@ -102,7 +102,7 @@ function bodyOf(message: Message): Fields {
     case 'append':
       assert(
         message.entries[0] === undefined || message.entries[0].index === message.prev.index + 1,
-        `entries after ${message.prev.index} begin at ${message.entries[0]?.index ?? 0}`,
+        () => `entries after ${message.prev.index} begin at ${message.entries[0]?.index ?? 0}`,
       );
       return {
         prev: positionFields(message.prev),

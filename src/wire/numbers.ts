@@ -16,7 +16,7 @@ interface Halves {
 export function uint64(value: number, what: string): number {
   // The message is made only for a wrong number: it would cost more than the bytes of a right one.
   if (!Number.isSafeInteger(value) || value < 0) {
-    assert(false, `${what} is ${value}; it must be an integer from 0 to 2^53 - 1`);
+    assert(false, () => `${what} is ${value}; it must be an integer from 0 to 2^53 - 1`);
   }
   return value;
 }
@@ -24,7 +24,7 @@ export function uint64(value: number, what: string): number {
 /** `value` if it is an integer from 0 to 2^32 − 1; a failed assertion otherwise. */
 export function uint32(value: number, what: string): number {
   if (!Number.isInteger(value) || value < 0 || value > MAX_UINT32) {
-    assert(false, `${what} is ${value}; it must be an integer from 0 to 2^32 - 1`);
+    assert(false, () => `${what} is ${value}; it must be an integer from 0 to 2^32 - 1`);
   }
   return value;
 }

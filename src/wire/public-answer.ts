@@ -117,6 +117,10 @@ export function responseOf({ header: of, answer, version }: PublicResponse): Wir
     }
     case 'changeLimits':
       return { type: answer.type, message: { before: answer.before, after: answer.after } };
+    case 'changeMembers': {
+      const { done, progress, members } = answer;
+      return { type: answer.type, message: { done, progress, members: members.map(wireMember) } };
+    }
     case 'transferLeadership':
       return { type: answer.type, message: { leaderId: answer.leader } };
     case 'getStatus':

@@ -28,6 +28,7 @@ const METHODS = {
   transferLeadership: ['ClusterService', 'TransferLeadership'],
   forceRelease: ['ClusterService', 'ForceRelease'],
   changeLimits: ['ClusterService', 'ChangeLimits'],
+  changeMembers: ['ClusterService', 'ChangeMembers'],
   getStateHash: ['ClusterService', 'GetStateHash'],
 } as const satisfies Record<CallType, readonly [service: string, method: string]>;
 
@@ -84,7 +85,7 @@ export function streamMessages<Request extends object, Response extends object>(
 
 function loaded(type: CallType): MethodDefinition<object, object> {
   const method = definitions.get(type);
-  assert(method !== undefined, `no method for the call ${type}`);
+  assert(method !== undefined, () => `no method for the call ${type}`);
   return method;
 }
 
@@ -96,7 +97,7 @@ function definitionOf(type: CallType): MethodDefinition<object, object> {
 function find(service: string, method: string): MethodDefinition<object, object> {
   // proto-loader's types do not tell a service from a message; the names above are those of services.
   const found = (definition[`fencepost.v1.${service}`] as ServiceDefinition | undefined)?.[method];
-  assert(found !== undefined, `the files in ${PROTO_DIRECTORY} have no method ${service}.${method}`);
+  assert(found !== undefined, () => `the files in ${PROTO_DIRECTORY} have no method ${service}.${method}`);
   return found;
 }
 

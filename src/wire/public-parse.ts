@@ -22,6 +22,7 @@ import type { Revision } from '../base/revision.js';
 import { LIMIT_NAMES, LIMIT_RANGES, quotaFaults } from '../base/shared-limits.js';
 import type { LimitsChange } from '../base/shared-limits.js';
 import { utf8Length } from '../base/utf8.js';
+import { parseMemberChange } from './public-parse-members.js';
 import type {
   RequestMessages,
   WireAcquireRequest,
@@ -99,6 +100,10 @@ function callOf(request: ReadableRequest, limits: TtlLimits, faults: string[]): 
       return forceRelease(request.message, faults);
     case 'changeLimits':
       return { type: request.type, change: limitsChange(request.message, faults) };
+    case 'changeMembers': {
+      const { force, ...changes } = request.message;
+      return { type: request.type, change: parseMemberChange(changes, faults), force };
+    }
     case 'transferLeadership':
       return { type: request.type, to: member(request.message.toNodeId, faults) };
     case 'getStatus':

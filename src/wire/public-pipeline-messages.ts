@@ -72,7 +72,7 @@ function numbersOf<T extends string>(names: Readonly<Record<T, string>>, of: pro
   const numbers: Partial<Record<T, number>> = {};
   for (const key in names) {
     const number = of.values[names[key]];
-    assert(number !== undefined, `${of.name} has no ${names[key]}`);
+    assert(number !== undefined, () => `${of.name} has no ${names[key]}`);
     numbers[key] = number;
   }
   return numbers as Record<T, number>;

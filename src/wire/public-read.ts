@@ -97,6 +97,10 @@ function readAnswer(response: Exclude<WireResponse, { readonly type: 'getStatus'
       const { before, after } = response.message;
       return { type: response.type, before: readLimits('before', before), after: readLimits('after', after) };
     }
+    case 'changeMembers': {
+      const { done, progress, members } = response.message;
+      return { type: response.type, done, progress, members: members.map(readMember) };
+    }
     case 'transferLeadership':
       return { type: response.type, leader: node('leaderId', response.message.leaderId) };
     case 'getStateHash': {

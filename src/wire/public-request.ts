@@ -1,6 +1,6 @@
-import type { Call, LeaseRef } from '../base/api.js';
+import type { Call, LeaseRef, MemberChange } from '../base/api.js';
 import { unreachable } from '../base/assert.js';
-import type { WireLeaseRef, WireRequest } from './public-types.js';
+import type { WireChangeMembersRequest, WireLeaseRef, WireRequest } from './public-types.js';
 
 /** The request message of a call: what a client sends, and what a node passes on to the leader. */
 export function requestOf(call: Call): WireRequest {
@@ -43,6 +43,8 @@ export function requestOf(call: Call): WireRequest {
       const quotas = prefixQuotas === undefined ? null : { quotas: prefixQuotas };
       return { type: call.type, message: { ...numbers, prefixQuotas: quotas } };
     }
+    case 'changeMembers':
+      return { type: call.type, message: { ...wireChange(call.change), force: call.force } };
     case 'getStatus':
     case 'getStateHash':
       return { type: call.type, message: {} };
@@ -53,6 +55,23 @@ export function requestOf(call: Call): WireRequest {
 /** A lease's name as its message. */
 export function wireRef(ref: LeaseRef): WireLeaseRef {
   return { domain: ref.domain, token: BigInt(ref.token) };
+}
+
+/** Exactly one member of the oneof. */
+function wireChange(change: MemberChange): Omit<WireChangeMembersRequest, 'force'> {
+  const { node: nodeId } = change;
+  switch (change.type) {
+    case 'add':
+      return { add: { nodeId, peerAddress: change.peerAddress } };
+    case 'promote':
+      return { promote: { nodeId } };
+    case 'remove':
+      return { remove: { nodeId } };
+    case 'replace':
+      return { replace: { nodeId, peerAddress: change.peerAddress ?? '' } };
+    case 'setAddress':
+      return { setAddress: { nodeId, peerAddress: change.peerAddress } };
+  }
 }
 
 function wireFreshness(freshness: 'linearizable' | 'local'): string {

@@ -86,6 +86,24 @@ export interface WireChangeLimitsRequest {
   readonly waitersPerPrincipal?: number;
   readonly prefixQuotas: WirePrefixQuotas | null;
 }
+/** PromoteMember and RemoveMember. */
+export interface WireMemberName {
+  readonly nodeId: string;
+}
+/** AddMember, ReplaceMember and SetMemberAddress. */
+export interface WireMemberPlace {
+  readonly nodeId: string;
+  readonly peerAddress: string;
+}
+/** ChangeMembersRequest. */
+export interface WireChangeMembersRequest {
+  readonly add?: WireMemberPlace;
+  readonly promote?: WireMemberName;
+  readonly remove?: WireMemberName;
+  readonly replace?: WireMemberPlace;
+  readonly setAddress?: WireMemberPlace;
+  readonly force: boolean;
+}
 /** GetStatusRequest, GetStateHashRequest and WatchProgress. */
 export type WireEmpty = Readonly<Record<string, never>>;
 
@@ -101,6 +119,7 @@ export interface RequestMessages {
   readonly forceRelease: WireForceReleaseRequest;
   readonly transferLeadership: WireTransferLeadershipRequest;
   readonly changeLimits: WireChangeLimitsRequest;
+  readonly changeMembers: WireChangeMembersRequest;
   readonly getStatus: WireEmpty;
   readonly getStateHash: WireEmpty;
 }
@@ -274,6 +293,12 @@ export interface WireMember {
   readonly lag: bigint;
   readonly directoryId: string;
 }
+/** ChangeMembersResponse. */
+export interface WireChangeMembersResponse {
+  readonly done: boolean;
+  readonly progress: string;
+  readonly members: readonly WireMember[];
+}
 /** GetStatusResponse. */
 export interface WireGetStatusResponse {
   readonly cluster: string;
@@ -311,6 +336,7 @@ export interface ResponseMessages {
   readonly forceRelease: WireForceReleaseResponse;
   readonly transferLeadership: WireTransferLeadershipResponse;
   readonly changeLimits: WireChangeLimitsResponse;
+  readonly changeMembers: WireChangeMembersResponse;
   readonly getStatus: WireGetStatusResponse;
   readonly getStateHash: WireGetStateHashResponse;
 }

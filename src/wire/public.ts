@@ -45,6 +45,7 @@ export const CLUSTER_SERVICE = {
   TransferLeadership: method('transferLeadership'),
   ForceRelease: method('forceRelease'),
   ChangeLimits: method('changeLimits'),
+  ChangeMembers: method('changeMembers'),
   GetStateHash: method('getStateHash'),
 } as const;
 
@@ -61,6 +62,7 @@ export const METHOD_OF: Readonly<Record<CallType, PublicMethod>> = {
   transferLeadership: CLUSTER_SERVICE.TransferLeadership,
   forceRelease: CLUSTER_SERVICE.ForceRelease,
   changeLimits: CLUSTER_SERVICE.ChangeLimits,
+  changeMembers: CLUSTER_SERVICE.ChangeMembers,
   getStateHash: CLUSTER_SERVICE.GetStateHash,
 };
 

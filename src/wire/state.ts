@@ -69,23 +69,23 @@ function encodeValue(record: StateRecord): Uint8Array {
   switch (record.type) {
     case 'domain': {
       const { domain: key, lease } = record;
-      assert(key === lease.domain, `record of ${key} holds a lease of ${lease.domain}`);
+      assert(key === lease.domain, () => `record of ${key} holds a lease of ${lease.domain}`);
       return leaseBytes(lease);
     }
     case 'waiter': {
       const { queuedAt, waiter } = record;
-      assert(queuedAt === waiter.queuedAt, `record of waiter ${queuedAt} holds one of ${waiter.queuedAt}`);
+      assert(queuedAt === waiter.queuedAt, () => `record of waiter ${queuedAt} holds one of ${waiter.queuedAt}`);
       return encodeFields(WAITER_RECORD, waiterFields(waiter));
     }
     case 'coolDown': {
       const { domain: key, coolDown } = record;
-      assert(key === coolDown.domain, `record of cool-down ${key} holds one of ${coolDown.domain}`);
+      assert(key === coolDown.domain, () => `record of cool-down ${key} holds one of ${coolDown.domain}`);
       const fields = { format: FORMAT, since: uint64(coolDown.since, 'since'), ms: uint64(coolDown.ms, 'ms') };
       return encodeFields(COOL_DOWN_RECORD, fields);
     }
     case 'counting': {
       const { domain: key, counting } = record;
-      assert(key === counting.name, `record of counting name ${key} holds ${counting.name}`);
+      assert(key === counting.name, () => `record of counting name ${key} holds ${counting.name}`);
       return encodeFields(COUNTING_RECORD, {
         format: FORMAT,
         slots: uint32(counting.slots, 'slots'),
@@ -96,7 +96,7 @@ function encodeValue(record: StateRecord): Uint8Array {
       const last = record.requests.at(-1)?.finishedAt;
       assert(
         last === record.lastRevision,
-        `finished requests end at ${last ?? 'none'}, the key says ${record.lastRevision}`,
+        () => `finished requests end at ${last ?? 'none'}, the key says ${record.lastRevision}`,
       );
       return finishedBytes(record.requests);
     }

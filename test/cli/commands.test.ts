@@ -120,7 +120,7 @@ describe('a failed acquire', () => {
 
   it('was not done when not even the revision could be read, and is named by its command', async () => {
     const replies: Replies = () => errorWith('UNREACHABLE', 'no node answered (a:1: connection refused)');
-    expect((await run('acquire a', replies)).err).toBe(
+    expect((await run('acquire a', replies)).err.split('\n')[0]).toBe(
       'UNREACHABLE: acquire: no node answered (a:1: connection refused)',
     );
     expect(JSON.parse((await run('acquire a --json', replies)).out)).toMatchObject({ error: { outcome: 'not-done' } });
@@ -261,7 +261,7 @@ MEMBER  PEER ADDRESS  PART   REACHABLE  LAG  DIRECTORY
 n1      x:1           voter  no          12  none
 n2      x:2           voter  yes          0  none
 n1: disk is nearly full
-c:3 does not answer: refused; start its node, or see what its log says`,
+c:3 does not answer: refused; start its node, see its log, or correct the address`,
     );
   });
 

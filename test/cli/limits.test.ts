@@ -61,6 +61,7 @@ prefixQuotas         orders/=3/0,=9/9`,
     expect(result).toMatchObject({ code: 3, out: '' });
     expect(result.err).toContain('c:3: refused');
     expect(result.err).toContain('d:4: belongs to no cluster yet');
+    expect(JSON.parse((await run('limits --json')).out)).toMatchObject({ error: { code: 'UNREACHABLE' } });
   });
 });
 

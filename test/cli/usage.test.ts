@@ -38,7 +38,9 @@ describe('usage', () => {
     ['acquire a --meta', ['--meta needs a value']],
     ['acquire a --meta k=1 --meta k=2', ['--meta names k twice']],
     ['acquire a --seen-revision 5', ['--seen-revision goes with --request-id']],
-    ['force-release a 5', ['--note must have 1 to 500 bytes; this one has 0']],
+    ['force-release a 5', ['--note is missing']],
+    ['force-release a 5 --note', ['--note needs a value']],
+    [`force-release a 5 --note ${'x'.repeat(501)}`, ['--note must say why, in 1 to 500 bytes; this one has 501']],
     ['limits set', ['set needs at least one of --queue-limit, --leases-per-principal, --waiters-per-principal']],
     ['limits --queue-limit 5', ['--queue-limit needs set']],
     [
@@ -70,7 +72,10 @@ describe('usage', () => {
     ['transfer-leadership n/1', ['node "n/1" must be']],
     [
       'fence',
-      ['what to do is missing', '--at is missing: where the fences are, as postgres://USER@HOST:PORT/DATABASE'],
+      [
+        'what to do (migrate, show, reset, doctor) is missing',
+        '--at is missing: where the fences are, as postgres://USER@HOST:PORT/DATABASE',
+      ],
     ],
     ['fence shwo --at', ['fence takes migrate, show, reset, doctor, not "shwo"', '--at needs a value']],
     ['fence show a b --at sqlite:x', ['nothing is expected at "b"']],
@@ -97,7 +102,7 @@ describe('usage', () => {
         '--endpoints goes with doctor',
         'the domain is missing',
         'the token is missing',
-        '--note must say why, in 1 to 500 bytes; this one has 0',
+        '--note is missing',
       ],
     ],
     ['dev --nodes 2 --config-dir x', ['--nodes must be 1 or 3', '--config-dir stands alone']],
@@ -129,8 +134,9 @@ describe('usage', () => {
   });
 
   it('names the flag that was meant', async () => {
-    const { err } = await run('acquire a --ttl-sm 5 --endpoint a:1 --xyz');
+    const { err } = await run('acquire a --ttl-sm 5 --endpoint a:1 --wait 5 --xyz');
     expect(err).toContain('there is no flag --ttl-sm; did you mean --ttl-ms?');
+    expect(err).toContain('there is no flag --wait; did you mean --wait-ms?');
     expect(err).toContain('there is no flag --endpoint; did you mean --endpoints?');
     expect(err).toMatch(/there is no flag --xyz$/m);
   });
@@ -162,6 +168,7 @@ describe('usage', () => {
     expect(result.code).toBe(0);
     expect(result.out).toContain('Exit codes:');
     expect(result.out).toContain(`Usage: fencepost ${name}`);
+    expect(await run(`help ${name}`)).toEqual(result);
   });
 
   it('lists every command in --help', async () => {
@@ -188,7 +195,17 @@ describe('endpoints', () => {
 
 describe('errors of the cluster', () => {
   it('go to standard error with their code, exit code 3', async () => {
-    expect(await run('get a')).toMatchObject({ code: 3, out: '', err: 'UNREACHABLE: get: nobody there' });
+    const err = 'DISK_FULL: get: 5 bytes are free';
+    expect(await run('get a', () => errorWith('DISK_FULL', '5 bytes are free'))).toMatchObject({
+      code: 3,
+      out: '',
+      err,
+    });
+  });
+
+  it.each(['UNREACHABLE', 'UNEXPECTED_ANSWER'] as const)('%s: names the next step', async (code) => {
+    const { err } = await run('get a', () => errorWith(code, 'no'));
+    expect(err).toMatch(/^\w+: get: no\nSee that the nodes run \(fencepost status\), and that --endpoints/);
   });
 
   it('are a document with --json', async () => {

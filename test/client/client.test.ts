@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../src/base/ids.js';
+import type { DirectoryId, NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { Lease } from '../../src/client/lease.js';
 import { BASE, REFUSED, SILENT, answered, clientWorld as setUp, generous, settle, within } from './world.js';
@@ -250,6 +250,18 @@ describe('plain calls', () => {
       'c',
     ]);
   });
+});
+
+test('a change of the members is asked for as it was given, and its progress shown', async () => {
+  const { time, net, client } = setUp();
+  const directory = 'a'.repeat(32) as DirectoryId;
+  const member = { node: 'n3' as NodeId, directory, peerAddress: 'c:1', voter: true, reachable: true, lag: 0 };
+  net.answer = () => answered({ type: 'changeMembers', done: false, progress: 'n3 is catching up', members: [member] });
+  const progress = await within(time, 100, client.changeMembers({ type: 'replace', node: 'n3' }, true));
+  expect(progress).toEqual({ done: false, progress: 'n3 is catching up', members: [member] });
+  const change = { type: 'replace', node: 'n3', peerAddress: undefined };
+  expect(net.of('changeMembers')).toMatchObject([{ call: { change, force: true } }]);
+  await expect(client.changeMembers({ type: 'remove', node: 'n 3' })).rejects.toThrow('node "n 3" must be');
 });
 
 // A lease can be used with `await using`.

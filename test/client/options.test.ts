@@ -1,5 +1,6 @@
 /** What a caller in plain JavaScript may get wrong: told before anything is sent, with every fault. */
 import { describe, expect, it } from 'vitest';
+import { connect } from '../../src/client/index.js';
 import type { AcquireOptions, ConnectOptions, ObserveOptions } from '../../src/client/options.js';
 import { acquireSettings, clientSettings, observeSettings } from '../../src/client/options.js';
 import { clientWorld, settle } from './world.js';
@@ -12,8 +13,17 @@ describe('options', () => {
     const shown = typeof none === 'string' ? `"${none}"` : String(none);
     const message = (what: string): string => `${what}: options must be an object, not ${shown}.`;
     expect(() => clientSettings(none as unknown as ConnectOptions)).toThrow(message('connect'));
+    expect(() => connect(none as unknown as ConnectOptions)).toThrow(message('connect'));
     expect(() => acquireSettings('d', none as unknown as AcquireOptions)).toThrow(message('acquire'));
     expect(() => observeSettings('', none as unknown as ObserveOptions)).toThrow(message('observe'));
+  });
+
+  it('that there are not', () => {
+    const misspelt = { ttl: 60_000, waitMS: 5 } as AcquireOptions;
+    expect(() => acquireSettings('d', misspelt)).toThrow('acquire: there is no option ttl; there is no option waitMS.');
+    const client = { endpoints: ['a:1'], timeoutMs: 5 } as ConnectOptions;
+    expect(() => clientSettings(client)).toThrow('connect: there is no option timeoutMs.');
+    expect(() => observeSettings('', { since: 5n } as ObserveOptions)).toThrow('observe: there is no option since.');
   });
 
   it('of a client, every fault at once', () => {
@@ -81,7 +91,7 @@ describe('nothing is sent', () => {
     const { client, net } = clientWorld();
     const call = client[what]('d', {}, undefined as never);
     await expect(call).rejects.toMatchObject(
-      wrong(`${what}: the last argument must be the function that is called with the lease.`),
+      wrong(`${what}: behind the options ({} for none) there must be the function that is called with the lease.`),
     );
     await settle();
     expect(net.of('acquire')).toEqual([]);
@@ -92,6 +102,9 @@ describe('nothing is sent', () => {
     const call = client.elect('d', { ttlMs: -1, signal: 'now' as never }, () => 1);
     await expect(call).rejects.toMatchObject(
       wrong('acquire: ttlMs must be an integer from 1 to 86400000, not -1; signal must be an AbortSignal.'),
+    );
+    await expect(client.elect('d', { onRetry: 5 as never }, () => 1)).rejects.toMatchObject(
+      wrong('elect: onRetry must be a function.'),
     );
     await settle();
     expect(net.of('acquire')).toEqual([]);

@@ -7,10 +7,23 @@ import type { Domain } from '../../src/base/ids.js';
 import type { Channel, Reply } from '../../src/client/channel.js';
 import { connect } from '../../src/client/index.js';
 import { openPipelineChannel } from '../../src/client/pipeline-channel.js';
-import { ACQUIRE, cleanUp, endAll, generously, nobody, open as openWith, send, serve } from './stub-server.js';
-import { granted, header, requestId } from './world.js';
+import {
+  ACQUIRE,
+  cleanUp,
+  endAll,
+  generously,
+  nobody,
+  open as openWith,
+  send,
+  serve,
+  standStill,
+} from './stub-server.js';
+import { granted, header, requestId, settle } from './world.js';
 
 afterEach(endAll);
+
+/** Of a call that is answered: more than it takes on a busy machine, in milliseconds. */
+const LIMIT_MS = 3_000;
 
 const open = (address: string): Channel => openWith(address, openPipelineChannel);
 
@@ -97,6 +110,19 @@ describe('messages', () => {
     const replies = await Promise.all([wait('third', 300), wait('first', 100), wait('second', 200)]);
     expect(ended).toEqual(['first', 'second', 'third']);
     expect(replies[0]).toEqual({ type: 'silent', reached: true, why: 'no answer within 300 ms' });
+  });
+
+  test('an answer that arrived while the process stood still past the deadline counts', async () => {
+    const server = await serve(() => undefined);
+    const channel = open(server.address);
+    const reply = send(channel, acquireOf('d'), LIMIT_MS);
+    await until('the call', () => server.calls.length === 1);
+    await settle();
+    server.answer(1, { type: 'failure', failure: failure('OVERLOADED', 'in time') });
+    // It has been written by then, and not been read.
+    await settle();
+    standStill(LIMIT_MS);
+    expect(await reply).toMatchObject({ failure: { message: 'in time' } });
   });
 });
 

@@ -136,6 +136,11 @@ export async function nobody(): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
+/** This process does nothing for a while, and reads nothing: a long computation, a collection of garbage. */
+export function standStill(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
 export function open(address: string, opener: OpenChannel): Channel {
   const channel = opener(address);
   cleanUp.push(() => {

@@ -220,6 +220,7 @@ export function generous(): (arrived: { readonly call: Call }) => Reply {
       case 'forceRelease':
       case 'transferLeadership':
       case 'changeLimits':
+      case 'changeMembers':
       case 'getStatus':
       case 'getStateHash':
         return refused('INTERNAL');

@@ -11,7 +11,7 @@ import { ZERO_REVISION } from '../../src/base/revision.js';
 import type { Revision } from '../../src/base/revision.js';
 import { createReplica } from '../../src/replica/replica.js';
 import type { CallResult, Event, Genesis } from '../../src/replica/types.js';
-import { commandCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/command.js';
 import { defaultOptions } from '../support/replica-options.js';
 
 const [kind = '', all = '0', early = '0', finished = '0', logKeep = '0'] = process.argv.slice(2);
@@ -31,7 +31,7 @@ const genesis: Genesis = {
   stateDigest: '',
 };
 const start = { index: 0, term: 0 };
-const configuration = { voters: [self], outgoing: [], learners: [] };
+const configuration = { voters: [self], outgoing: [], learners: [], addresses: [] };
 const replica = createReplica(
   {
     ...defaultOptions(self, genesis),
@@ -39,7 +39,7 @@ const replica = createReplica(
     watch: { ...WATCH_LIMITS, ringBytes: Number(logKeep) },
     seed: 1,
   },
-  commandCodec,
+  entryCodec,
   {
     genesis,
     hard: { term: 0, vote: undefined },

@@ -34,6 +34,7 @@ it('an executor carries nothing out behind a write that failed at once (P13)', (
       serving: () => {
         carried.push('serving');
       },
+      configured: () => undefined,
       stopped: () => undefined,
       failed: (cause) => {
         failures.push(cause);

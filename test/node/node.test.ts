@@ -1,16 +1,15 @@
 import { mkdtemp, rm } from 'node:fs/promises';
-import type { AddressInfo } from 'node:net';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { NodeId } from '../../src/base/ids.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
 import type { NodeConfig } from '../../src/node/config.js';
 import { createLog } from '../../src/node/log.js';
 import { Node } from '../../src/node/node.js';
 import type { Ending } from '../../src/node/node.js';
 import { nodeFiles } from '../../src/storage/files.js';
+import { freePort } from '../transport/harness.js';
+import { configOf } from './config-kit.js';
 
 const directories: string[] = [];
 
@@ -19,44 +18,15 @@ afterEach(async () => {
   for (const directory of directories.splice(0)) await rm(directory, { recursive: true });
 });
 
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
-
 async function loneNode(): Promise<NodeConfig> {
   const directory = await mkdtemp(join(tmpdir(), 'fencepost-node-'));
   directories.push(directory);
-  const peerAddress = `127.0.0.1:${await freePort()}`;
-  const nodeId = 'n1' as NodeId;
-  return {
-    cluster: 'test',
-    nodeId,
-    dataDir: join(directory, 'data'),
-    clientAddress: `127.0.0.1:${await freePort()}`,
-    peerAddress,
-    members: [{ nodeId, peerAddress }],
-    form: true,
-    floor: ZERO_REVISION,
-    holdMs: 0,
-    insecure: false,
-    diskFloorBytes: 0,
-    tickMs: 10,
-    heartbeatMs: 100,
-    electionMinMs: 500,
-    electionMaxMs: 1_000,
-    defaultTtlMs: 15_000,
-    queueLimit: 1_000,
-    leasesPerPrincipal: 1_000,
-    waitersPerPrincipal: 1_000,
-    prefixQuotas: [],
-    logLevel: 'error',
-    auditGrants: false,
-    auditReleases: false,
-  };
+  return configOf(
+    'n1' as NodeId,
+    join(directory, 'data'),
+    `127.0.0.1:${await freePort()}`,
+    `127.0.0.1:${await freePort()}`,
+  );
 }
 
 /** A node, its messages, and its end. */
@@ -99,6 +69,21 @@ describe('a node that is stopped', () => {
     await last.serving;
     last.node.stop();
     expect(await last.ended).toEqual({ type: 'stopped' });
+  });
+});
+
+describe('a node whose data directory is deleted under it', () => {
+  it('ends by its disk: what it writes from then on is lost with the process', async () => {
+    const config = await loneNode();
+    const { node, serving, ended } = makeNode(config);
+    await node.start();
+    await serving;
+    await rm(config.dataDir, { recursive: true });
+    expect(await ended).toMatchObject({
+      type: 'disk',
+      error: { message: expect.stringContaining('is gone') as string },
+    });
+    node.stop();
   });
 });
 

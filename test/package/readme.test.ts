@@ -9,7 +9,7 @@ import { snippetsIn, UserProject } from '../support/snippets.js';
 const ADDRESSES = /\['127\.0\.0\.1:7101', [^\]]*\]/g;
 /** What each block prints: nobody takes one out of the README unseen, and none ends before its end. */
 const PRINTS = [
-  /^$/,
+  /^applied\n$/,
   /^the report is mine, under token \d{16}\njob 1, .*\njob 2, .*\njob 3, .*\nworking on gpu#0\n$/,
   /^true\nThe lease of orders\/eu .*force_released/,
 ];

@@ -81,7 +81,7 @@ describe('nodes that are gone', () => {
 });
 
 describe('disks that are not what they should be', () => {
-  it('a wiped member is refused, says what to do, and the others go on', async () => {
+  it('a wiped member waits, says what to do, and the others go on', async () => {
     await using cluster = await ProcessCluster.started();
     const leader = await cluster.untilLeader();
     const [victim] = cluster.others(leader);
@@ -89,9 +89,9 @@ describe('disks that are not what they should be', () => {
     await cluster.kill(victim);
     await cluster.wipe(victim);
     cluster.start(victim);
-    expect(await victim.exited, victim.log).toBe(1);
+    const next = `run \\"fencepost member replace ${victim.name}\\" at any living member`;
+    await until('the victim to say what it waits for', () => victim.log.includes(next));
     expect(victim.log).toMatch(/the disk was wiped or replaced/);
-    expect(victim.log).toMatch(/have the member replaced/);
     expect(await grantedAt(cluster, leader, 'goes-on')).toBeGreaterThan(0);
   });
 

@@ -282,6 +282,13 @@ export interface Patch {
   readonly replacement: string;
 }
 
+/** Every write waits a moment before it is issued, as behind a busy disk: what is in memory only stays so for longer. */
+export const SLOW_DISK: Patch = {
+  file: 'storage/queue.js',
+  text: 'await Promise.resolve();',
+  replacement: 'await new Promise((resolve) => setTimeout(resolve, 30));',
+};
+
 /** A copy of the built package with one rule removed, to show that a check notices. */
 export async function patchedPackage(...patches: Patch[]): Promise<{ readonly path: string } & AsyncDisposable> {
   const path = await mkdtemp(join(tmpdir(), 'fencepost-patched-'));

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { patchedPackage, ProcessCluster } from './cluster.js';
+import { patchedPackage, ProcessCluster, SLOW_DISK } from './cluster.js';
 import { Soak } from './soak.js';
 
 interface Plan {
@@ -52,13 +52,6 @@ describe('killing the leader under load', () => {
     expect(soak.grants).toBeGreaterThan(500);
   });
 });
-
-/** Every write waits a moment before it is issued, as behind a busy disk: what is in memory only stays so for longer. */
-const SLOW_DISK = {
-  file: 'storage/queue.js',
-  text: 'await Promise.resolve();',
-  replacement: 'await new Promise((resolve) => setTimeout(resolve, 30));',
-};
 
 describe('that check notices', () => {
   it('a history without a base, at the wipe', async () => {

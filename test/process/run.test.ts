@@ -209,13 +209,16 @@ describe('a lost lease', () => {
 });
 
 describe('signals', () => {
-  it.each(['SIGINT', 'SIGHUP', 'SIGQUIT'] as const)('%s goes to the command, whose end counts', async (name) => {
-    const run = sh('', `trap 'exit 9' ${name.slice(3)}; ${WAITS}`);
-    await file('pid');
-    run.child.kill(name);
-    expect(await run.code).toBe(9);
-    await take();
-  });
+  it.each(['SIGINT', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const)(
+    '%s goes to the command, whose end counts',
+    async (name) => {
+      const run = sh('', `trap 'exit 9' ${name.slice(3)}; ${WAITS}`);
+      await file('pid');
+      run.child.kill(name);
+      expect(await run.code).toBe(9);
+      await take();
+    },
+  );
 
   it('128 plus its number while it waits for the lease, which it does not get any more', async () => {
     await take();

@@ -8,6 +8,8 @@ import { loadSync } from '@grpc/proto-loader';
 import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/client/index.js';
 import type { Client, DomainChange, Observation } from '../../src/client/index.js';
+import { seenIn } from './chaos/observer.js';
+import { Observers } from './chaos/observers.js';
 import { ProcessCluster, until } from './cluster.js';
 import type { ProcessNode } from './cluster.js';
 
@@ -83,29 +85,17 @@ function line(change: DomainChange): string {
   }
 }
 
-/** Each grant once, each end once, in the order of revisions, and by turns in each domain. */
-function expectComplete(changes: readonly DomainChange[], load: Load): void {
-  const live = new Map<string, bigint>();
-  const granted = new Set<bigint>();
-  const ended = new Set<bigint>();
-  let before = 0n;
-  for (const change of changes) {
-    expect(change.revision >= before, `${line(change)} behind ${before}`).toBe(true);
-    before = change.revision;
-    if (change.type === 'granted') {
-      const { domain, token } = change.lease;
-      expect(token).toBe(change.revision);
-      expect(live.get(domain), line(change)).toBeUndefined();
-      live.set(domain, token);
-      granted.add(token);
-    } else if (change.type === 'ended') {
-      expect(live.get(change.domain), line(change)).toBe(change.token);
-      live.delete(change.domain);
-      ended.add(change.token);
-    }
-  }
-  for (const [token, domain] of load.granted) expect(granted.has(token), `grant ${token} of ${domain}`).toBe(true);
-  for (const token of load.released) expect(ended.has(token), `release of ${token}`).toBe(true);
+/** What the judge of chaos runs finds wrong with what was told, and the acknowledged releases that were not. */
+function faultsOf({ told, changes }: Followed, load: Load): string[] {
+  const faults: string[] = [];
+  const judge = new Observers((sentence) => faults.push(sentence));
+  const observer = 'the observer';
+  judge.observing({ observer, from: 0 });
+  for (const observation of told) judge.observed({ observer, ...seenIn(observation) });
+  for (const [token, domain] of load.granted) judge.acknowledged(domain, Number(token));
+  const ended = new Set(changes().flatMap((change) => (change.type === 'ended' ? [change.token] : [])));
+  for (const token of load.released) if (!ended.has(token)) faults.push(`saw no end of ${token}, which was released`);
+  return faults;
 }
 
 describe('an observer', () => {
@@ -141,17 +131,18 @@ describe('an observer', () => {
       );
     }
     await load.stop();
-    const last = [...load.granted.keys()].reduce((a, b) => (a > b ? a : b));
-    await until('everything to be seen', () => followed.every((each) => each.knows() > last), 60_000);
+    // Behind everything that was acknowledged, releases too.
+    const { token: last } = await client.acquire('load/last');
+    await until('everything to be seen', () => followed.every((each) => each.knows() >= last), 60_000);
     expect(load.granted.size).toBeGreaterThan(100);
     for (const each of followed) {
       expect(each.error).toBeUndefined();
-      expectComplete(each.changes(), load);
+      expect(faultsOf(each, load)).toEqual([]);
     }
     // One that begins in the past sees the same as those that were there, from a node that was never restarted since.
     const tail = start + (last - start) / 2n;
     const late = follow(client, tail);
-    await until('the late one', () => late.knows() > last || late.error !== undefined, 60_000);
+    await until('the late one', () => late.knows() >= last || late.error !== undefined, 60_000);
     const expected = followed[0]?.changes().filter(({ revision }) => revision >= tail && revision <= last) ?? [];
     if (late.error === undefined) {
       expect(

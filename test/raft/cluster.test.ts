@@ -1,10 +1,11 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Cluster } from './cluster.js';
-import type { Coverage } from './cluster.js';
+import type { Coverage, Extras } from './cluster.js';
 
 /** Runs a seed; whatever goes wrong names it. */
-function run(size: number, seed: number, hashed = false): Cluster {
-  const cluster = new Cluster(size, seed, hashed);
+function run(size: number, seed: number, extras: Extras = {}): Cluster {
+  const cluster = new Cluster(size, seed, extras);
   try {
     cluster.disturb(1_500);
     cluster.recover();
@@ -16,13 +17,19 @@ function run(size: number, seed: number, hashed = false): Cluster {
   return cluster;
 }
 
-function runAll(size: number, seeds: number): Coverage {
-  const sum: Coverage = { leaders: 0, commits: 0, crashes: 0, cuts: 0, installs: 0, confirmed: 0, handovers: 0 };
-  for (let seed = 1; seed <= seeds; seed++) {
-    const { coverage } = run(size, seed);
-    for (const name of Object.keys(sum) as (keyof Coverage)[]) sum[name] += coverage[name];
-  }
-  return sum;
+const NOTHING: Coverage = {
+  leaders: 0,
+  commits: 0,
+  crashes: 0,
+  cuts: 0,
+  installs: 0,
+  confirmed: 0,
+  handovers: 0,
+  changes: 0,
+};
+
+function add(sum: Coverage, coverage: Coverage): void {
+  for (const name of Object.keys(sum) as (keyof Coverage)[]) sum[name] += coverage[name];
 }
 
 describe('a cluster under lost, doubled and reordered messages and crashes', () => {
@@ -33,19 +40,32 @@ describe('a cluster under lost, doubled and reordered messages and crashes', () 
   ])(
     'of %i members keeps every rule and recovers',
     (size, seeds) => {
-      const met = runAll(size, seeds);
+      const met = { ...NOTHING };
+      for (let seed = 1; seed <= seeds; seed++) add(met, run(size, seed).coverage);
       // Each kind of event at least as often as there were seeds: a run that meets nothing proves nothing.
       for (const [name, times] of Object.entries(met)) {
-        const alone = size === 1 && ['installs', 'handovers'].includes(name);
-        expect(times, name).toBeGreaterThanOrEqual(alone ? 0 : seeds);
+        const never = name === 'changes' || (size === 1 && ['installs', 'handovers'].includes(name));
+        expect(times, name).toBeGreaterThanOrEqual(never ? 0 : seeds);
       }
     },
     120_000,
   );
 
+  it('whose members change keeps every rule and recovers', () => {
+    const met = { ...NOTHING };
+    const runs = 100;
+    fc.assert(
+      fc.property(fc.integer({ min: 1, max: 7 }), fc.nat(), (size, seed) => {
+        add(met, run(size, seed, { changing: true }).coverage);
+      }),
+      { numRuns: runs },
+    );
+    for (const [name, times] of Object.entries(met)) expect(times, name).toBeGreaterThanOrEqual(runs);
+  }, 120_000);
+
   it('gives equal runs for equal seeds', () => {
-    const [one, other] = [run(3, 7, true), run(3, 7, true)];
+    const [one, other] = [run(3, 7, { hashed: true }), run(3, 7, { hashed: true })];
     expect(one.hashes).toEqual(other.hashes);
-    expect(run(3, 8, true).hashes).not.toEqual(one.hashes);
+    expect(run(3, 8, { hashed: true }).hashes).not.toEqual(one.hashes);
   });
 });

@@ -58,6 +58,16 @@ export interface Coverage {
   installs: number;
   confirmed: number;
   handovers: number;
+  /** Times that a member committed new configurations. */
+  changes: number;
+}
+
+/** What else a run is to do. */
+export interface Extras {
+  /** Keep the digests of the states. */
+  readonly hashed?: boolean;
+  /** Change the members, among seven nodes and a second directory of one. */
+  readonly changing?: boolean;
 }
 
 export class Cluster {
@@ -70,27 +80,27 @@ export class Cluster {
     installs: 0,
     confirmed: 0,
     handovers: 0,
+    changes: 0,
   };
   /** Digests of the states in turn, if asked for: equal for equal seeds. */
   readonly hashes: string[] = [];
   readonly #random;
   readonly #packets: Packet[] = [];
   readonly #rules = new Rules();
-  readonly #configuration;
-  readonly #hashed: boolean;
+  readonly #extras: Extras;
   #proposals = 0;
   /** Cut off from all others. */
   #isolated: Node | undefined;
 
-  constructor(size: number, seed: number, hashed = false) {
-    this.#hashed = hashed;
+  constructor(size: number, seed: number, extras: Extras = {}) {
+    this.#extras = extras;
     this.#random = createRandom(seed);
-    const members = ['A', 'B', 'C', 'D', 'E'].slice(0, size).map((name) => member(name));
-    this.#configuration = configurationOf(members);
-    this.nodes = members.map((self) => ({
+    const all = [...['A', 'B', 'C', 'D', 'E', 'F', 'G'].map((name) => member(name)), member('A', 'd2')];
+    const configuration = configurationOf(all.slice(0, size));
+    this.nodes = (extras.changing === true ? all : configuration.voters).map((self) => ({
       self,
       raft: undefined,
-      disk: fresh(this.#configuration),
+      disk: fresh(configuration),
       write: undefined,
       applied: 0,
       reads: [],
@@ -120,16 +130,20 @@ export class Cluster {
           { type: 'stalled', stalled: false },
         ]);
       else if (dice < 539) this.#suspect(node);
+      else if (dice < 559 && this.#extras.changing === true) this.#change(node);
       else for (let message = nextInt(this.#random, 1, 5); message > 0; message--) this.#deliver();
       if (event % 50 === 0) checkLogs(this.nodes);
     }
   }
 
-  /** No more faults: the cluster must agree on one leader, catch everybody up and come to rest. */
+  /** No more faults: the cluster must agree on one leader, catch everybody up and come to rest, without those who were removed. */
   recover(): void {
     this.#isolated = undefined;
+    for (const node of this.#unneeded()) if (node.raft !== undefined) this.#crash(node);
     for (let round = 0; round < 600; round++) {
+      const unneeded = this.#unneeded();
       for (const node of this.nodes) {
+        if (unneeded.includes(node)) continue;
         if (node.raft === undefined) this.#start(node);
         this.#feed(node, [{ type: 'tick' }, { type: 'applied', index: node.applied }]);
       }
@@ -144,16 +158,26 @@ export class Cluster {
     throw new Violation(`no agreement: ${this.nodes.map((node) => this.#describe(node)).join('; ')}`);
   }
 
+  #unneeded(): readonly Node[] {
+    const needed = this.#rules.needed(this.nodes);
+    return this.nodes.filter(({ self }) => !needed.has(keyOf(self)));
+  }
+
   #isAtRest(): boolean {
-    const leader = this.nodes.find((node) => node.raft?.role.type === 'leader');
-    const last = leader?.raft === undefined ? 0 : lastIndex(leader.raft);
-    for (const { raft } of this.nodes) {
-      if (raft?.hard.term !== leader?.raft?.hard.term || raft?.commit !== last || lastIndex(raft) !== last)
-        return false;
+    const leaders = this.nodes.flatMap(({ raft }) => (raft?.role.type === 'leader' ? [raft] : []));
+    const leader = leaders.sort((left, right) => right.hard.term - left.hard.term)[0];
+    if (leader?.role.type !== 'leader') return false;
+    const { role } = leader;
+    const last = lastIndex(leader);
+    const { voters, outgoing, learners } = configurationAt(leader, last).configuration;
+    if (outgoing.length > 0 || !voters.some((voter) => sameMember(voter, leader.options.self))) return false;
+    for (const { self, raft } of this.nodes) {
+      // Who was removed need not have heard what came after.
+      if (![...voters, ...learners].some((each) => sameMember(each, self))) continue;
+      if (raft?.hard.term !== leader.hard.term || raft.commit !== last || lastIndex(raft) !== last) return false;
       check(stableIndex(raft) === last && raft.persistence.held.length === 0, 'something is held at rest');
     }
-    const role = leader?.raft?.role;
-    if (role?.type !== 'leader') return false;
+    if (role.rounds.confirmed < role.rounds.issued) return false;
     check(role.uncommittedBytes === 0, `${role.uncommittedBytes} bytes are charged at rest`);
     for (const peer of role.peers.values()) {
       // The reply to its last append may have been lost: a heartbeat reply will set that going.
@@ -196,6 +220,21 @@ export class Cluster {
   #propose(node: Node): void {
     const payload = new Uint8Array(nextInt(this.#random, 0, 40)).fill(++this.#proposals % 256);
     this.#feed(node, [{ type: 'propose', payload }]);
+  }
+
+  /** Half of the time one node comes, goes or becomes a learner, else everything may be new. */
+  #change(node: Node): void {
+    const { raft } = node;
+    if (raft === undefined) return;
+    const { voters, learners } = configurationAt(raft, lastIndex(raft)).configuration;
+    const moved = nextInt(this.#random, 0, 1) === 0 ? [this.#pick(this.nodes)] : this.nodes;
+    const to = { voters: [...voters], learners: [...learners], addresses: [] };
+    for (const { self } of moved) {
+      to.voters = to.voters.filter((each) => !sameMember(each, self));
+      to.learners = to.learners.filter((each) => !sameMember(each, self));
+      this.#pick([to.voters, to.learners, []]).push(self);
+    }
+    if (to.voters.length > 0) this.#feed(node, [{ type: 'reconfigure', to }]);
   }
 
   #suspect(node: Node): void {
@@ -283,7 +322,7 @@ export class Cluster {
     check(raft.commit <= lastIndex(raft) && raft.applied <= raft.commit, `order of indexes: ${this.#describe(node)}`);
     check(stableIndex(raft) <= lastIndex(raft), `${node.self.node} is durable beyond its end`);
     if (raft.role.type === 'leader' && this.#rules.leads(node, raft)) this.coverage.leaders++;
-    if (this.#hashed) this.hashes.push(hashState(raft));
+    if (this.#extras.hashed === true) this.hashes.push(hashState(raft));
   }
 
   #perform(node: Node, raft: Raft, effect: Effect): void {
@@ -300,6 +339,7 @@ export class Cluster {
         return;
       case 'committed':
         this.coverage.commits += this.#rules.committed(node, raft, effect.index, this.nodes);
+        if (configurationAt(raft, effect.index).index > node.applied) this.coverage.changes++;
         node.applied = effect.index;
         return;
       case 'restored':

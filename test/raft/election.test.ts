@@ -192,14 +192,14 @@ describe('who campaigns', () => {
       term: 1,
       kind: 'configuration',
       payload: new Uint8Array(1),
-      configuration: configurationOf([A, C]),
+      configuration: configurationOf([A, B, C, D]),
     } as const;
-    const core = new Core(B, fresh(VOTERS, { hard: { term: 1, vote: undefined }, entries: [entry(1, 1), change] }));
-    expect(campaigns(core)).toBe(false);
+    const core = new Core(D, fresh(VOTERS, { hard: { term: 1, vote: undefined }, entries: [entry(1, 1), change] }));
+    expect(campaigns(core)).toBe(true);
     core.receive({
       type: 'append',
       from: C,
-      to: B,
+      to: D,
       term: 2,
       prev: { index: 1, term: 1 },
       entries: entries(2, 2),
@@ -207,7 +207,7 @@ describe('who campaigns', () => {
       request: 1,
     });
     core.flush();
-    expect(campaigns(core)).toBe(true);
+    expect(campaigns(core)).toBe(false);
   });
 
   it('a leader tells a pair that it does not list; that one stops until a leader speaks to it (S3)', () => {
@@ -218,7 +218,12 @@ describe('who campaigns', () => {
     expect(leader.receive(vote(wiped, A, 9))).toMatchObject([{ type: 'notMember' }]);
     expect(leader.raft.hard.term).toBe(1);
     const core = following();
-    core.receive({ type: 'notMember', from: C, to: B, term: 1 });
+    const told = { type: 'notMember', from: C, to: B, term: 1 } as const;
+    core.receive(told);
+    // It came late: a leader has spoken to it since it asked.
+    expect(core.effects).toEqual([]);
+    core.tickUntil('preVote');
+    core.receive(told);
     expect(core.effects).toContainEqual({ type: 'notMember', leader: C });
     expect(campaigns(core)).toBe(false);
     core.receive(heartbeat(A, B, 1));

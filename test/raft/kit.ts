@@ -1,5 +1,6 @@
 /** Short ways to make a core, to feed it and to read what it did. */
 import type { DirectoryId, NodeId } from '../../src/base/ids.js';
+import { encodeUtf8 } from '../../src/base/utf8.js';
 import { createRaft, settle, step } from '../../src/raft/raft.js';
 import type { Raft } from '../../src/raft/raft.js';
 import type {
@@ -35,12 +36,13 @@ export function optionsFor(self: Member, more: Partial<RaftOptions> = {}): RaftO
     maxUncommittedBytes: 1_000,
     maxUnappliedEntries: 1_000,
     seed: 1,
+    encodeConfiguration: (configuration) => encodeUtf8(JSON.stringify(configuration)),
     ...more,
   };
 }
 
 export function configurationOf(voters: readonly Member[], more: Partial<Configuration> = {}): Configuration {
-  return { voters, outgoing: [], learners: [], ...more };
+  return { voters, outgoing: [], learners: [], addresses: [], ...more };
 }
 
 /** What a member of a new cluster finds on its disk. */

@@ -66,10 +66,8 @@ describe('confirmation rounds', () => {
     core.feed({ type: 'confirm' });
     core.receive(answer(D, 1), answer(E, 1), answer(member('B', 'd9'), 1));
     expect(confirmed(core)).toEqual([]);
-    const joint = new Core(A, fresh(configurationOf([A, D, E], { outgoing: [A, B, C] })));
-    joint.elect(B, D);
-    joint.flush();
-    joint.receive(joint.proof(B, 1, 1), joint.proof(D, 1, 1));
+    const joint = leader();
+    joint.feed({ type: 'reconfigure', to: configurationOf([A, D, E]) });
     joint.feed({ type: 'confirm' });
     joint.receive(answer(D, 1), answer(E, 1));
     expect(confirmed(joint)).toEqual([]);

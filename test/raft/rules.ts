@@ -1,9 +1,9 @@
 /** What must hold in every run: the properties of the Raft paper, and that nothing is said that the disk does not hold. */
-import { keyOf } from '../../src/raft/member.js';
+import { keyOf, listMembers, sameMember } from '../../src/raft/member.js';
 import { entriesBetween } from '../../src/raft/raft.js';
 import type { Raft } from '../../src/raft/raft.js';
 import type { Entry, LogWrite, Member, Message, Position, Restored } from '../../src/raft/types.js';
-import { termOf } from '../../src/raft/view.js';
+import { configurationAt, lastIndex, termOf } from '../../src/raft/view.js';
 
 /** Thrown when something that must hold does not. */
 export class Violation extends Error {}
@@ -34,6 +34,25 @@ export class Rules {
     return this.#committed.length;
   }
 
+  /**
+   * Everybody whom the newest committed configuration lists, or a later one in some log. Whoever else was a member can be
+   * switched off for good.
+   */
+  needed(all: readonly Watched[]): ReadonlySet<string> {
+    const since = this.#committed.findLast((entry) => entry.configuration !== undefined)?.index ?? 0;
+    const known = all.flatMap(({ raft, disk: { snapshot, entries } }) => [
+      { index: snapshot.configurationIndex, configuration: snapshot.configuration },
+      ...entries,
+      ...(raft?.configurations ?? []),
+    ]);
+    const later = known.filter(({ index }) => index >= since);
+    return new Set(
+      later.flatMap(({ configuration }) =>
+        configuration === undefined ? [] : listMembers(configuration).map(({ key }) => key),
+      ),
+    );
+  }
+
   /** What a message says of the disk must be so, and nobody votes twice in a term, over all crashes. */
   sent({ self, disk }: Watched, message: Message): void {
     if (message.type === 'voteReply' && message.granted) this.#checkVote(self, message.to, message.term);
@@ -51,7 +70,7 @@ export class Rules {
     }
   }
 
-  /** State machine safety, and durable on a majority when first said. Returns how many entries are new. */
+  /** State machine safety, and durable on a majority of every half when first said. Returns how many entries are new. */
   committed(node: Watched, raft: Raft, index: number, all: readonly Watched[]): number {
     const before = this.end;
     check(index > node.applied, `${node.self.node} commits ${index} again`);
@@ -65,12 +84,18 @@ export class Rules {
       this.#committed.push(entry);
       check(this.#committed.length === entry.index, `${entry.index} is committed before what lies before it`);
     }
-    const durable = all.filter(
-      ({ disk }) =>
-        (disk.entries.at(-1)?.index ?? disk.anchor.index) >= index &&
-        this.#diskTerm(disk, index) === this.#termAt(index),
-    );
-    check(2 * durable.length > all.length, `${index} is committed, durable on ${durable.length} members only`);
+    if (this.end === before) return 0;
+    const isDurable = (voter: Member): boolean => {
+      const disk = all.find(({ self }) => sameMember(self, voter))?.disk;
+      const end = disk?.entries.at(-1)?.index ?? disk?.anchor.index ?? 0;
+      return disk !== undefined && end >= index && this.#diskTerm(disk, index) === this.#termAt(index);
+    };
+    const { voters, outgoing } = configurationAt(raft, lastIndex(raft)).configuration;
+    for (const half of [voters, outgoing]) {
+      const durable = half.filter(isDurable).length;
+      const text = `${index} is committed, durable on ${durable} of ${half.length} voters only`;
+      check(half.length === 0 || 2 * durable > half.length, text);
+    }
     return this.end - before;
   }
 

@@ -49,12 +49,11 @@ const END = {
   note: '語'.repeat(Math.floor(MAX_NOTE_BYTES / 3)),
   by: 'addr:2001:0db8:85a3:0000:0000:8a2e:0370:7334',
   currentToken: LAST,
-  lease: { domain: DOMAIN, token: LAST },
 } as const;
 
 const CHANGES: readonly Change[] = [
   ...PAIRS.map((metadata) => grantOf(metadata, '語'.repeat(Math.floor(MAX_HOLDER_BYTES / 3)))),
-  { type: 'ended', domain: DOMAIN, ended: END },
+  { type: 'ended', domain: DOMAIN, token: LAST, ...END },
   { type: 'queueChanged', domain: DOMAIN, queueLength: 2 ** 32 - 1 },
 ];
 

@@ -1,150 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
-import { STATE_LIMITS } from '../../src/base/limits.js';
 import type { Revision } from '../../src/base/revision.js';
-import { createForming } from '../../src/replica/forming.js';
-import type { Forming, FormingEffect, FormingEvent, FormingOptions } from '../../src/replica/forming.js';
-import type { Genesis } from '../../src/replica/types.js';
+import type { FormingEvent } from '../../src/replica/forming.js';
+import type { FormResponse, Genesis } from '../../src/replica/types.js';
 import { START_UNIX_MS } from '../support/memory-cluster.js';
-
-interface Member {
-  readonly name: string;
-  options: FormingOptions;
-  forming: Forming | undefined;
-  /** What its disk holds. */
-  genesis: Genesis | undefined;
-  formed: Genesis | undefined;
-  refused: string | undefined;
-  wallAheadMs: number;
-  readonly logs: string[];
-}
-
-/** Members that ask each other at once, over links that a test may cut; storing takes a step that a test may hold back. */
-class Town {
-  now = 0;
-  readonly members = new Map<string, Member>();
-  readonly down = new Set<string>();
-  /** Whose stores are carried out. */
-  storing: (name: string) => boolean = () => true;
-  #asks = new Map<string, { from: Member; to: Member }>();
-  #made = 0;
-
-  constructor(names = ['n1', 'n2', 'n3'], more: Partial<FormingOptions> = {}) {
-    for (const name of names) this.add(name, names, more);
-  }
-
-  add(name: string, names: readonly string[], more: Partial<FormingOptions> = {}): Member {
-    const options: FormingOptions = {
-      self: { node: name as NodeId, directory: this.#hex() as DirectoryId },
-      boot: this.#hex() as BootId,
-      cluster: 'test',
-      members: names.map((node) => ({ node: node as NodeId, peerAddress: `${node}:1` })),
-      form: true,
-      floor: undefined,
-      holdMs: 0,
-      limits: STATE_LIMITS,
-      incarnation: this.#hex() as Incarnation,
-      genesis: undefined,
-      ...more,
-    };
-    const member: Member = {
-      name,
-      options,
-      forming: undefined,
-      genesis: undefined,
-      formed: undefined,
-      refused: undefined,
-      wallAheadMs: 0,
-      logs: [],
-    };
-    this.members.set(name, member);
-    this.start(name);
-    return member;
-  }
-
-  member(name: string): Member {
-    const member = this.members.get(name);
-    if (member === undefined) throw new Error(`no member ${name}`);
-    return member;
-  }
-
-  start(name: string): void {
-    const member = this.member(name);
-    member.formed = undefined;
-    member.forming = createForming({
-      ...member.options,
-      boot: this.#hex() as BootId,
-      incarnation: this.#hex() as Incarnation,
-      genesis: member.genesis,
-    });
-  }
-
-  stop(name: string): void {
-    this.member(name).forming = undefined;
-  }
-
-  /** A new disk. */
-  wipe(name: string): void {
-    const member = this.member(name);
-    member.genesis = undefined;
-    member.options = { ...member.options, self: { ...member.options.self, directory: this.#hex() as DirectoryId } };
-  }
-
-  run(ms: number): void {
-    const end = this.now + ms;
-    while (this.now < end) {
-      this.now += 50;
-      for (const member of this.members.values()) this.step(member, { type: 'tick' });
-    }
-  }
-
-  step(member: Member, event: FormingEvent): void {
-    const { forming } = member;
-    if (forming === undefined) return;
-    const unixMs = START_UNIX_MS + this.now + member.wallAheadMs;
-    for (const effect of forming.step({ nowMs: this.now, unixMs }, [event])) this.#perform(member, effect);
-  }
-
-  #perform(member: Member, effect: FormingEffect): void {
-    switch (effect.type) {
-      case 'ask': {
-        const to = this.members.get(effect.node);
-        if (to?.forming === undefined || this.down.has(`${member.name}>${effect.node}`)) {
-          this.step(member, { type: 'unreachable', node: effect.node });
-          return;
-        }
-        const id = ++this.#made;
-        this.#asks.set(String(id), { from: member, to });
-        this.step(to, { type: 'asked', id, request: effect.request });
-        return;
-      }
-      case 'respond': {
-        const ask = this.#asks.get(String(effect.id));
-        this.#asks.delete(String(effect.id));
-        if (ask !== undefined)
-          this.step(ask.from, { type: 'answered', node: member.options.self.node, response: effect.response });
-        return;
-      }
-      case 'store':
-        if (!this.storing(member.name)) return;
-        member.genesis = effect.genesis;
-        this.step(member, { type: 'stored' });
-        return;
-      case 'formed':
-        member.formed = effect.genesis;
-        return;
-      case 'refused':
-        member.refused = effect.message;
-        return;
-      case 'log':
-        member.logs.push(effect.message);
-    }
-  }
-
-  #hex(): string {
-    return (++this.#made).toString(16).padStart(32, '0');
-  }
-}
+import { Town } from './town.js';
 
 function records(town: Town): (string | undefined)[] {
   return [...town.members.values()].map(({ formed }) => formed?.incarnation);
@@ -179,8 +39,14 @@ describe('forming', () => {
     const town = new Town(['n1', 'n2']);
     const third = town.add('n3', ['n1', 'n2', 'n3'], { form: false });
     town.run(5_000);
-    expect(third.logs.join()).toContain('started without --form');
+    expect(third.logs.join()).toContain(
+      'has no member n3. This node waits to be added: run "fencepost member add n3 n3:1"',
+    );
     expect(third.formed).toBeUndefined();
+    const alone = town.add('n4', ['n4'], { form: false });
+    town.run(1_000);
+    expect(alone.logs.join()).toMatch(/started without --form: it waits .* by "fencepost member add n4 n4:1"/);
+    expect([third.refused, alone.refused]).toEqual([undefined, undefined]);
   });
 
   it('refuses members whose clocks differ by a minute, on all that can see it', () => {
@@ -251,7 +117,7 @@ describe('forming', () => {
     expect(new Set(records(town))).toEqual(new Set([written?.incarnation]));
   });
 
-  it('refuses a wiped member and names the next step', () => {
+  it('a wiped member waits, names the next step, and joins once its new directory is listed', () => {
     const town = new Town();
     town.run(2_000);
     const before = records(town)[0];
@@ -260,8 +126,16 @@ describe('forming', () => {
     town.start('n2');
     town.run(3_000);
     expect(town.member('n2').formed).toBeUndefined();
-    expect(town.member('n2').refused).toMatch(/the disk was wiped or replaced.*have the member replaced/s);
-    expect(town.member('n1').formed?.incarnation).toBe(before);
+    expect(town.member('n2').refused).toBeUndefined();
+    expect(town.member('n2').logs.join()).toMatch(
+      /the disk was wiped or replaced.*run "fencepost member replace n2" at any living member/s,
+    );
+    const { self } = town.member('n2').options;
+    // The old directory is a voter still, while the new one learns.
+    town.configure(['n1', 'n3'], [...(town.member('n1').formed?.members ?? []), self]);
+    town.run(1_000);
+    expect(town.member('n2').formed?.incarnation).toBe(before);
+    expect(town.member('n2').formed?.members).not.toContainEqual(self);
   });
 
   it('says that all may be emptied only while fewer than a majority hold the record', () => {
@@ -275,7 +149,7 @@ describe('forming', () => {
     town.start('n2');
     town.start('n3');
     town.run(3_000);
-    expect(town.member('n2').refused).toMatch(
+    expect(town.member('n2').logs.join()).toMatch(
       /Only 1 of 3 members hold its record. If the others never did, .* nothing was granted/,
     );
   });
@@ -301,7 +175,7 @@ describe('forming', () => {
     const stranger = town.add('n0', ['n0', 'n1', 'n2', 'n3']);
     town.run(3_000);
     expect(stranger.formed).toBeUndefined();
-    expect(stranger.refused).toContain('exists already');
+    expect(stranger.logs.join()).toContain('exists already');
   });
 
   it('does not form when a member of a living cluster of that name asks, whom the list does not name (S10)', () => {
@@ -324,9 +198,142 @@ describe('forming', () => {
     town.run(3_000);
     for (const name of ['n1', 'n2', 'n3']) {
       expect(town.member(name).formed, name).toBeUndefined();
-      expect(town.member(name).refused, name).toContain('put the old disk back');
+      expect(town.member(name).logs.join(), name).toContain('put the old disk back');
     }
   });
+
+  it.each([true, false])('a directory that is added later gets the record, started with --form: %s', (form) => {
+    const town = new Town();
+    town.run(2_000);
+    const members = town.member('n1').formed?.members ?? [];
+    const fourth = town.add('n4', form ? ['n1', 'n2', 'n3', 'n4'] : ['n4'], { form });
+    const listed = { node: fourth.options.self.node, directory: 'f'.repeat(32) as DirectoryId };
+    town.configure(['n1', 'n2', 'n3'], [...members, listed]);
+    town.run(2_000);
+    // Another directory of that node is listed: this one is none of the cluster's.
+    expect([fourth.formed, fourth.refused]).toEqual([undefined, undefined]);
+    town.configure(['n1', 'n2', 'n3'], [...members, fourth.options.self]);
+    town.run(500);
+    expect(fourth.formed).toEqual(town.member('n1').formed);
+  });
+
+  it('nobody joins a cluster of another name, or a second one', () => {
+    const town = new Town();
+    town.run(2_000);
+    const fourth = town.add('n4', ['n4'], { form: false, cluster: 'other' });
+    const single = town.add('n5', ['n5']);
+    town.run(500);
+    const own = single.formed;
+    const members = town.member('n1').formed?.members ?? [];
+    town.configure(['n1'], [...members, fourth.options.self, single.options.self]);
+    town.run(2_000);
+    expect(fourth.formed).toBeUndefined();
+    expect(single.formed).toBe(own);
+    expect(own?.incarnation).not.toBe(town.member('n1').formed?.incarnation);
+  });
+
+  it('what a process answers at an address where the node was is not taken for the answer of the new one', () => {
+    const town = new Town(['n1']);
+    town.run(500);
+    const { forming, formed } = town.member('n1');
+    const n2 = { node: 'n2' as NodeId, directory: 'f'.repeat(32) as DirectoryId };
+    const time = { nowMs: 10_000, unixMs: START_UNIX_MS };
+    const asked = (events: readonly FormingEvent[]): string[] =>
+      (forming?.step({ ...time, nowMs: (time.nowMs += 1_000) }, events) ?? []).flatMap((effect) =>
+        effect.type === 'ask' ? [effect.peer.peerAddress] : [],
+      );
+    const at = (peerAddress: string): FormingEvent => ({ type: 'configured', members: [{ ...n2, peerAddress }] });
+    expect(asked([at('old:1'), { type: 'tick' }])).toEqual(['old:1']);
+    const hello = {
+      ...n2,
+      cluster: 'test',
+      incarnation: formed?.incarnation ?? '',
+      boot: '' as BootId,
+      format: 1,
+    } as const;
+    const response: FormResponse = {
+      hello,
+      initialMembersDigest: '',
+      unixUs: 0,
+      stateDigest: '',
+      genesis: formed,
+      listedDirectory: '',
+      forming: false,
+    };
+    const answered = (peerAddress: string): FormingEvent => ({
+      type: 'answered',
+      peer: { node: n2.node, peerAddress },
+      response,
+    });
+    expect(asked([at('new:1'), { type: 'tick' }])).toEqual(['new:1']);
+    expect(
+      asked([
+        { type: 'unreachable', peer: { node: n2.node, peerAddress: 'new:1' } },
+        answered('old:1'),
+        { type: 'tick' },
+      ]),
+    ).toEqual(['new:1']);
+    expect(asked([answered('new:1'), { type: 'tick' }])).toEqual([]);
+  });
+
+  it.each(['n1', 'n3'])('does not form when a living cluster asks only %s (S10)', (heard) => {
+    const town = new Town(['n1', 'n2', 'n3', 'n4', 'n5']);
+    town.run(2_000);
+    for (const name of ['n1', 'n2', 'n3']) town.stop(name);
+    for (const name of ['n1', 'n2', 'n3']) if (name !== heard) town.down.add(`n4>${name}`).add(`n5>${name}`);
+    // A member that is started asks everybody.
+    for (const name of ['n4', 'n5']) {
+      town.stop(name);
+      town.start(name);
+    }
+    for (const name of ['n1', 'n2', 'n3']) {
+      town.wipe(name);
+      const { options } = town.member(name);
+      const members = options.members.filter(({ node }) => ['n1', 'n2', 'n3'].includes(node));
+      town.member(name).options = { ...options, members };
+    }
+    town.start(heard);
+    town.run(500);
+    for (const name of ['n1', 'n2', 'n3']) if (name !== heard) town.start(name);
+    town.run(3_000);
+    expect(records(town).slice(0, 3)).toEqual([undefined, undefined, undefined]);
+  });
+
+  it.each([false, true])(
+    'takes no part in a history when it hears of another one before it has the record: %s',
+    (hears) => {
+      const town = new Town(['n1', 'n2']);
+      town.stop('n1');
+      const two = town.member('n2');
+      const other = new Town(['n1']);
+      other.run(500);
+      const record = other.member('n1').formed;
+      if (record === undefined) throw new Error('n1 forms by itself');
+      const says = (node: string, incarnation: string, genesis: Genesis | undefined): FormingEvent => ({
+        type: 'asked',
+        id: 0,
+        request: {
+          hello: {
+            ...other.member('n1').options.self,
+            node: node as NodeId,
+            cluster: 'test',
+            incarnation: incarnation as Incarnation,
+            boot: '' as BootId,
+            format: 1,
+          },
+          initialMembersDigest: '',
+          unixUs: 0,
+          stateDigest: '',
+          genesis,
+          listedDirectory: '',
+        },
+      });
+      if (hears) town.step(two, says('n9', 'f'.repeat(32), undefined));
+      const { incarnation } = record;
+      town.step(two, says('n1', incarnation, { ...record, members: [...record.members, two.options.self] }));
+      expect(two.formed?.incarnation).toBe(hears ? undefined : incarnation);
+    },
+  );
 
   it('refuses when any two clocks are too far apart, not only from the one that writes', () => {
     const town = new Town();

@@ -65,7 +65,7 @@ describe('leases on a healthy cluster', () => {
     expect((await release(cluster, leader, first)).released).toBe(true);
     expect(endedOf(await acquire(cluster, leader, call))).toMatchObject({ reason: 'released', lease: refOf(first) });
     const reused = failureOf(await cluster.answered(cluster.call(leader, { ...call, holder: 'another' })));
-    expect(reused.reason).toBe('REQUEST_ID_REUSED');
+    expect(reused).toMatchObject({ reason: 'REQUEST_ID_REUSED', outcome: 'not-done' });
   });
 
   it('withdraws a grant, and an acquire that comes after its withdrawal does nothing', async () => {

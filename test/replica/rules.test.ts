@@ -105,7 +105,7 @@ describe('chunks of a snapshot', () => {
     const [other] = others(cluster, leader);
     const from = cluster.node(other ?? '').member;
     const { raft, genesis, lease } = cluster.replica(leader).context;
-    const configuration = { voters: genesis.members, outgoing: [], learners: [] };
+    const configuration = { voters: genesis.members, outgoing: [], learners: [], addresses: [] };
     const chunk = {
       term: raft.hard.term - 1,
       request: 1,
@@ -123,7 +123,7 @@ describe('chunks of a snapshot', () => {
     const [other] = others(cluster, leader);
     const from = cluster.node(other ?? '').member;
     const { raft, genesis, lease } = cluster.replica(leader).context;
-    const configuration = { voters: genesis.members, outgoing: [], learners: [] };
+    const configuration = { voters: genesis.members, outgoing: [], learners: [], addresses: [] };
     const chunk = {
       term: raft.hard.term,
       request: 1,

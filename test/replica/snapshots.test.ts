@@ -168,7 +168,7 @@ describe('a snapshot that comes while another is being installed', () => {
       request: 1,
     } as const;
     expect(replica.step(time, [{ type: 'message', message: append }]).map(({ type }) => type)).toContain('persist');
-    const configuration = { voters: genesis.members, outgoing: [], learners: [] };
+    const configuration = { voters: genesis.members, outgoing: [], learners: [], addresses: [] };
     const meta = { index: 500, term, configuration, configurationIndex: 0 };
     const summary = { forgotten: ZERO_REVISION, holding: false, limits: lease.limits };
     const chunk = {
@@ -202,7 +202,7 @@ describe('a snapshot that is refused', () => {
     const from = cluster.node(leader).member;
     const time = { nowMs: cluster.now, unixMs: 0 };
     const { term } = raft.hard;
-    const configuration = { voters: genesis.members, outgoing: [], learners: [] };
+    const configuration = { voters: genesis.members, outgoing: [], learners: [], addresses: [] };
     const chunk = {
       term,
       request: 7,

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { MAX_INTERNAL_COMMAND_BYTES } from '../../src/base/limits.js';
 import { MAX_DUE_A_TICK } from '../../src/replica/due.js';
-import { commandCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/command.js';
 import { MemoryCluster } from '../support/memory-cluster.js';
 import type { ClusterCall } from '../support/cluster-node.js';
 import { acquireOf } from './helpers.js';
@@ -35,7 +35,7 @@ it('are gone within two seconds, in entries of at most 64 KiB, while acquires ar
     acquires.push(cluster.call(leader, acquireOf(`other/${acquires.length}`, { ttlMs: 60_000 })));
     await cluster.run(5);
     for (const [index, { command }] of context.leadership?.pending ?? []) {
-      if (command.type === 'expire') expiries.set(index, commandCodec.encode(command).length);
+      if (command.type === 'expire') expiries.set(index, entryCodec.encode(command).length);
     }
   }
   expect(live()).toBe(0);
@@ -68,6 +68,8 @@ it('are proposed no faster than they are applied', async () => {
     ['expire', TTL_MS * 1.01 + 100],
   ] as const) {
     await cluster.until(`an open ${type}`, () => onTheWay(type) > 0, dueMs);
+    // Room is left for those that are brought on their way while these are applied.
+    expect(onTheWay(type)).toBe(MAX_DUE_A_TICK / 2);
     // Nothing is committed for a while: shorter than the leader needs to step down.
     cluster.cut(leader, ...[...cluster.nodes.keys()].filter((node) => node !== leader));
     await cluster.run(200);

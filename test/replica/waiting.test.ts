@@ -92,7 +92,7 @@ describe('a queued call', () => {
     await wait(cluster, leader, 'w1');
     await wait(cluster, leader, 'w2');
     const failure = failureOf(await cluster.answered(cluster.call(leader, acquireOf('d', { waitMs: 1_000 }))));
-    expect(failure).toMatchObject({ reason: 'QUOTA_EXCEEDED' });
+    expect(failure).toMatchObject({ reason: 'QUOTA_EXCEEDED', outcome: 'not-done' });
     expect(failure.message).toBe('addr:test has as many waiters as it may: 2');
   });
 

@@ -6,7 +6,7 @@ import { createState } from '../../src/lease/load.js';
 import { queueOf } from '../../src/lease/lookup.js';
 import { summaryOf } from '../../src/lease/state.js';
 import { entriesBetween } from '../../src/raft/raft.js';
-import { commandCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/command.js';
 import type { MemoryCluster } from '../support/memory-cluster.js';
 
 /** One line for each change that the applied log of `node` made below `prefix`, from `from` on. The log must be whole. */
@@ -22,7 +22,7 @@ export function historyOf(cluster: MemoryCluster, node: string, prefix = '', fro
   const lines: string[] = [];
   for (const entry of entriesBetween(context.raft, 0, context.applied)) {
     const revision = revisionAt(genesis.history, entry.index);
-    const command = entry.kind === 'command' ? commandCodec.decode(entry.payload) : undefined;
+    const command = entry.kind === 'command' ? entryCodec.decode(entry.payload) : undefined;
     const before = new Map([...state.queues].map(([name, queue]) => [name, queue.length]));
     const { ended, granted } = apply(state, { revision, term: entry.term }, command);
     if (revision < from) continue;

@@ -1,12 +1,11 @@
 /**
- * The clients of a raft scenario: each put, read and renewal has a name and one outcome. A read and a renewal are
+ * The clients of a raft scenario: each put, change of members, read and renewal has a name and one outcome. A read and a renewal are
  * served by a confirmation round; a read's answer also waits until what was committed when it came is applied.
  */
-import type { Effect, Entry, Rejection } from '../../src/raft/types.js';
+import type { Effect, Entry, Input, Rejection } from '../../src/raft/types.js';
 import * as view from '../../src/raft/view.js';
 import type { Invariants } from './invariants.js';
 import type { SimNode } from './node.js';
-import { payloadOf } from './text.js';
 
 /** What has become of an operation. `unknown`: its leader stopped leading or stopped, so nothing can be said. */
 export type Outcome = 'pending' | 'acked' | 'unknown' | `refused ${Rejection}`;
@@ -14,11 +13,11 @@ export type Outcome = 'pending' | 'acked' | 'unknown' | `refused ${Rejection}`;
 /** One call of a client. */
 export interface Operation {
   readonly name: string;
-  readonly kind: 'put' | 'read' | 'renew';
+  readonly kind: 'put' | 'conf' | 'read' | 'renew';
   readonly node: SimNode;
   readonly run: number;
   readonly term: number;
-  /** Of a put: where it was appended. Of a read: what was committed when it came. */
+  /** Of a put or change: where it was appended. Of a read: what was committed when it came. */
   index: number;
   /** Of a read or renewal: the round that it waits for, and whether that is confirmed. */
   round: number;
@@ -41,8 +40,8 @@ export class Clients {
     this.#print = print;
   }
 
-  /** Begins an operation at `node`. */
-  ask(name: string, kind: Operation['kind'], node: SimNode, onlyInTerm?: number): void {
+  /** Begins an operation at `node`, with `input`. */
+  ask(name: string, kind: Operation['kind'], node: SimNode, input: Input = { type: 'confirm' }): void {
     if (this.operations.has(name)) throw new Error(`there is a ${name} already`);
     const { raft } = node.up();
     const operation: Operation = {
@@ -60,8 +59,7 @@ export class Clients {
     };
     this.operations.set(name, operation);
     this.#asking = operation;
-    if (kind !== 'put') node.input({ type: 'confirm' });
-    else node.input({ type: 'propose', payload: payloadOf(name), ...(onlyInTerm === undefined ? {} : { onlyInTerm }) });
+    node.input(input);
     this.#asking = undefined;
     if (operation.outcome === 'pending' && operation.index === 0 && operation.round === 0) {
       throw new Error(`${node.name} does not answer ${name}`);
@@ -85,8 +83,7 @@ export class Clients {
     if (effect.type === 'confirmed') {
       this.#print(`${node.name} confirms round ${effect.round}`);
       for (const operation of this.#open(node)) {
-        if (operation.kind !== 'put' && operation.round > 0 && operation.round <= effect.round)
-          operation.confirmed = true;
+        if (operation.round > 0 && operation.round <= effect.round) operation.confirmed = true;
         if (operation.kind === 'renew' && operation.confirmed) this.#end(operation, 'acked');
       }
       this.#answerReads(node);
@@ -96,7 +93,7 @@ export class Clients {
   /** `node` has applied `entry`. */
   applied(node: SimNode, entry: Entry): void {
     for (const operation of this.#open(node)) {
-      if (operation.kind !== 'put' || operation.index !== entry.index) continue;
+      if (operation.kind === 'read' || operation.index !== entry.index) continue;
       this.#end(operation, operation.term === entry.term ? 'acked' : 'unknown');
     }
     this.#answerReads(node);

@@ -8,7 +8,7 @@ import { deepFreeze } from './freeze.js';
 import { NETWORK_COMMANDS } from './network-commands.js';
 import type { SimNode } from './node.js';
 import type { RaftWorld } from './raft-world.js';
-import { member, parseConfiguration, parseLog, parseMember, parsePosition } from './text.js';
+import { member, parseChange, parseConfiguration, parseLog, parseMember, parsePosition, payloadOf } from './text.js';
 
 type Command = (world: RaftWorld, words: readonly string[]) => void;
 
@@ -133,7 +133,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   disk0: (world, words) => {
     const log = parseLog(/\[.*\]/.exec(words.join(' '))?.[0] ?? '[]', 0);
     const vote = after(words, 'vote');
-    const image = world.emptyImage({ voters: [], outgoing: [], learners: [] }, termIn(words));
+    const image = world.emptyImage({ voters: [], outgoing: [], learners: [], addresses: [] }, termIn(words));
     const hard = { term: termIn(words), vote: vote === undefined ? undefined : parseMember(vote) };
     world.images.set(first(words, 'the member'), { ...image, hard, entries: log });
   },
@@ -150,8 +150,17 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   // Clients
   put: (world, words) => {
     const only = after(words, 'onlyInTerm');
+    const name = first(words, 'the command');
+    const term = only === undefined ? {} : { onlyInTerm: Number(only) };
+    world.clients.ask(name, 'put', asked(world, words), { type: 'propose', payload: payloadOf(name), ...term });
+  },
+  /** Members that nobody has heard of are started with an empty disk. */
+  conf: (world, words) => {
     const node = asked(world, words);
-    world.clients.ask(first(words, 'the command'), 'put', node, only === undefined ? undefined : Number(only));
+    const change = words.filter((word, at) => word !== 'at' && words[at - 1] !== 'at').join('');
+    const to = parseChange(view.membershipOf(node.up().raft).configuration, change);
+    for (const each of [...to.voters, ...to.learners]) if (!world.nodes.has(each.node)) world.join(each);
+    world.clients.ask(change, 'conf', node, { type: 'reconfigure', to });
   },
   read: (world, words) => {
     world.clients.ask(first(words, 'the name'), 'read', asked(world, words));

@@ -22,7 +22,7 @@ function view(name: string, log: string, more: Partial<NodeView> = {}): NodeView
     last,
     anchor: { index: 0, term: 0 },
     cut: 0,
-    configuration: THREE,
+    configurationsSince: () => [THREE],
     entries: (from, to) => entries.slice(from, to),
     matches: [],
     ...more,
@@ -122,7 +122,9 @@ describe('invariants', () => {
     expect(codes({ views: [view('A', '[1]', { commit: 1 })], disks: some })).toEqual(['CQ']);
     const joint = parseConfiguration('{A,B,C}->{C,D,E}');
     const old = [disk('A', '[1]'), disk('B', '[1]'), disk('C', '[1]'), disk('D', '[]'), disk('E', '[]')];
-    expect(codes({ views: [view('A', '[1]', { commit: 1, configuration: joint })], disks: old })).toEqual(['CQ']);
+    expect(codes({ views: [view('A', '[1]', { commit: 1, configurationsSince: () => [joint] })], disks: old })).toEqual(
+      ['CQ'],
+    );
     const counting = view('A', '[1]', { ...leader, matches: [{ member: member('B'), match: 1 }] });
     expect(codes({ views: [counting], disks: some })).toEqual(['CQ']);
   });

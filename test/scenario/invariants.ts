@@ -21,8 +21,8 @@ export interface NodeView {
   readonly anchor: Position;
   /** Index of the newest durable cut, or of the snapshot being installed. */
   readonly cut: number;
-  /** The configuration that the member goes by: the newest in its log. */
-  readonly configuration: Configuration;
+  /** The configurations that the member went by since its log ended at `index`, the newest last. */
+  readonly configurationsSince: (index: number) => readonly Configuration[];
   /** Entries of the log, both bounds at or above the anchor. */
   readonly entries: (fromExclusive: number, toInclusive: number) => readonly Entry[];
   /** Of a leader: what it believes of its followers. */
@@ -205,12 +205,20 @@ export class Invariants {
       const disk = disks.find((candidate) => key(candidate.member) === key(voter));
       return disk !== undefined && (disk.termAt(view.commit) === term || disk.cut >= view.commit);
     };
-    for (const half of [view.configuration.voters, view.configuration.outgoing]) {
-      const count = half.filter(durable).length;
-      if (half.length > 0 && count * 2 <= half.length) {
-        this.#fault('CQ', `${name} commits ${view.commit}, durable on ${count} of ${half.length} voters`);
-      }
-    }
+    // It may have been counted before this step went on to the next configuration.
+    const lacking = view
+      .configurationsSince(seen?.run === view.run ? seen.last.index : 0)
+      .map((configuration) =>
+        [configuration.voters, configuration.outgoing].find(
+          (half) => 2 * half.filter(durable).length <= half.length && half.length > 0,
+        ),
+      );
+    const [half] = lacking;
+    if (half === undefined || lacking.includes(undefined)) return;
+    this.#fault(
+      'CQ',
+      `${name} commits ${view.commit}, durable on ${half.filter(durable).length} of ${half.length} voters`,
+    );
   }
 
   /** ES, LC, and that what a leader counts is there. */

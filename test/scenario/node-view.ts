@@ -52,8 +52,10 @@ class CoreView implements NodeView {
     return this.#raft.snapshot.index;
   }
 
-  get configuration(): Configuration {
-    return view.configurationAt(this.#raft, this.last).configuration;
+  configurationsSince(index: number): readonly Configuration[] {
+    return this.#raft.configurations
+      .filter((_each, at, all) => (all[at + 1]?.index ?? Infinity) > index)
+      .map(({ configuration }) => configuration);
   }
 
   get matches(): NodeView['matches'] {

@@ -2,8 +2,9 @@
  * The world of the raft scenarios: members, network, clients; everything happens in one fixed order, so a scenario
  * prints the same lines every time.
  */
-import type { Configuration, Message } from '../../src/raft/types.js';
+import type { Configuration, Member, Message } from '../../src/raft/types.js';
 import * as view from '../../src/raft/view.js';
+import { encodeConfiguration } from '../../src/wire/configuration.js';
 import { Clients } from './clients.js';
 import type { Cut, Image } from './disk.js';
 import { deepFreeze } from './freeze.js';
@@ -59,6 +60,8 @@ export class RaftWorld {
   /** Disks that were set up before the members start. */
   readonly images = new Map<string, Image>();
   readonly #carry: Carry;
+  /** The disk of a member of which the cluster has not heard. */
+  #genesis = this.emptyImage({ voters: [], outgoing: [], learners: [], addresses: [] }, 0);
   /** Reports to members about snapshot transfers, due before anything else happens. */
   readonly #later: (() => void)[] = [];
 
@@ -92,35 +95,43 @@ export class RaftWorld {
   startAll(configuration: Configuration, term: number): void {
     const all = [...configuration.voters, ...configuration.outgoing, ...configuration.learners];
     const names = [...new Set(all.map((m) => m.node as string))].sort();
+    this.#genesis = this.emptyImage(configuration, term);
     for (const [at, name] of names.entries()) {
-      const self = all.find((m) => m.node === name) ?? member(name);
-      const set = this.images.get(name);
-      const image = this.emptyImage(configuration, term);
-      const meta = { ...image.cut.meta, configuration };
-      const node = new SimNode(
-        { ...this.settings, self, seed: this.settings.seed * 1000 + at * 100 },
-        set === undefined ? image : { ...set, cut: { meta, state: [] } },
-        image,
-        {
-          invariants: this.invariants,
-          print: (line) => {
-            this.print(line);
-          },
-          send: (message, cut) => {
-            this.send(message, cut);
-          },
-          answered: (from, effect) => {
-            this.clients.answered(from, effect);
-          },
-          applied: (from, entry) => {
-            if (entry.kind === 'command') this.print(`${from.name} applies ${contentText(entry)}`);
-            this.clients.applied(from, entry);
-          },
-        },
-      );
-      this.nodes.set(name, node);
+      this.#create(all.find((m) => m.node === name) ?? member(name), at);
     }
     for (const node of this.nodes.values()) node.start();
+  }
+
+  /** Starts a member that is not listed yet: it knows how the cluster began, and nothing else. */
+  join(self: Member): void {
+    this.#create(self, this.nodes.size).start();
+  }
+
+  #create(self: Member, at: number): SimNode {
+    const set = this.images.get(self.node);
+    const node = new SimNode(
+      { ...this.settings, self, seed: this.settings.seed * 1000 + at * 100, encodeConfiguration },
+      set === undefined ? this.#genesis : { ...set, cut: this.#genesis.cut },
+      this.#genesis,
+      {
+        invariants: this.invariants,
+        print: (line) => {
+          this.print(line);
+        },
+        send: (message, cut) => {
+          this.send(message, cut);
+        },
+        answered: (from, effect) => {
+          this.clients.answered(from, effect);
+        },
+        applied: (from, entry) => {
+          if (entry.kind === 'command') this.print(`${from.name} applies ${contentText(entry)}`);
+          this.clients.applied(from, entry);
+        },
+      },
+    );
+    this.nodes.set(self.node, node);
+    return node;
   }
 
   /** The disk of a member that begins with `configuration` and an empty log. */

@@ -2,7 +2,7 @@
 import type { Domain } from '../../src/base/ids.js';
 import { hashState } from '../../src/lease/hash.js';
 import { leaseOf, queueOf } from '../../src/lease/lookup.js';
-import { commandCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/command.js';
 import type { Claim, Finding } from './claims.js';
 import { matches, parsePattern } from './network.js';
 import type { ReplicaWorld } from './replica-world.js';
@@ -50,7 +50,7 @@ export const REPLICA_CLAIMS: Readonly<Record<string, Claim<ReplicaWorld>>> = {
     const view = world.node(name).view();
     const types = view
       .entries(view.anchor.index, view.last)
-      .map((entry) => (entry.kind === 'command' ? commandCodec.decode(entry.payload).type : entry.kind));
+      .map((entry) => (entry.kind === 'command' ? entryCodec.decode(entry.payload).type : entry.kind));
     return { holds: types.some((type) => type === what), found: types.join(' ') };
   },
   /** `count A>B HB 2`: at most so many were sent by the command before. */

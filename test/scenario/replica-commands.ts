@@ -6,7 +6,7 @@ import { leaseOf } from '../../src/lease/lookup.js';
 import { step } from '../../src/raft/raft.js';
 import type { Member } from '../../src/raft/types.js';
 import type { Event } from '../../src/replica/types.js';
-import { commandCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/command.js';
 import { NETWORK_COMMANDS } from './network-commands.js';
 import { parsePattern } from './network.js';
 import { formHistory } from './replica-forming.js';
@@ -183,7 +183,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
     const node = asked(world, []);
     const { raft, lease } = node.up().context;
     const version = leaseOf(lease, domain)?.version ?? 0;
-    const payload = commandCodec.encode({
+    const payload = entryCodec.encode({
       type: 'expire',
       term: raft.hard.term - 1,
       leases: [{ domain, token, version, detached: [] }],

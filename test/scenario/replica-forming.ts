@@ -1,7 +1,7 @@
 /** How the members of a lease scenario form a history: the forming of production, every question answered at once. */
 import type { BootId, Incarnation } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import type { Member } from '../../src/raft/types.js';
+import type { Member, MemberAddress } from '../../src/raft/types.js';
 import { createForming } from '../../src/replica/forming.js';
 import type { Forming, FormingEvent } from '../../src/replica/forming.js';
 import type { Genesis } from '../../src/replica/types.js';
@@ -48,7 +48,7 @@ export function formHistory(settings: FormingSettings): Genesis {
     );
   }
   let asks = 0;
-  const askers = new Map<number, Member>();
+  const askers = new Map<number, { readonly self: Member; readonly peer: MemberAddress }>();
   const take = (self: Member, nowMs: number, event: FormingEvent): void => {
     for (const effect of machines.get(self.node)?.step({ nowMs, unixMs: unixMs(self) }, [event]) ?? []) {
       if (effect.type === 'refused') throw new Error(`${self.node} does not form: ${effect.message}`);
@@ -56,13 +56,14 @@ export function formHistory(settings: FormingSettings): Genesis {
       if (effect.type === 'store') take(self, nowMs, { type: 'stored' });
       if (effect.type === 'ask') {
         asks++;
-        askers.set(asks, self);
-        const asked = members.find(({ node }) => node === effect.node);
+        askers.set(asks, { self, peer: effect.peer });
+        const asked = members.find(({ node }) => node === effect.peer.node);
         if (asked !== undefined) take(asked, nowMs, { type: 'asked', id: asks, request: effect.request });
       }
       if (effect.type === 'respond') {
         const asker = askers.get(effect.id);
-        if (asker !== undefined) take(asker, nowMs, { type: 'answered', node: self.node, response: effect.response });
+        if (asker !== undefined)
+          take(asker.self, nowMs, { type: 'answered', peer: asker.peer, response: effect.response });
       }
     }
   };

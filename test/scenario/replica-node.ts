@@ -13,7 +13,7 @@ import { createReplica } from '../../src/replica/replica.js';
 import type { CallId, CallResult, Event, Genesis, ReplicaOptions } from '../../src/replica/types.js';
 import type { MemoryDisk, MemoryStore } from '../../src/testing/memory-store.js';
 import { createMemoryDisk, openMemoryStore } from '../../src/testing/memory-store.js';
-import { commandCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/command.js';
 import type { DiskView, NodeView } from './invariants.js';
 import { viewOf } from './node-view.js';
 import { STATE_LIMITS, WATCH_LIMITS } from '../../src/base/limits.js';
@@ -122,7 +122,7 @@ export class ReplicaNode {
     });
     this.run++;
     const { loaded } = store;
-    const replica = createReplica({ ...this.#options, seed: this.#options.seed + this.run }, commandCodec, loaded);
+    const replica = createReplica({ ...this.#options, seed: this.#options.seed + this.run }, entryCodec, loaded);
     const executor = createExecutor(replica, {
       store: this.#announced(store, world),
       peers: { perform: world.perform, chunkStaged: () => undefined },
@@ -146,6 +146,7 @@ export class ReplicaNode {
           if (level === 'audit') world.say([`${this.name}: ${message}`, domain, token, holder].join(' '));
         },
         serving: () => undefined,
+        configured: () => undefined,
         stopped: () => undefined,
         failed: (cause, error) => {
           if (cause === 'assertion') throw error;

@@ -1,12 +1,12 @@
 /** How the trace of a lease scenario shows entries, messages and answers. */
 import type { Entry, Message } from '../../src/raft/types.js';
 import type { CallResult } from '../../src/replica/types.js';
-import { commandCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/command.js';
 
 /** How entries are shown: the command's type, and the domains that it names. */
 export function commandText(entry: Entry): string {
   if (entry.kind !== 'command') return '';
-  const command = commandCodec.decode(entry.payload);
+  const command = entryCodec.decode(entry.payload);
   const domains =
     'domain' in command
       ? [command.domain]
@@ -47,6 +47,7 @@ export function outcomeText(result: CallResult, base: number): string {
     case 'forceRelease':
     case 'transferLeadership':
     case 'changeLimits':
+    case 'changeMembers':
     case 'getStatus':
     case 'getStateHash':
       return 'done';

@@ -303,6 +303,23 @@ export class ReplicaWorld {
           outcome: this.node(effect.node).running === undefined ? 'refused' : 'other',
         });
         return;
+      case 'peers':
+        // Everybody here finds everybody.
+        return;
+      case 'identify': {
+        const { node: named, peerAddress } = effect;
+        const { running, member } = this.node(named);
+        this.#later(node, {
+          type: 'identified',
+          node: named,
+          peerAddress,
+          outcome:
+            running === undefined
+              ? { type: 'failed', reason: 'it does not run' }
+              : { type: 'answered', ...running.replica.context.genesis, ...member },
+        });
+        return;
+      }
       case 'sendSnapshot':
         this.transfers.begin(node, this.node(effect.to.node), effect, this.settings.chunkRecords);
         return;

@@ -4,7 +4,7 @@
  * a bare term is a no-op).
  */
 import type { DirectoryId, NodeId } from '../../src/base/ids.js';
-import type { Configuration, Entry, Member, Message, Position } from '../../src/raft/types.js';
+import type { Configuration, Entry, Member, Message, Position, Roster } from '../../src/raft/types.js';
 import { encodeConfiguration } from '../../src/wire/configuration.js';
 
 /** The member `name` in its `generation`th data directory (1 = the one that the configuration lists). */
@@ -38,7 +38,20 @@ export function parseConfiguration(text: string): Configuration {
   if (match === null) throw new Error(`not a configuration: ${text}`);
   const [, first = '', second, learners = '{}'] = match;
   const outgoing = second === undefined ? [] : parseMembers(first);
-  return { voters: parseMembers(second ?? first), outgoing, learners: parseMembers(learners) };
+  return { voters: parseMembers(second ?? first), outgoing, learners: parseMembers(learners), addresses: [] };
+}
+
+/** Reads what shall become of `now`: `+D` or `-C` (voters), `learner+D`, or all members at once as {@link parseConfiguration} does. */
+export function parseChange(now: Roster, text: string): Roster {
+  if (text.startsWith('{')) return parseConfiguration(text);
+  const match = /^(learner)?([+-])(.*)$/.exec(text);
+  if (match === null) throw new Error(`not a change: ${text}`);
+  const [, learner, sign, name = ''] = match;
+  const named = parseMember(name);
+  const others = (members: readonly Member[]): Member[] => members.filter((each) => memberText(each) !== name);
+  const [voters, learners] = [others(now.voters), others(now.learners)];
+  if (sign === '+') (learner === undefined ? voters : learners).push(named);
+  return { voters, learners, addresses: [] };
 }
 
 function membersText(members: readonly Member[]): string {

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import type { CallOptions, ClientReadableStream, ClientUnaryCall, MethodDefinition, ServiceError } from '@grpc/grpc-js';
 import { service as HEALTH } from 'grpc-health-check';
-import type { Answer, Call, EndedView, Header, LeaseView } from '../../src/base/api.js';
+import type { Answer, Call, EndedView, Header, LeaseView, MemberView } from '../../src/base/api.js';
 import type { DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { SharedLimits } from '../../src/base/shared-limits.js';
@@ -61,6 +61,15 @@ export const SHARED_LIMITS: SharedLimits = {
   prefixQuotas: [{ prefix: 'orders/', leases: 3, waiters: 0 }],
 };
 
+const MEMBER: MemberView = {
+  node: 'n2' as NodeId,
+  directory: 'ffeeddccbbaa99887766554433221100' as DirectoryId,
+  peerAddress: '127.0.0.1:7101',
+  voter: true,
+  reachable: false,
+  lag: 3,
+};
+
 /** One call of every kind. */
 export const CALLS = {
   acquire: {
@@ -85,6 +94,11 @@ export const CALLS = {
   transferLeadership: { type: 'transferLeadership', to: 'n3' as NodeId },
   forceRelease: { type: 'forceRelease', domain: DOMAIN, token: TOKEN, note: 'hängt' },
   changeLimits: { type: 'changeLimits', change: { queueLimit: 0, prefixQuotas: [] } },
+  changeMembers: {
+    type: 'changeMembers',
+    change: { type: 'replace', node: 'n3' as NodeId, peerAddress: undefined },
+    force: true,
+  },
   getStateHash: { type: 'getStateHash' },
 } as const satisfies { readonly [T in CallType]: Extract<Call, { readonly type: T }> };
 
@@ -135,6 +149,7 @@ export const ANSWERS: readonly Answer[] = [
   { type: 'forceRelease', released: true, currentToken: 0 as Revision },
   { type: 'forceRelease', released: false, currentToken: TOKEN },
   { type: 'transferLeadership', leader: 'n3' as NodeId },
+  { type: 'changeMembers', done: false, progress: 'n4 is catching up', members: [MEMBER] },
   { type: 'changeLimits', before: SHARED_LIMITS, after: { ...SHARED_LIMITS, queueLimit: 0, prefixQuotas: [] } },
   {
     type: 'getStatus',
@@ -147,16 +162,7 @@ export const ANSWERS: readonly Answer[] = [
     durableRevision: 8 as Revision,
     committedRevision: 7 as Revision,
     appliedRevision: HEADER.revision,
-    members: [
-      {
-        node: 'n2' as NodeId,
-        directory: 'ffeeddccbbaa99887766554433221100' as DirectoryId,
-        peerAddress: '127.0.0.1:7101',
-        voter: true,
-        reachable: false,
-        lag: 3,
-      },
-    ],
+    members: [MEMBER],
     alarms: ['the clock is wrong: set it'],
     limits: SHARED_LIMITS,
   },

@@ -27,7 +27,9 @@ export type SequenceFaultKind =
   /** A follower needs a snapshot, and its disk stalls when it installs it. */
   | 'stall at an install'
   /** A follower whose disk stalls is sent a snapshot of what waits there to be written. */
-  | 'transfer behind a stall';
+  | 'transfer behind a stall'
+  /** The leader is heard by all, and nobody else's disk writes. */
+  | 'followers stall';
 
 /** What can be done to a world. */
 export type FaultKind =
@@ -40,6 +42,8 @@ export type FaultKind =
   | 'power at an operation'
   /** As that, at an operation of the next conflict cut, or of a snapshot's way to a disk. */
   | 'power at a switch'
+  /** The next leader that changes the members loses its power, or is heard by nobody or by some only. */
+  | 'strike at a change'
   /** The leader is cut off until its log ends where the others have none any more, and loses power when it is back. */
   | 'leave behind'
   /** All members at once. */

@@ -2,7 +2,7 @@
 import type { Incarnation, NodeId } from '../../src/base/ids.js';
 import type { Forming, FormingEffect, FormingEvent } from '../../src/replica/forming.js';
 import type { Store } from '../../src/replica/ports.js';
-import type { FormRequest, FormResponse, Genesis, Time } from '../../src/replica/types.js';
+import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../../src/replica/types.js';
 import type { SimNetwork } from './network/network.js';
 import type { Disk, FormingEndpoint } from './ports.js';
 
@@ -16,6 +16,8 @@ export interface FormingPorts {
   readonly disk: Disk;
   readonly network: SimNetwork;
   readonly trace: (line: string) => void;
+  /** An operator replaces who lost its disk. */
+  readonly replaced: boolean;
   readonly time: () => Time;
   /** True milliseconds that the machine takes for `ms`. */
   readonly trueMs: (ms: number) => number;
@@ -60,6 +62,11 @@ export class SimForming implements FormingEndpoint {
     this.#form({ type: 'asked', id, request });
   }
 
+  /** The configuration in force lists these. */
+  configured(members: readonly ListedMember[]): void {
+    this.#form({ type: 'configured', members });
+  }
+
   #form(event: FormingEvent): void {
     this.#ports.whenAwake(() => {
       for (const effect of this.#forming.step(this.#ports.time(), [event])) this.#perform(effect);
@@ -70,10 +77,10 @@ export class SimForming implements FormingEndpoint {
     const { node: self, network, trace, trueMs, alive } = this.#ports;
     switch (effect.type) {
       case 'ask': {
-        const { node, request } = effect;
-        network.ask(self, node, request, trueMs(ASK_TIMEOUT_MS), (response) => {
+        const { peer, request } = effect;
+        network.ask(self, peer.node, request, trueMs(ASK_TIMEOUT_MS), (response) => {
           if (!alive()) return;
-          this.#form(response === undefined ? { type: 'unreachable', node } : { type: 'answered', node, response });
+          this.#form(response === undefined ? { type: 'unreachable', peer } : { type: 'answered', peer, response });
         });
         return;
       }
@@ -95,6 +102,8 @@ export class SimForming implements FormingEndpoint {
         return;
       case 'log':
         trace(`${self} says: ${effect.message}`);
+        // It waits to be replaced. Where nobody does that its machine is taken away.
+        if (!this.#ports.replaced && effect.message.includes('the disk was wiped')) this.#ports.refused(effect.message);
     }
   }
 

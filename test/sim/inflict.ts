@@ -5,6 +5,7 @@ import { between, chance, pick } from './chance.js';
 import type { NetworkFaultKind } from './fault-kinds.js';
 import type { PlannedFault } from './faults.js';
 import type { SimMember } from './member.js';
+import { isQuiet, maySpare } from './membership.js';
 import { NetworkFaults } from './network/faults.js';
 import type { CrashHow } from './ports.js';
 import { Traps } from './traps.js';
@@ -16,6 +17,8 @@ const TOO_FEW_BYTES = 10;
 /** A leader is busy with so many entries that are not committed; it is waited for through so many election time-outs. */
 const BUSY_ENTRIES = 2;
 const BUSY_LIMIT = 3;
+/** Before and after a disk is lost the members stay as they are for so many greatest election time-outs. */
+const REST_ELECTIONS = 3;
 /** A process that was told to stop and did not is killed after so many election time-outs. */
 const STOP_LIMIT = 6;
 
@@ -58,6 +61,9 @@ export class Inflictor {
         return;
       case 'power at a switch':
         this.#traps.atASwitch(random);
+        return;
+      case 'strike at a change':
+        this.#traps.atAChange(ms, random);
         return;
       case 'leave behind':
         this.#traps.leaveBehind(random);
@@ -118,6 +124,7 @@ export class Inflictor {
       case 'leaders in turn':
       case 'stall at an install':
       case 'transfer behind a stall':
+      case 'followers stall':
         inflictSequence(world, kind, member, ms, random);
         return;
       case 'transfer':
@@ -215,15 +222,33 @@ export class Inflictor {
     });
   }
 
-  /** The disk is lost: its machine comes back with an empty one, and must not be taken for the same member. */
+  /**
+   * The disk is lost: its machine comes back with an empty one, and must not be taken for the same member. Not while
+   * somebody changes the members, nor just before: a leader would count on it that does not know yet.
+   */
   #wipe(member: SimMember): void {
-    if (!this.#maySpare(member)) return;
-    this.#count('disk wiped');
-    // What it acknowledged counts on: it was durable there, and its directory does not come back.
-    member.kill({ lose: 'unsynced', underWay: 'lost' });
-    member.disk.wipe();
-    member.wiped = true;
-    this.#world.startLater(member, 10);
+    const { members, network, scheduler, clients, parameters } = this.#world;
+    const { electionMaxMs, tickMs } = parameters.replica;
+    const changes = parameters.clients.membersEveryMs > 0;
+    const restMs = REST_ELECTIONS * electionMaxMs;
+    const until = scheduler.now + restMs;
+    const look = (): void => {
+      const idle = clients.keepMembers(restMs);
+      if (changes && !(idle && isQuiet(members, network))) {
+        if (scheduler.now < until) scheduler.after(tickMs, look);
+        return;
+      }
+      if (!maySpare(members, member)) return;
+      this.#count('disk wiped');
+      // What it acknowledged counts on: it was durable there, and its directory does not come back.
+      member.kill({ lose: 'unsynced', underWay: 'lost' });
+      member.disk.wipe();
+      member.wiped = true;
+      // As whoever replaces members is told: two empty ones that may form would begin a cluster of their own.
+      if (changes) member.forms = false;
+      this.#world.startLater(member, 10);
+    };
+    look();
   }
 
   /**
@@ -242,7 +267,7 @@ export class Inflictor {
   }
 
   #flip(member: SimMember, ms: number): void {
-    if (!this.#maySpare(member)) return;
+    if (!maySpare(this.#world.members, member)) return;
     member.kill({ lose: 'none', underWay: 'lost' });
     if (member.disk.flip()) {
       this.#count('byte flipped on a disk');
@@ -287,15 +312,6 @@ export class Inflictor {
       this.#world.startLater(member, between(random, 0, withinMs));
       if (chance(random, 700)) this.#traps.atAnOperation(member, random);
     }
-  }
-
-  /** Whether this disk may be lost: all hold their history, and without it a majority still does. */
-  #maySpare(member: SimMember): boolean {
-    const { members } = this.#world;
-    const lost = members.filter(({ wiped, flipped }) => wiped || flipped);
-    if (lost.includes(member) || member.process === undefined) return false;
-    if (members.some((each) => each.process === undefined && !lost.includes(each))) return false;
-    return 2 * (lost.length + 1) < members.length;
   }
 
   /** Waits for a leader with entries that others have in part only, and cuts it off until another one is elected. */

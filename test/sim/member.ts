@@ -6,13 +6,13 @@
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import { nextUint32 } from '../../src/base/random.js';
 import { createExecutor } from '../../src/node/executor.js';
-import type { Member } from '../../src/raft/types.js';
+import type { Member, MemberAddress } from '../../src/raft/types.js';
 import { createForming } from '../../src/replica/forming.js';
 import type { Store } from '../../src/replica/ports.js';
 import { createReplica } from '../../src/replica/replica.js';
 import type { Replica } from '../../src/replica/replica.js';
-import type { Event, Genesis, MemberAddress, Time } from '../../src/replica/types.js';
-import { commandCodec } from '../../src/wire/command.js';
+import type { Event, Genesis, Time } from '../../src/replica/types.js';
+import { entryCodec } from '../../src/wire/command.js';
 import { between, chance, hexId } from './chance.js';
 import { SimForming } from './forming-driver.js';
 import type { FormingPorts } from './forming-driver.js';
@@ -51,6 +51,8 @@ export class SimMember implements Server {
   wiped = false;
   /** A byte on its disk was changed: it may refuse to start. */
   flipped = false;
+  /** Started with `--form`; else, with an empty disk, it waits to be added. */
+  forms: boolean;
   /** It is not started any more. */
   gone = false;
   /** Bytes free on the disk, as the process sees them. */
@@ -59,8 +61,9 @@ export class SimMember implements Server {
   #life: Life | undefined;
   #directory: DirectoryId | undefined;
 
-  constructor(node: NodeId, machine: Machine, disk: Disk, ports: MemberPorts) {
+  constructor(node: NodeId, forms: boolean, machine: Machine, disk: Disk, ports: MemberPorts) {
     this.node = node;
+    this.forms = forms;
     this.machine = machine;
     this.disk = disk;
     this.#ports = ports;
@@ -200,7 +203,7 @@ export class SimMember implements Server {
       boot: life.boot,
       cluster: CLUSTER,
       members: addresses,
-      form: true,
+      form: this.forms,
       floor: undefined,
       holdMs: parameters.holdMs,
       limits: parameters.limits,
@@ -223,12 +226,13 @@ export class SimMember implements Server {
   }
 
   #formingPorts(life: Life): FormingPorts {
-    const { network, trace, decided } = this.#ports;
+    const { network, trace, decided, parameters } = this.#ports;
     return {
       node: this.node,
       disk: this.disk,
       network,
       trace,
+      replaced: parameters.clients.membersEveryMs > 0,
       time: () => this.#time(),
       trueMs: (ms) => this.machine.trueMs(ms),
       alive: () => this.#life === life,
@@ -267,7 +271,7 @@ export class SimMember implements Server {
       limits: parameters.limits,
       seed: nextUint32(random),
     };
-    const replica = createReplica(options, commandCodec, store.loaded);
+    const replica = createReplica(options, entryCodec, store.loaded);
     const watched: Replica = {
       context: replica.context,
       step: (time, events) => {
@@ -303,6 +307,9 @@ export class SimMember implements Server {
       observer: {
         log: () => undefined,
         serving: () => undefined,
+        configured: (members) => {
+          life.forming?.configured(members);
+        },
         stopped: () => {
           this.#close(life, store);
         },

@@ -58,12 +58,17 @@ export interface ClientParameters {
   readonly window: number;
   /** Mean milliseconds between two changes of the limits by an operator; 0 for none. */
   readonly limitsEveryMs: number;
+  /** Likewise, of the members. */
+  readonly membersEveryMs: number;
 }
 
 /** Everything that a run is. */
 export interface Parameters {
   readonly seed: number;
+  /** Those that form the cluster. */
   readonly nodes: number;
+  /** Machines with empty disks that wait to be added. */
+  readonly spares: number;
   /** Every message and record goes through the real codecs, and the disk holds bytes. */
   readonly codecs: boolean;
   readonly replica: ReplicaParameters;
@@ -117,6 +122,7 @@ export function drawParameters(seed: number): Parameters {
   return {
     seed,
     nodes,
+    spares: 0,
     codecs: chance(random, 280),
     replica,
     network: drawNetwork(random, replica),
@@ -125,7 +131,11 @@ export function drawParameters(seed: number): Parameters {
       stepMs: [0.01, skewed(random, 0.05, 2)],
       trialEvery: skewedInt(random, 20, 300),
     },
-    clients: { ...clients, limitsEveryMs: drawLimitsEvery(stream(seed, 'limits operator'), clients.ttlMs[0]) },
+    clients: {
+      ...clients,
+      limitsEveryMs: drawLimitsEvery(stream(seed, 'limits operator'), clients.ttlMs[0]),
+      membersEveryMs: 0,
+    },
     limits: drawLimits(stream(seed, 'limits')),
     holdMs: chance(random, 100) ? nextInt(random, 100, 2_000) : 0,
     turnMs: chance(random, 400) ? skewed(random, 0.1, replica.tickMs) : 0,
@@ -225,7 +235,7 @@ function drawNetwork(
 function drawClients(
   random: Random,
   { electionMaxMs }: Pick<ReplicaParameters, 'electionMaxMs'>,
-): Omit<ClientParameters, keyof Watchers | 'limitsEveryMs'> {
+): Omit<ClientParameters, keyof Watchers | 'limitsEveryMs' | 'membersEveryMs'> {
   const least = 3 * electionMaxMs;
   const domains = weighted(random, [
     [1, 1],

@@ -5,6 +5,8 @@
 import { between, stream } from './chance.js';
 import { planFaults } from './faults.js';
 import { Inflictor } from './inflict.js';
+import type { SimMember } from './member.js';
+import { describeMembers, isListed } from './membership.js';
 import { parametersOf } from './profiles/draw.js';
 import type { RunOptions, RunResult } from './result.js';
 import { settled, World } from './world.js';
@@ -141,15 +143,21 @@ class Run {
     const world = this.#world;
     if (world.failure !== undefined) return;
     await this.#runUntil(world.scheduler.now + limitMs, condition);
-    if (!condition())
-      world.fault({ code: 'LIVE', text: `not within ${Math.round(limitMs)} ms after healing: ${what}` });
+    if (condition()) return;
+    const text = `not within ${Math.round(limitMs)} ms after healing: ${what}`;
+    world.fault({ code: 'LIVE', text: `${text}\n${describeMembers(world.members)}` });
+  }
+
+  /** It is a member still, and has its disk. */
+  #counts(member: SimMember): boolean {
+    return !member.gone && isListed(this.#world.leader(), member);
   }
 
   /** Nothing is under way between the members. */
   #converged(): boolean {
     const end = this.#world.leader()?.replica?.context.applied;
     return this.#world.members.every((member) => {
-      if (member.gone) return true;
+      if (!this.#counts(member)) return true;
       const context = member.replica?.context;
       if (context === undefined) return false;
       const { log } = context.raft;
@@ -161,7 +169,7 @@ class Run {
   #idle(): boolean {
     return this.#world.members.every((member) => {
       const context = member.replica?.context;
-      if (context === undefined) return member.gone;
+      if (context === undefined) return !this.#counts(member);
       const { calls, held, completed, transfers, leadership, incoming } = context;
       const open =
         leadership === undefined ? 0 : leadership.served.size + leadership.rounds.length + leadership.waiting.length;
@@ -190,11 +198,12 @@ class Run {
   /** LEAK: no lease is left, nobody waits, and every domain and slot is open. */
   #empty(): boolean {
     return this.#world.members.every((member) => {
+      if (!this.#counts(member)) return true;
       const lease = member.replica?.context.lease;
-      if (lease === undefined) return member.gone;
+      if (lease === undefined) return false;
       const { leases, queues, coolDowns, slots } = lease;
       const closed = leases.size + queues.size + coolDowns.size;
-      return member.gone || (closed === 0 && [...slots.values()].every(({ count }) => count === 0));
+      return closed === 0 && [...slots.values()].every(({ count }) => count === 0);
     });
   }
 }

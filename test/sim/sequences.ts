@@ -9,6 +9,8 @@ import type { World } from './world.js';
 
 /** The disk of a member that installs a snapshot stalls for so many greatest election time-outs. */
 const STALL_ELECTIONS = [0.5, 2] as const;
+/** The disks of followers stall for this part of a TTL: a lease that nobody renews gets its Checkpoint, and is over. */
+const STALL_TTLS = [0.9, 1.3] as const;
 /** A leader that nobody hears hears the others for this part of a least election time-out. */
 const DEAF_PART = 0.8;
 /** What waits for an election is over after so many of them, whether or not there was one. */
@@ -37,6 +39,9 @@ export function inflictSequence(
       return;
     case 'transfer behind a stall':
       transferBehindStall(world, member);
+      return;
+    case 'followers stall':
+      stallFollowers(world, random);
   }
 }
 
@@ -179,6 +184,19 @@ function transferBehindStall(world: World, member: SimMember): void {
       );
     },
   );
+}
+
+/**
+ * The disks of all that follow stall. The leader hears them and leads on, but nothing is committed: what it decides about a
+ * lease meanwhile waits behind what it has decided before (F5).
+ */
+function stallFollowers(world: World, random: Random): void {
+  const { members, coverage, parameters } = world;
+  const leader = world.leader();
+  if (leader === undefined || members.length < 3) return;
+  coverage.count('followers stalled');
+  const ms = between(random, ...STALL_TTLS) * parameters.clients.ttlMs[1];
+  for (const each of members) if (each !== leader && each.up) stall(world, each, ms);
 }
 
 /** Stalls a disk for `ms`, or until what is returned is called. */

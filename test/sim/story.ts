@@ -2,7 +2,7 @@
 import type { NodeId } from '../../src/base/ids.js';
 import type { Entry, Message } from '../../src/raft/types.js';
 import type { Event } from '../../src/replica/types.js';
-import { commandCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/command.js';
 import { messageText } from '../scenario/text.js';
 import type { Step } from './observation.js';
 
@@ -91,6 +91,7 @@ function eventText(event: Event): string {
     case 'streamEnded':
     case 'unreachable':
     case 'probed':
+    case 'identified':
     case 'hello':
     case 'cutWritten':
     case 'chunksEnded':
@@ -111,7 +112,7 @@ function textOf(message: Message): string {
 
 function contentText(entry: Entry): string {
   if (entry.kind !== 'command') return '';
-  const command = commandCodec.decode(entry.payload);
+  const command = entryCodec.decode(entry.payload);
   const domains =
     'domain' in command ? [command.domain] : 'leases' in command ? command.leases.map((each) => each.domain) : [];
   return [command.type, ...domains].join('-');

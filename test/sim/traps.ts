@@ -6,6 +6,7 @@ import { nextInt } from '../../src/base/random.js';
 import type { Random } from '../../src/base/random.js';
 import { termAt } from '../../src/raft/log.js';
 import { between, chance, pick, skewedInt } from './chance.js';
+import { LateVote } from './late-vote.js';
 import type { SimMember } from './member.js';
 import type { Step } from './observation.js';
 import type { CrashHow } from './ports.js';
@@ -69,6 +70,7 @@ export class Traps {
       for (const node of others) network.cut(node, old.node);
     };
     if (chance(random, 400)) deafen();
+    const late = chance(random, 500) ? new LateVote(this.#world, old, term) : undefined;
     let away = true;
     const back = (): void => {
       // When everything is healed, all of it is over.
@@ -88,15 +90,45 @@ export class Traps {
       if (process.member.node === old.node || raft.hard.term <= term) return false;
       deafen();
       const anchored = effect.type === 'cut' && termAt(raft.log, effect.cut.keepFrom - 1) === raft.hard.term;
-      if (!anchored) return false;
+      if (!anchored || late?.isAsked === false) return false;
       this.#count('leader back behind a snapshot');
       // The cut is to be on the disk by then.
       scheduler.after(parameters.disk.syncMs[1], back);
+      if (late !== undefined) return true;
       snares.lay('back', (next, step) => {
         if (step.process.member.node !== old.node) return false;
         if (!isSwitch(next, 'cut') && !isSwitch(next, 'install')) return false;
         this.#powerNear(old.node, random);
         return true;
+      });
+      return true;
+    });
+  }
+
+  /**
+   * When a leader hands an entry that changes the members to its disk: it loses its power, or is heard no more by all or
+   * by some. Who has that entry then, and who hears of it, is open.
+   */
+  atAChange(ms: number, random: Random): void {
+    const { members, network, scheduler, snares, parameters } = this.#world;
+    const how = pick(random, ['power', 'unheard', 'heard by some'] as const);
+    snares.lay('change', (effect, { process, context }) => {
+      if (effect.type !== 'persist' || context.raft.role.type !== 'leader') return false;
+      if (!effect.write.entries.some(({ kind }) => kind === 'configuration')) return false;
+      const leader = members.find(({ node }) => node === process.member.node);
+      if (leader === undefined) return true;
+      this.#count('leader struck at a change of the members');
+      if (how === 'power') {
+        scheduler.after(between(random, 0, 3), () => {
+          this.#kill(leader, { lose: 'unsynced', underWay: pick(random, ['lost', 'kept']) }, ms);
+        });
+        return true;
+      }
+      // Before the entry leaves.
+      const deaf = members.filter((each) => each !== leader && (how === 'unheard' || chance(random, 500)));
+      for (const { node } of deaf) network.cut(leader.node, node);
+      scheduler.after(Math.max(ms, 2 * parameters.replica.electionMaxMs), () => {
+        for (const { node } of deaf) network.mend(leader.node, node);
       });
       return true;
     });

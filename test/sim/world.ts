@@ -16,6 +16,7 @@ import { Moments } from './moments.js';
 import { CLUSTER } from './life.js';
 import type { Ending } from './life.js';
 import { SimMember } from './member.js';
+import { Admitted } from './membership.js';
 import { SimNetwork } from './network/network.js';
 import type { Fault, Observer, Process, Step } from './observation.js';
 import type { Parameters } from './parameters.js';
@@ -25,6 +26,7 @@ import type { RunOptions, RunResult } from './result.js';
 import { Resource } from './resource.js';
 import { FormingJudge } from './safety/forming.js';
 import { countLimits } from './safety/limit-paths.js';
+import { MemberPaths } from './safety/member-paths.js';
 import { Paths } from './safety/paths.js';
 import { countWaiting } from './safety/waiting-paths.js';
 import { Safety } from './safety/safety.js';
@@ -54,6 +56,7 @@ export class World {
   unjudged = false;
   readonly #judges: NonNullable<RunOptions['judges']>;
   readonly #paths = new Paths(this.coverage);
+  readonly #memberPaths = new MemberPaths(this.coverage);
   readonly #relation: Observer;
   readonly #queues: Queues;
   readonly #watches: Watches;
@@ -61,17 +64,19 @@ export class World {
   readonly #safeties = new Map<string, Safety>();
   readonly #forming = new FormingJudge(
     () => this.scheduler.now,
+    (member) => this.#admitted.has(member),
     (fault) => {
       this.#fail('check', fault);
     },
   );
+  readonly #admitted = new Admitted();
   #runs = 0;
   #revision = 0;
 
   constructor(parameters: Parameters, judges: NonNullable<RunOptions['judges']>) {
     this.parameters = parameters;
     this.#judges = judges;
-    const { seed, nodes, codecs, rates, wallOffsetsMs } = parameters;
+    const { seed, nodes, spares, codecs, rates, wallOffsetsMs } = parameters;
     this.#relation = createReference(
       (fault) => {
         this.#watches.referenceEnded();
@@ -92,7 +97,7 @@ export class World {
       this.#fail('check', fault);
     }, this.coverage);
     this.network = new SimNetwork(this.surroundings('network'), { ...parameters.network, codecs });
-    const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}` as NodeId);
+    const names = Array.from({ length: nodes + spares }, (_, at) => `n${at + 1}` as NodeId);
     const addresses = names.map((node) => ({ node, peerAddress: `${node}:7201` }));
     const machines = stream(seed, 'machines');
     this.members = names.map((node, at) => {
@@ -106,14 +111,15 @@ export class World {
       const disk = codecs
         ? new ByteDisk(around, { node, cluster: CLUSTER }, parameters.disk, this.#trialsOf(node))
         : new ObjectDisk(around, { node, cluster: CLUSTER }, parameters.disk);
-      return new SimMember(node, machine, disk, {
+      return new SimMember(node, at < nodes, machine, disk, {
         ...this.surroundings(`member ${node}`),
         parameters,
         network: this.network,
         observer: this.#observer(),
-        addresses,
+        // The configuration of who is added names those who formed, and itself.
+        addresses: addresses.filter((_, other) => other < nodes || other === at),
         nextRun: (starting) => {
-          this.#forming.started(starting.node, starting.machine);
+          if (at < nodes) this.#forming.started(starting.node, starting.machine);
           return ++this.#runs;
         },
         decided: (incarnation) => {
@@ -260,7 +266,15 @@ export class World {
     // Clients are made after the members.
     let observers: readonly Observer[] | undefined;
     const all = (): readonly Observer[] =>
-      (observers ??= [this.#relation, this.#watches, this.#queues, this.#paths, this.clients.observer, this.snares]);
+      (observers ??= [
+        this.#relation,
+        this.#watches,
+        this.#queues,
+        this.#paths,
+        this.#memberPaths,
+        this.clients.observer,
+        this.snares,
+      ]);
     return {
       started: (process, loaded, context) => {
         const begun = this.#forming.runs(process, this.#revision);
@@ -324,6 +338,7 @@ export class World {
   #note({ context, process }: Step): void {
     const { base, start } = process.genesis.history;
     const { log } = context.raft;
+    this.#admitted.note(context.raft);
     this.#revision = Math.max(this.#revision, base + log.anchor.index + log.entries.length - start);
   }
 

@@ -6,7 +6,17 @@ import { inspectDirectory, prepareDirectory } from '../../src/storage/directory.
 import { nodeFiles, type Files } from '../../src/storage/files.js';
 import { openStore } from '../../src/storage/open.js';
 import { nodeStorage } from '../../src/storage/ports.js';
-import { copyOf, entries, EXPECTED, freshPath, genesisFor, logWrite, removePaths, Reports } from './fixtures.js';
+import {
+  copyOf,
+  entries,
+  EXPECTED,
+  freshPath,
+  genesisFor,
+  logWrite,
+  removePaths,
+  Reports,
+  memberA,
+} from './fixtures.js';
 
 afterAll(removePaths);
 
@@ -37,7 +47,7 @@ async function firstStart(path: string, files: Files): Promise<void> {
   const found = await inspectDirectory(path, EXPECTED, files);
   if (found.type === 'member') return;
   const directory = await prepareDirectory(path, EXPECTED, { ...nodeStorage, files });
-  await storeGenesis(path, genesisFor(directory), directory, { ...nodeStorage, files });
+  await storeGenesis(path, genesisFor(directory), memberA(directory), { ...nodeStorage, files });
 }
 
 describe('the first start', () => {
@@ -68,12 +78,12 @@ describe('the first start', () => {
     const path = await freshPath();
     const directory = await prepareDirectory(path, EXPECTED);
     const fresh = await copyOf(path);
-    await storeGenesis(path, genesisFor(directory), directory);
+    await storeGenesis(path, genesisFor(directory), memberA(directory));
     for (const missing of ['CURRENT', 'MANIFEST-000002', '000003.log', 'LOCK']) {
       const broken = await copyOf(fresh);
       await cp(`${path}/database`, `${broken}/database`, { recursive: true });
       await rm(`${broken}/database/${missing}`, { force: true });
-      await storeGenesis(broken, genesisFor(directory), directory);
+      await storeGenesis(broken, genesisFor(directory), memberA(directory));
       const store = await openStore(broken, EXPECTED);
       const reports = new Reports();
       store.listen(reports);
@@ -86,7 +96,11 @@ describe('the first start', () => {
   it('begins a history that goes on from an earlier one', async () => {
     const path = await freshPath();
     const directory = await prepareDirectory(path, EXPECTED);
-    await storeGenesis(path, { ...genesisFor(directory, { start: 1_000, startTerm: 7 }), holdMs: 5 }, directory);
+    await storeGenesis(
+      path,
+      { ...genesisFor(directory, { start: 1_000, startTerm: 7 }), holdMs: 5 },
+      memberA(directory),
+    );
     const store = await openStore(path, EXPECTED);
     const { anchor, hard, snapshot, summary } = store.loaded;
     expect(anchor).toEqual({ index: 1_000, term: 7 });

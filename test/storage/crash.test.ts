@@ -30,6 +30,7 @@ import {
   readChunks,
   removePaths,
   Reports,
+  memberA,
 } from './fixtures.js';
 import { ImageDirectory, readImage, removeImages, type Image } from './images.js';
 
@@ -149,7 +150,7 @@ describe('a running store', () => {
     const path = await freshPath();
     const directory = await prepareDirectory(path, EXPECTED);
     const genesis = genesisFor(directory);
-    await storeGenesis(path, genesis, directory);
+    await storeGenesis(path, genesis, memberA(directory));
     const expected = await expectedAfterEach(genesis);
 
     const moments: Moment[] = [];
@@ -180,7 +181,7 @@ describe('a running store', () => {
 
     const sourcePath = await freshPath();
     const sourceDirectory = await prepareDirectory(sourcePath, EXPECTED);
-    await storeGenesis(sourcePath, genesisFor(sourceDirectory), sourceDirectory);
+    await storeGenesis(sourcePath, genesisFor(sourceDirectory), memberA(sourceDirectory));
     const source = await openStore(sourcePath, EXPECTED);
     const all = await operations(source);
     const store = await openStore(path, EXPECTED, { ...nodeStorage, files });

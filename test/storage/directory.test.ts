@@ -7,14 +7,14 @@ import { inspectDirectory, prepareDirectory } from '../../src/storage/directory.
 import { diskFree } from '../../src/storage/free-space.js';
 import { openStore } from '../../src/storage/open.js';
 import { DirectoryRefused } from '../../src/storage/refused.js';
-import { EXPECTED, freshPath, genesisFor, removePaths } from './fixtures.js';
+import { EXPECTED, freshPath, genesisFor, removePaths, memberA } from './fixtures.js';
 
 afterAll(removePaths);
 
 const newMember = async () => {
   const path = await freshPath();
   const directory = await prepareDirectory(path, EXPECTED);
-  await storeGenesis(path, genesisFor(directory), directory);
+  await storeGenesis(path, genesisFor(directory), memberA(directory));
   return { path, directory };
 };
 
@@ -27,7 +27,7 @@ describe('a data directory', () => {
     expect(await prepareDirectory(path, EXPECTED)).toBe(directory);
     await expect(openStore(path, EXPECTED)).rejects.toThrow('holds no member. Form the cluster');
     const genesis = genesisFor(directory);
-    await storeGenesis(path, genesis, directory);
+    await storeGenesis(path, genesis, memberA(directory));
     expect(await inspectDirectory(path, EXPECTED)).toEqual({
       type: 'member',
       identity: { type: 'member', ...EXPECTED, directory, incarnation: genesis.incarnation },
@@ -74,25 +74,30 @@ describe('a data directory', () => {
     }
   });
 
-  it('accepts one Genesis in its life, and only one that lists it', async () => {
+  it('accepts one Genesis in its life, also one from before it was added', async () => {
     const { path, directory } = await newMember();
-    await expect(storeGenesis(path, genesisFor(directory), directory)).rejects.toThrow(
+    await expect(storeGenesis(path, genesisFor(directory), memberA(directory))).rejects.toThrow(
       'has accepted a Genesis record already',
     );
     const other = await freshPath();
     const otherId = await prepareDirectory(other, EXPECTED);
-    await expect(storeGenesis(other, genesisFor(directory), otherId)).rejects.toThrow(
-      'which the Genesis record does not list',
-    );
     const third = 'f'.repeat(32) as DirectoryId;
-    await expect(storeGenesis(other, genesisFor(third), third)).rejects.toThrow('is not the prepared directory');
+    await expect(storeGenesis(other, genesisFor(third), memberA(third))).rejects.toThrow(
+      'is not the prepared directory',
+    );
+    await storeGenesis(other, genesisFor(directory), memberA(otherId));
+    expect(await inspectDirectory(other, EXPECTED)).toMatchObject({ type: 'member', identity: { directory: otherId } });
   });
 
   it('with the database of another history is refused', async () => {
     const one = await newMember();
     const two = await freshPath();
     const directory = await prepareDirectory(two, EXPECTED);
-    await storeGenesis(two, { ...genesisFor(directory), incarnation: 'e'.repeat(32) as Incarnation }, directory);
+    await storeGenesis(
+      two,
+      { ...genesisFor(directory), incarnation: 'e'.repeat(32) as Incarnation },
+      memberA(directory),
+    );
     await writeFile(join(one.path, 'IDENTITY'), await readFile(join(two, 'IDENTITY')));
     await expect(openStore(one.path, EXPECTED)).rejects.toThrow('the Genesis record: is not that of IDENTITY');
   });

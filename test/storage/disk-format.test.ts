@@ -71,7 +71,12 @@ describe('bytes on disk', () => {
     expect(decodeMarkFile(encodeMarkSlot(mark))).toEqual(mark);
     expect(decodeIdentity(encodeIdentity(identity))).toEqual(identity);
     expect(unsealGenesis(sealGenesis(GENESIS))).toEqual(GENESIS);
-    const joint = { voters: [A, B], outgoing: [B, C], learners: [C] };
+    const joint = {
+      voters: [A, B],
+      outgoing: [B, C],
+      learners: [C],
+      addresses: [{ node: A.node, peerAddress: 'a:7201' }],
+    };
     const written = [...entries(5, 6, 2), configurationEntry(7, 3, joint)];
     const { value, chains } = encodeBlock(5, 77, written);
     expect(decodeBlock(value, 'block')).toEqual({ first: 5, before: 77, entries: written, chains });

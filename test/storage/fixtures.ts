@@ -20,7 +20,7 @@ export const member = (name: string): Member => ({
 
 export const [A, B, C] = [member('a'), member('b'), member('c')];
 
-export const CONFIGURATION: Configuration = { voters: [A, B, C], outgoing: [], learners: [] };
+export const CONFIGURATION: Configuration = { voters: [A, B, C], outgoing: [], learners: [], addresses: [] };
 
 /** Genesis of a cluster in which the directory `directory` is node a's. */
 /** Of every state here. */
@@ -41,6 +41,9 @@ export function genesisFor(
     stateDigest: '',
   };
 }
+
+/** The member that the fixtures are of, with this directory. */
+export const memberA = (directory: DirectoryId): Member => ({ node: EXPECTED.node, directory });
 
 export const GENESIS = genesisFor(A.directory);
 

@@ -20,6 +20,7 @@ import {
   readChunks,
   removePaths,
   Reports,
+  memberA,
 } from './fixtures.js';
 import { storeSuite } from './store.suite.js';
 
@@ -35,7 +36,7 @@ describe('store on disk', () => {
     const path = await freshPath();
     const directory = await prepareDirectory(path, EXPECTED);
     const genesis = genesisFor(directory);
-    await storeGenesis(path, genesis, directory);
+    await storeGenesis(path, genesis, memberA(directory));
     const broken = new WeakSet<Store>();
     return {
       genesis,
@@ -86,7 +87,7 @@ describe('store on disk', () => {
       return batch as never;
     });
     try {
-      await storeGenesis(path, genesisFor(directory), directory);
+      await storeGenesis(path, genesisFor(directory), memberA(directory));
       const store = await openStore(path, EXPECTED);
       const reports = new Reports();
       store.listen(reports);

@@ -20,6 +20,7 @@ import {
   hard,
   logWrite,
   Reports,
+  memberA,
 } from './fixtures.js';
 import { readImage, type Image } from './images.js';
 
@@ -47,7 +48,7 @@ export async function memberImage(stopped = false): Promise<MemberImage> {
   const path = await freshPath();
   const directory = await prepareDirectory(path, EXPECTED);
   const genesis = genesisFor(directory);
-  await storeGenesis(path, genesis, directory);
+  await storeGenesis(path, genesis, memberA(directory));
 
   let left: Image | undefined;
   let dying = false;

@@ -12,7 +12,7 @@ import { prepareDirectory } from '../../src/storage/directory.js';
 import { openStore } from '../../src/storage/open.js';
 import { DirectoryRefused } from '../../src/storage/refused.js';
 import setupBuild from '../support/built.setup.js';
-import { B, domainRecord, entry, EXPECTED, freshPath, genesisFor, hard, removePaths } from './fixtures.js';
+import { B, domainRecord, entry, EXPECTED, freshPath, genesisFor, hard, removePaths, memberA } from './fixtures.js';
 
 const WRITER = join(import.meta.dirname, 'writer.mjs');
 
@@ -121,7 +121,7 @@ async function check(path: string, before: Said, lines: readonly string[], paylo
 
 async function newMember(path: string): Promise<void> {
   const directory = await prepareDirectory(path, EXPECTED);
-  await storeGenesis(path, genesisFor(directory), directory);
+  await storeGenesis(path, genesisFor(directory), memberA(directory));
 }
 
 describe('a process that is killed in the middle of writes', () => {

@@ -127,14 +127,12 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     await expect(reports.until('written 2')).rejects.toThrow(/snapshot at 50/);
   });
 
-  it('outlive cuts of the table that they replaced, which are dropped (S4.2)', async () => {
+  it('take no cut of the table that they replaced: the process ends (S4.2)', async () => {
     const { chunks, directory, stage, store, reports } = await follower();
     await stage(chunks);
     store.write(logWrite(2, 6, [], { install: meta(50, 1) }));
     store.cut(cutAt(5, 1, { put: [domainRecord('old', 5)] }));
-    store.write(logWrite(3, 6, entries(51, 51, 6)));
-    await reports.until('written 3');
-    expect(reports.lines).not.toContain('cut 5');
+    await expect(reports.until('cut 5')).rejects.toThrow(/cut at 5 comes behind the table at 50/);
     const loaded = await runs.killed(directory, store);
     expect(loaded.snapshot).toEqual(meta(50, 1));
     expect(loaded.records).toEqual(expected);

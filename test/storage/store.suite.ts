@@ -39,7 +39,10 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
         hard: hard(0),
         anchor: { index: 0, term: 0 },
         entries: [],
-        snapshot: { ...meta(0, 0), configuration: { voters: directory.genesis.members, outgoing: [], learners: [] } },
+        snapshot: {
+          ...meta(0, 0),
+          configuration: { voters: directory.genesis.members, outgoing: [], learners: [], addresses: [] },
+        },
         summary: SUMMARY,
         records: [],
       });
@@ -49,7 +52,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
     it('keeps entries of every kind, term and vote', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
-      const joint = { voters: [A, B], outgoing: [A, B, C], learners: [C] };
+      const joint = { voters: [A, B], outgoing: [A, B, C], learners: [C], addresses: [] };
       const written: Entry[] = [
         { index: 1, term: 1, kind: 'noop', payload: new Uint8Array(0) },
         entry(2, 1, 300),

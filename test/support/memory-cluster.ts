@@ -16,7 +16,7 @@ import { createReplica } from '../../src/replica/replica.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { CallResult, Event, Genesis } from '../../src/replica/types.js';
 import { createMemoryDisk, openMemoryStore } from '../../src/testing/memory-store.js';
-import { commandCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/command.js';
 import type { ClusterCall, ClusterNode, ClusterSettings } from './cluster-node.js';
 import { MemoryTransfers } from './memory-transfers.js';
 import { MemoryWatches } from './memory-watches.js';
@@ -74,18 +74,26 @@ export class MemoryCluster {
       members,
       stateDigest: '',
     };
-    for (const member of members) {
-      this.nodes.set(member.node, {
-        member,
-        disk: createMemoryDisk(this.genesis),
-        running: undefined,
-        paused: false,
-        inbox: [],
-        logs: [],
-        failed: undefined,
-      });
-      this.start(member.node);
-    }
+    for (const member of members) this.#create(member);
+  }
+
+  /** Runs a node with a new data directory that has the record of the beginning and nothing else; an old one is lost. */
+  join(name: string): void {
+    if (this.nodes.get(name as NodeId)?.running !== undefined) this.kill(name);
+    this.#create({ node: name as NodeId, directory: hex(this.#random) as DirectoryId });
+  }
+
+  #create(member: Member): void {
+    this.nodes.set(member.node, {
+      member,
+      disk: createMemoryDisk(this.genesis),
+      running: undefined,
+      paused: false,
+      inbox: [],
+      logs: [],
+      failed: undefined,
+    });
+    this.start(member.node);
   }
 
   /** Virtual milliseconds since the start. */
@@ -119,7 +127,7 @@ export class MemoryCluster {
     });
     const replica = createReplica(
       { ...defaultOptions(node.member, this.genesis), ...this.#settings.options, seed: nextUint32(this.#random) },
-      commandCodec,
+      entryCodec,
       store.loaded,
     );
     const boot = hex(this.#random) as BootId;
@@ -156,6 +164,7 @@ export class MemoryCluster {
           node.logs.push({ level, message, fields });
         },
         serving: () => undefined,
+        configured: () => undefined,
         stopped: () => {
           this.stop(name);
         },
@@ -369,6 +378,26 @@ export class MemoryCluster {
         const refused = this.node(effect.node).running === undefined;
         this.after(this.#between(this.latency), () => {
           this.dispatchTo(from, { type: 'probed', node: effect.node, outcome: refused ? 'refused' : 'other' });
+        });
+        return;
+      }
+      case 'peers':
+        // Everybody here finds everybody.
+        return;
+      case 'identify': {
+        const { node, peerAddress } = effect;
+        const { running, member } = this.node(node);
+        const { cluster, incarnation } = this.genesis;
+        this.after(this.#between(this.latency), () => {
+          this.dispatchTo(from, {
+            type: 'identified',
+            node,
+            peerAddress,
+            outcome:
+              running === undefined
+                ? { type: 'failed', reason: 'it does not run' }
+                : { type: 'answered', cluster, incarnation, ...member },
+          });
         });
         return;
       }

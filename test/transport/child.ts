@@ -1,7 +1,7 @@
 /** Member n2 of the kill test: sends heartbeats to n1 until it is killed. */
+import type { MemberAddress } from '../../src/raft/types.js';
 import { randomBytes } from 'node:crypto';
 import type { BootId } from '../../src/base/ids.js';
-import type { MemberAddress } from '../../src/replica/types.js';
 import { createTransport } from '../../src/transport/transport.js';
 import { addressOf, INCARNATION, member } from './harness.js';
 
@@ -9,7 +9,6 @@ const peers = JSON.parse(process.argv[2] ?? '[]') as MemberAddress[];
 const self = member('n2');
 const transport = createTransport({
   node: self.node,
-  peers,
   bind: addressOf(peers, 'n2'),
   listener: () => undefined,
   onForm: () => Promise.reject(new Error('does not form')),
@@ -21,6 +20,7 @@ const transport = createTransport({
 await transport.listen();
 const boot = randomBytes(16).toString('hex') as BootId;
 transport.activate({ cluster: 'test', incarnation: INCARNATION, ...self, boot, format: 1 });
+transport.perform({ type: 'peers', peers: peers.filter(({ node }) => node !== self.node) });
 let round = 0;
 setInterval(() => {
   round += 1;

@@ -2,9 +2,9 @@
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
-import type { Heartbeat, Member, Message } from '../../src/raft/types.js';
+import type { Heartbeat, Member, MemberAddress, Message } from '../../src/raft/types.js';
 import type { SnapshotReader } from '../../src/replica/ports.js';
-import type { Event, FormRequest, FormResponse, Hello, MemberAddress } from '../../src/replica/types.js';
+import type { Event, FormRequest, FormResponse, Hello } from '../../src/replica/types.js';
 import type { Transport } from '../../src/transport/transport.js';
 import { createTransport } from '../../src/transport/transport.js';
 
@@ -67,12 +67,14 @@ export class TestNode {
   readonly bind: string;
   readonly hello: Hello;
   readonly transport: Transport;
+  readonly #peers: readonly MemberAddress[];
   readonly events: Event[] = [];
   readonly lines: Line[] = [];
 
   constructor(name: string, bind: string, peers: readonly MemberAddress[], options: TestNodeOptions = {}) {
     this.self = member(name, options.directory);
     this.bind = bind;
+    this.#peers = peers;
     boots += 1;
     this.hello = {
       cluster: options.cluster ?? 'test',
@@ -84,7 +86,6 @@ export class TestNode {
     };
     this.transport = createTransport({
       node: this.self.node,
-      peers,
       bind,
       listener: (event) => {
         this.events.push(event);
@@ -102,8 +103,19 @@ export class TestNode {
 
   async start(): Promise<this> {
     await this.transport.listen();
-    this.transport.activate(this.hello);
+    this.activate();
     return this;
+  }
+
+  /** Its history has begun, with these members. */
+  activate(): void {
+    this.transport.activate(this.hello);
+    this.dial(this.#peers);
+  }
+
+  /** Holds streams with these from now on. */
+  dial(peers: readonly MemberAddress[]): void {
+    this.transport.perform({ type: 'peers', peers: peers.filter(({ node }) => node !== this.self.node) });
   }
 
   all<T extends Event['type']>(type: T): Of<T>[] {
@@ -158,7 +170,7 @@ export async function cluster(
   const list = await addresses(...names);
   const nodes = names.map((name) => track(new TestNode(name, addressOf(list, name), list, options[name])));
   for (const { transport } of nodes) await transport.listen();
-  for (const { transport, hello } of nodes) transport.activate(hello);
+  for (const node of nodes) node.activate();
   return nodes;
 }
 

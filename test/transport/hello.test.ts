@@ -122,7 +122,7 @@ test('before this node has an incarnation its streams are refused, and nothing i
   expect(status).toMatchObject({ code: grpc.status.UNAVAILABLE, details: 'not formed yet' });
   n1.send(n1.heartbeat(n2.self, 1));
   expect(n2.all('hello')).toEqual([]);
-  n1.transport.activate(n1.hello);
+  n1.activate();
   await n1.reach(n2);
   await n2.reach(n1);
 });

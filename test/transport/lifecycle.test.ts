@@ -36,8 +36,7 @@ test('an address of another machine is named', async () => {
 test.each(['n2', 'n2:', ':7201', '::1:7201', 'n2:70000', 'http://n2:7201', 'n2:7201/x'])(
   '%s is no peer address',
   (wrong) => {
-    const peers = [{ node: member('n2').node, peerAddress: wrong }];
-    expect(() => new TestNode('n1', '127.0.0.1:0', peers)).toThrow(`peer address "${wrong}" is not host:port`);
+    expect(() => new TestNode('n1', wrong, [])).toThrow(`peer address "${wrong}" is not host:port`);
   },
 );
 

@@ -23,7 +23,7 @@ afterEach(closeAll);
 const portOf = (address: string): number => Number(address.split(':')[1]);
 
 describe('the states of a link', () => {
-  const signals: readonly LinkSignal[] = ['start', 'accepted', 'ended', 'stuck', 'retry', 'wake', 'close'];
+  const signals: readonly LinkSignal[] = ['start', 'rest', 'accepted', 'ended', 'stuck', 'retry', 'wake', 'close'];
   const after = (phase: LinkPhase): Record<LinkSignal, LinkPhase | 'same'> =>
     Object.fromEntries(
       signals.map((signal) => {
@@ -33,6 +33,7 @@ describe('the states of a link', () => {
     ) as Record<LinkSignal, LinkPhase | 'same'>;
   const nothing = {
     start: 'same',
+    rest: 'same',
     accepted: 'same',
     ended: 'same',
     stuck: 'same',
@@ -40,6 +41,7 @@ describe('the states of a link', () => {
     wake: 'same',
   } as const;
   const close = { type: 'closed' } as const;
+  const rest = { type: 'idle' } as const;
 
   test('every signal in every state', () => {
     expect(after({ type: 'idle' })).toEqual({ ...nothing, start: { type: 'connecting', failures: 0 }, close });
@@ -48,11 +50,12 @@ describe('the states of a link', () => {
       accepted: { type: 'open' },
       ended: { type: 'backoff', failures: 3 },
       stuck: { type: 'connecting', failures: 3 },
+      rest,
       close,
     });
-    expect(after({ type: 'open' })).toEqual({ ...nothing, ended: { type: 'backoff', failures: 1 }, close });
+    expect(after({ type: 'open' })).toEqual({ ...nothing, ended: { type: 'backoff', failures: 1 }, rest, close });
     const redial = { type: 'connecting', failures: 3 } as const;
-    expect(after({ type: 'backoff', failures: 3 })).toEqual({ ...nothing, retry: redial, wake: redial, close });
+    expect(after({ type: 'backoff', failures: 3 })).toEqual({ ...nothing, retry: redial, wake: redial, rest, close });
     expect(after({ type: 'closed' })).toEqual({ ...nothing, close: 'same' });
   });
 

@@ -146,7 +146,7 @@ describe('what no member sends', () => {
     [
       'the decision on a snapshot, which each member makes for itself once all of it is staged',
       (n1) => {
-        const configuration = { voters: [member('n1'), member('n2')], outgoing: [], learners: [] };
+        const configuration = { voters: [member('n1'), member('n2')], outgoing: [], learners: [], addresses: [] };
         const meta = { index: 5, term: 1, configuration, configurationIndex: 0 };
         return partFrame(
           encodeMessage({ type: 'installSnapshot', from: member('n2'), to: n1.self, term: 9, meta, request: 1 }),

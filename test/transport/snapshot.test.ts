@@ -25,7 +25,7 @@ afterEach(closeAll);
 const meta: SnapshotMeta = {
   index: 4_711,
   term: 3,
-  configuration: { voters: [member('n1'), member('n2')], outgoing: [], learners: [] },
+  configuration: { voters: [member('n1'), member('n2')], outgoing: [], learners: [], addresses: [] },
   configurationIndex: 0,
 };
 

@@ -78,6 +78,7 @@ export const configuration: fc.Arbitrary<Configuration> = fc.record({
   voters: members,
   outgoing: members,
   learners: members,
+  addresses: fc.array(fc.record({ node: nodeId, peerAddress: name }), { maxLength: 4 }),
 });
 export const position: fc.Arbitrary<Position> = fc.record({ index: count, term: count });
 export const meta: fc.Arbitrary<SnapshotMeta> = fc.record({
@@ -241,6 +242,7 @@ const formParts = {
   unixUs: count,
   stateDigest: fc.oneof(fc.constant(''), digest),
   genesis: fc.option(genesis, { nil: undefined }),
+  listedDirectory: fc.oneof(fc.constant('' as const), directoryId),
 };
 export const formRequest: fc.Arbitrary<FormRequest> = fc.record(formParts);
 export const formResponse: fc.Arbitrary<FormResponse> = fc.record({ ...formParts, forming: fc.boolean() });

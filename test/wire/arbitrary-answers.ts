@@ -1,6 +1,15 @@
 /** Random calls and answers of the public API, all within the limits. */
 import fc from 'fast-check';
-import type { Answer, Call, EndedView, Header, LeaseState, LeaseView, MemberView } from '../../src/base/api.js';
+import type {
+  Answer,
+  Call,
+  EndedView,
+  Header,
+  LeaseState,
+  LeaseView,
+  MemberChange,
+  MemberView,
+} from '../../src/base/api.js';
 import { MAX_SLOTS } from '../../src/base/domain.js';
 import type { Domain } from '../../src/base/ids.js';
 import { ERRORS } from '../../src/base/errors.js';
@@ -44,6 +53,19 @@ const sharedLimits: fc.Arbitrary<SharedLimits> = fc.record({
   prefixQuotas: fc.array(fc.record({ prefix: any.text, leases: any.uint32, waiters: any.uint32 }), { maxLength: 3 }),
 });
 
+const peerAddress = fc
+  .tuple(fc.constantFrom('10.0.0.7', 'node-4.example', '[fd00::1]'), fc.integer({ min: 1, max: 65_535 }))
+  .map(([host, port]) => `${host}:${port}`);
+const memberChange: fc.Arbitrary<MemberChange> = fc.oneof(
+  fc.record({ type: fc.constantFrom('add' as const, 'setAddress' as const), node: any.nodeId, peerAddress }),
+  fc.record({ type: fc.constantFrom('promote' as const, 'remove' as const), node: any.nodeId }),
+  fc.record({
+    type: fc.constant('replace' as const),
+    node: any.nodeId,
+    peerAddress: fc.option(peerAddress, { nil: undefined }),
+  }),
+);
+
 export const call: fc.Arbitrary<Call> = fc.oneof(
   acquireOf({ domain: any.domain, slots: fc.constant(1) }),
   acquireOf({ domain: any.countingName, slots: fc.integer({ min: 2, max: MAX_SLOTS }) }),
@@ -73,6 +95,7 @@ export const call: fc.Arbitrary<Call> = fc.oneof(
     )
     .filter((change) => Object.keys(change).length > 0)
     .map((change) => ({ type: 'changeLimits' as const, change })),
+  fc.record({ type: fc.constant('changeMembers' as const), change: memberChange, force: fc.boolean() }),
   fc.record({ type: fc.constantFrom('getStatus' as const, 'getStateHash' as const) }),
 );
 
@@ -169,6 +192,12 @@ export const forwardableAnswer: fc.Arbitrary<Answer> = fc.oneof(
   }),
   fc.record({ type: fc.constant('forceRelease' as const), released: fc.boolean(), currentToken: any.revision }),
   fc.record({ type: fc.constant('transferLeadership' as const), leader: any.nodeId }),
+  fc.record({
+    type: fc.constant('changeMembers' as const),
+    done: fc.boolean(),
+    progress: any.text,
+    members: fc.array(memberView, { maxLength: 3 }),
+  }),
   fc.record({ type: fc.constant('changeLimits' as const), before: sharedLimits, after: sharedLimits }),
 );
 export const localAnswer: fc.Arbitrary<Answer> = fc.oneof(

@@ -213,6 +213,23 @@ describe('requests', () => {
       'prefix_quotas.quotas[0].waiters is 4294967295; it must be from 0 to 1000000000',
       'prefix_quotas.quotas names b twice',
     ]);
+    // A change of members names a member, and where it is when that is the point.
+    const force = false;
+    expect(faults({ type: 'changeMembers', message: { force } })).toEqual([
+      'no change is given: set one of add, promote, remove, replace, set_address',
+    ]);
+    expect(faults({ type: 'changeMembers', message: { remove: { nodeId: 'a b' }, force } })).toEqual([
+      'remove.node_id must be 1 to 63 characters of [A-Za-z0-9._-]',
+    ]);
+    expect(faults({ type: 'changeMembers', message: { replace: { nodeId: 'n', peerAddress: '' }, force } })).toEqual(
+      [],
+    );
+    for (const peerAddress of ['', 'host', 'host:0', `${'h'.repeat(256)}:12345`]) {
+      expect(faults({ type: 'changeMembers', message: { setAddress: { nodeId: '', peerAddress }, force } })).toEqual([
+        'set_address.peer_address must be host:port, of at most 259 bytes',
+        'set_address.node_id must be 1 to 63 characters of [A-Za-z0-9._-]',
+      ]);
+    }
     const many = (count: number) => Array.from({ length: count }, () => ({ prefix: '#', leases: 0, waiters: 0 }));
     expect(faults({ type: 'changeLimits', message: { prefixQuotas: { quotas: many(100) } } })).toHaveLength(21);
     expect(faults({ type: 'changeLimits', message: { prefixQuotas: { quotas: many(101) } } })).toEqual([
@@ -267,7 +284,9 @@ describe('answers', () => {
             leader: given.leader,
             revision: given.appliedRevision,
           });
-        } else if (['transferLeadership', 'forceRelease', 'changeLimits', 'getStateHash'].includes(given.type)) {
+        } else if (
+          ['transferLeadership', 'forceRelease', 'changeLimits', 'changeMembers', 'getStateHash'].includes(given.type)
+        ) {
           expect(got.header).toBeUndefined();
         } else expect(got.header).toEqual(around);
       }),
@@ -347,6 +366,7 @@ describe('methods', () => {
       '/fencepost.v1.ClusterService/TransferLeadership',
       '/fencepost.v1.ClusterService/ForceRelease',
       '/fencepost.v1.ClusterService/ChangeLimits',
+      '/fencepost.v1.ClusterService/ChangeMembers',
       '/fencepost.v1.ClusterService/GetStateHash',
     ]);
     expect([...Object.values(METHOD_OF), LEASE_SERVICE.Watch].map(({ path }) => path).sort()).toEqual(paths.sort());

@@ -125,6 +125,9 @@ const limitsChange: Kind<wire.WireChangeLimitsRequest> = {
   prefixQuotas: 'PrefixQuotas',
 };
 
+const memberName: Kind<wire.WireMemberName> = { nodeId: 'string' };
+const memberPlace: Kind<wire.WireMemberPlace> = { nodeId: 'string', peerAddress: 'string' };
+
 const MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   LeaseRef: ref,
   ResponseHeader: header,
@@ -199,6 +202,24 @@ const MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   TransferLeadershipResponse: { leaderId: 'string' } satisfies Kind<wire.WireTransferLeadershipResponse>,
   ChangeLimitsRequest: limitsChange,
   ChangeLimitsResponse: { before: 'Limits', after: 'Limits' } satisfies Kind<wire.WireChangeLimitsResponse>,
+  ChangeMembersRequest: {
+    add: 'AddMember?',
+    promote: 'PromoteMember?',
+    remove: 'RemoveMember?',
+    replace: 'ReplaceMember?',
+    setAddress: 'SetMemberAddress?',
+    force: 'bool',
+  } satisfies Kind<wire.WireChangeMembersRequest>,
+  AddMember: memberPlace,
+  PromoteMember: memberName,
+  RemoveMember: memberName,
+  ReplaceMember: memberPlace,
+  SetMemberAddress: memberPlace,
+  ChangeMembersResponse: {
+    done: 'bool',
+    progress: 'string',
+    members: 'Member[]',
+  } satisfies Kind<wire.WireChangeMembersResponse>,
   Limits: limits,
   PrefixQuotas: { quotas: 'PrefixQuota[]' } satisfies Kind<wire.WirePrefixQuotas>,
   PrefixQuota: { prefix: 'string', leases: 'uint32', waiters: 'uint32' } satisfies Kind<wire.WirePrefixQuota>,

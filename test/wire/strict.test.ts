@@ -39,7 +39,7 @@ const lease: Lease = {
   version: 2,
   checkpointLeftMs: 7_000,
 };
-const configuration: Configuration = { voters: [member('n1', 'a')], outgoing: [], learners: [] };
+const configuration: Configuration = { voters: [member('n1', 'a')], outgoing: [], learners: [], addresses: [] };
 
 /** The bytes of a message whose `fields` no encoder would write. */
 const made = (name: string, fields: object): Uint8Array => encodeFields(messageType(name), { ...fields });

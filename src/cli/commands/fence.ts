@@ -72,7 +72,7 @@ passwords out of the command line where you can: pg reads PGPASSWORD and ~/.pgpa
 };
 
 function readAction(input: Input): Action | undefined {
-  const word = input.operand('what to do');
+  const word = input.operand(`what to do (${ACTIONS.join(', ')})`);
   const action = ACTIONS.find((each) => each === word);
   if (action === undefined && word !== '')
     input.fault(`fence takes ${ACTIONS.join(', ')}, not ${JSON.stringify(word)}`);
@@ -88,9 +88,5 @@ function readReset(input: Input): ResetRequest {
   if (Buffer.byteLength(domain) > MAX_DOMAIN_BYTES)
     input.fault(`the domain must have at most ${MAX_DOMAIN_BYTES} bytes`);
   const token = BigInt(input.token());
-  const note = input.text('note') ?? '';
-  const bytes = Buffer.byteLength(note);
-  if (note.trim() === '' || bytes > MAX_NOTE_BYTES)
-    input.fault(`--note must say why, in 1 to ${MAX_NOTE_BYTES} bytes; this one has ${bytes}`);
-  return { domain, token, note, incarnation: input.text('incarnation') };
+  return { domain, token, note: input.note(), incarnation: input.text('incarnation') };
 }

@@ -20,10 +20,7 @@ export const spec: CommandSpec = {
   async run(input, io) {
     const domain = input.domain();
     const token = input.token();
-    const note = input.text('note') ?? '';
-    const bytes = Buffer.byteLength(note);
-    if (bytes === 0 || bytes > MAX_NOTE_BYTES)
-      input.fault(`--note must have 1 to ${MAX_NOTE_BYTES} bytes; this one has ${bytes}`);
+    const note = input.note();
     const where = readEndpoints(input, io);
     input.finish('force-release');
     return await withCluster(io, where, async (cluster) => {

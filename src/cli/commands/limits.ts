@@ -1,5 +1,6 @@
 import type { LimitsChange, PrefixQuota, SharedLimits } from '../../base/shared-limits.js';
 import { LIMIT_NAMES, LIMIT_RANGES, quotaFaults } from '../../base/shared-limits.js';
+import { errorWith } from '../../client/errors.js';
 import { FIELDS, flagName, readText } from '../../node/config-fields.js';
 import type { Cluster } from '../cluster.js';
 import type { CommandSpec } from '../command.js';
@@ -7,7 +8,7 @@ import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
 import type { Input } from '../input.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../print.js';
-import { type Cell, toned } from '../table.js';
+import type { Cell } from '../table.js';
 import { ask } from './status.js';
 
 const NAMES = [...LIMIT_NAMES, 'prefixQuotas'] as const;
@@ -65,11 +66,11 @@ async function show(cluster: Cluster, io: Io, json: boolean): Promise<number> {
     if (limits !== undefined && (newest === undefined || at > newest.at)) newest = { limits, at };
   }
   if (newest === undefined) {
-    for (const node of nodes) {
-      const why = 'error' in node ? node.error : 'belongs to no cluster yet, or is older than this command';
-      io.err(toned(`${node.endpoint}: ${why}`, 'bad', io.colour));
-    }
-    return EXIT.failed;
+    const why = nodes.map(
+      (node) =>
+        `${node.endpoint}: ${'error' in node ? node.error : 'belongs to no cluster yet, or is older than this command'}`,
+    );
+    throw errorWith('UNREACHABLE', `no node knows the limits (${why.join('; ')})`, { outcome: 'not-done' });
   }
   print(io, json, newest.limits, Object.entries(texts(newest.limits)));
   return EXIT.ok;

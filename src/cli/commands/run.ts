@@ -32,7 +32,8 @@ const DEFAULT_STOP = 1 / 5;
 /** The greatest part: a renewal is sent after a third of the TTL and must have time to be repeated. */
 const MAX_STOP = 1 / 3;
 
-const FORWARDED = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
+/** Each would end this process and leave the command running, with nobody to renew its lease; the last two often mean "reload". */
+const FORWARDED = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
 /** `fencepost run <domain> -- <command> [argument…]`. */
 export const spec: CommandSpec = {
@@ -53,8 +54,9 @@ export const spec: CommandSpec = {
     ...CLUSTER_OPTIONS.filter((option) => option !== JSON_OPTION),
   ],
   notes: `The command finds the lease in FENCING_DOMAIN (with --slots the name of its slot), FENCING_TOKEN, FENCING_CLUSTER and
-FENCING_INCARNATION, and gives the token to every resource that it changes. Signals (${FORWARDED.join(', ')})
-go to the command and all that it started; the lease is released when all of that is gone.
+FENCING_INCARNATION, and gives the token to every resource that it changes. Signals go to the command and all that it
+started (${FORWARDED.join(', ')}); the lease is released when all of that is
+gone.
 
 When no renewal is confirmed, the signal goes out --kill-after-ms before the lease may not be acted under any more, so
 that SIGKILL is in time. When an operator ended the lease, or this process stood still, it goes out when that is noticed.

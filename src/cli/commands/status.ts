@@ -4,6 +4,7 @@ import type { Answered, Cluster } from '../cluster.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
 import { EXIT, type Io } from '../io.js';
+import { type Members, membersAsJson, memberTable } from '../members.js';
 import { type Cell, pairs, table, toned } from '../table.js';
 
 /** What one endpoint said. */
@@ -55,10 +56,7 @@ function answersOf(nodes: readonly NodeStatus[]): Answered<GetStatusCall>[] {
 }
 
 /** The members as the leader sees them, else as whoever answered does. */
-function membersOf(nodes: readonly NodeStatus[]): {
-  readonly fromLeader: boolean;
-  readonly members: readonly MemberView[];
-} {
+export function membersOf(nodes: readonly NodeStatus[]): Members {
   const answers = answersOf(nodes).map(({ answer }) => answer);
   const leading = answers.find((answer) => answer.role === 'leader');
   return { fromLeader: leading !== undefined, members: (leading ?? answers[0])?.members ?? [] };
@@ -102,39 +100,19 @@ function show(nodes: readonly NodeStatus[], leader: NodeId | undefined, io: Io):
       io.colour,
     ),
   );
-  const { fromLeader, members } = membersOf(nodes);
-  if (members.length > 0) {
+  const known = membersOf(nodes);
+  if (known.members.length > 0) {
     io.out('');
-    io.out(
-      table(
-        [
-          { title: 'member' },
-          { title: 'peer address' },
-          { title: 'part' },
-          { title: 'reachable' },
-          { title: 'lag', numeric: true },
-          { title: 'directory' },
-        ],
-        members.map((member): readonly Cell[] => [
-          member.node,
-          member.peerAddress,
-          member.voter ? 'voter' : 'learner',
-          !fromLeader ? '?' : member.reachable ? 'yes' : { text: 'no', tone: 'bad' },
-          fromLeader ? String(member.lag) : '?',
-          member.directory ?? 'none',
-        ]),
-        io.colour,
-      ),
-    );
+    io.out(memberTable(known, io.colour));
   }
   for (const node of nodes) {
     const lines =
       'error' in node
-        ? [`${node.endpoint} does not answer: ${node.error}; start its node, or see what its log says`]
+        ? [`${node.endpoint} does not answer: ${node.error}; start its node, see its log, or correct the address`]
         : node.answered.answer.alarms.map((alarm) => `${node.answered.answer.node}: ${alarm}`);
     for (const line of lines) io.out(toned(line, 'bad', io.colour));
   }
-  if (leader === undefined) io.out(toned(noLeader(nodes, members), 'bad', io.colour));
+  if (leader === undefined) io.out(toned(noLeader(nodes, known.members), 'bad', io.colour));
 }
 
 /** How many answer and how many a leader needs. Without a member that says who belongs to it, the endpoints count. */
@@ -150,7 +128,6 @@ function noLeader(nodes: readonly NodeStatus[], members: readonly MemberView[]):
 }
 
 function asJson(nodes: readonly NodeStatus[], leader: NodeId | undefined): unknown {
-  const { fromLeader, members } = membersOf(nodes);
   const header = answersOf(nodes).find((answered) => answered.header !== undefined)?.header;
   return {
     cluster: header?.cluster ?? null,
@@ -173,12 +150,6 @@ function asJson(nodes: readonly NodeStatus[], leader: NodeId | undefined): unkno
         alarms: answer.alarms,
       };
     }),
-    members: members.map((member) => ({
-      ...member,
-      directory: member.directory ?? null,
-      // Known to a leader only.
-      reachable: fromLeader ? member.reachable : null,
-      lag: fromLeader ? member.lag : null,
-    })),
+    members: membersAsJson(membersOf(nodes)),
   };
 }

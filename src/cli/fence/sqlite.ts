@@ -1,4 +1,5 @@
 /** `fencepost fence` for the fences of a SQLite file, through the user's own `better-sqlite3`. */
+import { existsSync } from 'node:fs';
 import { FENCE_TABLE } from '../../guard/sqlite-file.js';
 import { loadDriver, unusable } from './driver.js';
 import { fault, note } from './findings.js';
@@ -53,6 +54,10 @@ function fileOf(address: string): string {
 
 function open(file: string, { folder, timeoutMs }: Surroundings): FenceStore {
   const Database = loadDriver(DRIVER, folder) as Constructor;
+  if (!existsSync(file)) {
+    const next = 'correct the path, or have the program that writes there make the file first';
+    throw new ResourceError('NO_CONNECTION', `${file} cannot be opened: there is no such file; ${next}`);
+  }
   let db: Database;
   try {
     db = new Database(file, { fileMustExist: true, timeout: timeoutMs });

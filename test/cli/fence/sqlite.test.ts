@@ -110,7 +110,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
   it('makes no file, and takes none that is not of SQLite', async () => {
     const missing = await fence(`migrate --at ${at}`);
     expect(missing.code).toBe(3);
-    expect(missing.err).toContain(`NO_CONNECTION: fence: ${file} cannot be opened: `);
+    expect(missing.err).toContain(`NO_CONNECTION: fence: ${file} cannot be opened: there is no such file; `);
     expect(existsSync(file)).toBe(false);
     expect((await fence(`show --at sqlite:${folder}/no/such.db`)).err).toContain('NO_CONNECTION: fence: ');
     writeFileSync(file, 'no database, but as long as the head of one would be'.repeat(20));

@@ -39,7 +39,11 @@ export async function observe({ name, client, notebook, stop }: ObserverPorts): 
   }
 }
 
-function seenIn({ revision, changes }: Observation): { readonly to: number; readonly leases: readonly SeenLease[] } {
+/** An observation in the words of {@link ClientEvent}. */
+export function seenIn({ revision, changes }: Observation): {
+  readonly to: number;
+  readonly leases: readonly SeenLease[];
+} {
   return { to: Number(revision), leases: changes.flatMap(seen) };
 }
 

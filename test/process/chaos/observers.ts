@@ -32,7 +32,7 @@ export class Observers {
   }
 
   /** An observer begins, or goes on. */
-  observing({ observer, from }: Observing): void {
+  observing({ observer, from }: Pick<Observing, 'observer' | 'from'>): void {
     const known = this.#known.get(observer);
     if (known === undefined || from === 0)
       this.#known.set(observer, { from: undefined, to: 0, seen: new Set(), awaited: [], live: new Map() });
@@ -40,7 +40,7 @@ export class Observers {
   }
 
   /** It was told. */
-  observed({ observer, to, leases }: Observed): void {
+  observed({ observer, to, leases }: Pick<Observed, 'observer' | 'to' | 'leases'>): void {
     const known = this.#known.get(observer);
     if (known === undefined) throw new Error(`${observer} observes and never began`);
     if (known.from === undefined) {

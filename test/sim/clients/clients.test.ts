@@ -49,6 +49,7 @@ async function run(seed: number, wrong: Wrong, codecs: boolean): Promise<Run> {
     naps: 0,
     window: 1,
     limitsEveryMs: 0,
+    membersEveryMs: 0,
     codecs,
   } as const;
   const clients = new Clients(

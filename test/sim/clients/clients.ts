@@ -2,6 +2,7 @@
  * All clients of a run, the resource that they write to, and the judges of what they saw. The world hands every start,
  * step and end of a member's process to `observer`: without it nothing that happens to nobody's knowledge is judged.
  */
+import type { Call } from '../../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Random } from '../../../src/base/random.js';
 import { createRandom, nextUint32 } from '../../../src/base/random.js';
@@ -25,6 +26,7 @@ import { Attempts } from './attempts.js';
 import type { Told } from './attempts.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { LimitsOperator } from './limits-operator.js';
+import { MembersOperator } from './members-operator.js';
 import { ClientLinks } from './network.js';
 import { ClientPaths } from './paths.js';
 import { Probe } from './probe.js';
@@ -68,6 +70,7 @@ export class Clients {
   readonly #slots: ReadonlyMap<Domain, number>;
   readonly #places: readonly Place[];
   readonly #operator: RawClient | undefined;
+  readonly #membersOperator: MembersOperator | undefined;
   /** All but the watchers, which go on until everything that happens has happened. */
   readonly #callers: readonly Place[];
   readonly #watchers: readonly Place<Watcher>[];
@@ -142,11 +145,14 @@ export class Clients {
     this.#watchers = Array.from({ length: parameters.watchers }, (_, at) =>
       this.#place(`o${at + 1}`, (ports) => new Watcher(ports, watches)),
     );
-    // The last place: those before it are the same with and without it.
-    const { limitsEveryMs } = parameters;
+    // The last places: those before them are the same with and without them.
+    const { limitsEveryMs, membersEveryMs } = parameters;
     const operators =
       limitsEveryMs === 0 ? [] : [this.#place('limits', (ports) => new LimitsOperator(ports, limitsEveryMs))];
-    this.#callers = [...workerPlaces, ...rawPlaces, ...operators];
+    const ofMembers =
+      membersEveryMs === 0 ? [] : [this.#place('members', (ports) => new MembersOperator(ports, membersEveryMs))];
+    this.#membersOperator = ofMembers[0]?.client;
+    this.#callers = [...workerPlaces, ...rawPlaces, ...operators, ...ofMembers];
     this.#places = [...this.#callers, ...this.#watchers];
     this.#operator = rawPlaces[0]?.client;
   }
@@ -208,7 +214,18 @@ export class Clients {
 
   /** An operator hands leadership to `to`. */
   transferLeadership(to: NodeId): void {
-    this.#operator?.operate({ type: 'transferLeadership', to });
+    this.operate({ type: 'transferLeadership', to });
+  }
+
+  /** An operator calls; `at` this node, or at any. */
+  operate(call: Call, at?: NodeId): void {
+    this.#operator?.operate(call, at);
+  }
+
+  /** Nobody asks for other members for so many milliseconds; returns whether no such call is under way. */
+  keepMembers(ms: number): boolean {
+    this.#membersOperator?.rest(ms);
+    return this.#membersOperator?.idle !== false;
   }
 
   /** Another history begins; `ahead`: its base is above everything that was issued before. */

@@ -43,6 +43,9 @@ export class ClientPaths implements AttemptObserver {
       case 'transferLeadership':
         this.#coverage.count('leadership transfer asked');
         return;
+      case 'changeMembers':
+        this.#coverage.count('change of members asked');
+        return;
       case 'changeLimits':
         this.#coverage.count('change of limits asked');
         return;

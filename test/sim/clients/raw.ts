@@ -93,8 +93,8 @@ export class RawClient implements SimClient {
   }
 
   /** An operator's call, unless the session stands still. */
-  operate(call: Call): void {
-    if (this.#process.runs) this.#send(call);
+  operate(call: Call, at?: NodeId): void {
+    if (this.#process.runs) this.#send(call, at);
   }
 
   claims(): readonly Claim[] {

@@ -187,6 +187,8 @@ export class SingleCopy {
         const { before, after } = result;
         return this.#answer({ type: 'changeLimits', before: sharedLimits(before), after: sharedLimits(after) });
       }
+      case 'changeMembers':
+        return this.#answer({ type: 'changeMembers', done: true, progress: '', members: [] });
       case 'transferLeadership':
         return this.#answer({ type: 'transferLeadership', leader: node });
       case 'getStateHash':

@@ -59,7 +59,7 @@ export class ByteDisk implements Disk {
     const ports = this.#ports();
     this.#forming = true;
     this.#trials?.watchClosely();
-    await this.#counting(storeGenesis(PATH, genesis, this.#directory, ports));
+    await this.#counting(storeGenesis(PATH, genesis, { node: this.#expected.node, directory: this.#directory }, ports));
     this.#forming = false;
   }
 

@@ -72,7 +72,6 @@ describe.each(KINDS)('%s', (_, kind) => {
     const directory = await world.until(disk.prepare());
     expect(directory).toMatch(/^[0-9a-f]{32}$/);
     expect(loaded.genesis.members.map((member) => member.directory)).not.toContain(directory);
-    await expect(world.until(disk.storeGenesis(loaded.genesis))).rejects.toBeInstanceOf(DirectoryRefused);
     await expect(world.open()).rejects.toThrow('holds no member');
   });
 

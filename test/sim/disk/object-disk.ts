@@ -63,9 +63,7 @@ export class ObjectDisk implements Disk {
 
   async storeGenesis(genesis: Genesis): Promise<void> {
     const state = await this.#look();
-    if (state.type !== 'new' || !genesis.members.some((member) => member.directory === state.directory)) {
-      throw this.#refused('is no prepared directory that the Genesis record lists');
-    }
+    if (state.type !== 'new') throw this.#refused('is no prepared directory');
     this.#forming = true;
     for (const takes of FORMING_STEPS.slice(0, -1)) await this.#step(takes);
     await this.#step('syncMs', () => {

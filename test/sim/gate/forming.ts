@@ -7,8 +7,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     name: 'everybody-writes-genesis',
     area: 'forming',
     file: 'src/replica/forming.ts',
-    text: 'if (options.form && smallest &&',
-    replacement: 'if (options.form && (smallest || options.form) &&',
+    text: 'if (!options.form || !smallest ||',
+    replacement: 'if (!options.form || (!smallest && !options.form) ||',
     rule: 'Only the member with the smallest id writes the Genesis record.',
     source: 'F3; design 3',
   },
@@ -26,8 +26,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     name: 'second-genesis-accepted',
     area: 'forming',
     file: 'src/replica/forming.ts',
-    text: "if (state.type === 'seeking' && genesis?.cluster === options.cluster && lists(genesis, options.self))",
-    replacement: 'if (genesis?.cluster === options.cluster && lists(genesis, options.self))',
+    text: "  if (machine.state.type === 'seeking') {\n    if (genesis",
+    replacement: "  if (machine.state.type !== 'storing') {\n    if (genesis",
     rule: 'A member accepts one Genesis record in its life.',
     source: 'F3; safety-review 18 "second Genesis wins"',
   },
@@ -48,30 +48,6 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     replacement: 'const base = Math.max(1_000, options.floor ?? 0) as Revision;',
     rule: 'A history that begins again begins above what the one before it issued.',
     source: 'F1, F2; research 3.5 "generation not bumped"; safety-review 18 "backup+1 decides"',
-  },
-  {
-    name: 'wiped-member-accepted',
-    area: 'forming',
-    file: 'src/replica/forming.ts',
-    text: 'return genesis.members.some((each) => sameMember(each, member));',
-    replacement: 'return genesis.members.some((each) => each.node === member.node || sameMember(each, member));',
-    also: [
-      {
-        file: 'src/storage/begin.ts',
-        text: 'const self = genesis.members.find((member) => member.directory === directory);',
-        replacement:
-          'const node = decodeIdentity((await files.read(join(path, IDENTITY_FILE))) ?? new Uint8Array(0)).node;\n  const self = { node, directory };',
-      },
-      { file: 'src/storage/begin.ts', text: '  const { node } = self;\n', replacement: '' },
-      {
-        file: 'src/storage/begin.ts',
-        text: 'import { encodeIdentity }',
-        replacement: 'import { decodeIdentity, encodeIdentity }',
-      },
-    ],
-    // Forming judges by the record, and the storage does so once more.
-    rule: 'A directory that the record does not list is no member: it has forgotten its votes.',
-    source: 'F3, F10; M15',
   },
   {
     name: 'clocks-apart-accepted',

@@ -13,8 +13,6 @@ import { SWITCHES } from './switches.js';
 const RELATION_CATCHES = 15;
 /** A switch that was caught within so many seeds is run from two more seeds on, for the median of three. */
 const REPEAT_WITHIN = 40;
-/** A known blind spot gets so many seeds at most. */
-const BLIND_SEEDS = 20;
 /** The first seeds of the three series, far apart. */
 const SERIES = [1, 1_000_001, 2_000_001] as const;
 
@@ -29,7 +27,7 @@ export interface Verdict {
   readonly beside: readonly string[];
 }
 
-/** Does what the arguments say and returns the exit code: 0 when all switches were caught but the known blind spots. */
+/** Does what the arguments say and returns the exit code: 0 when all switches were caught. */
 export async function main(args: readonly string[], say: (line: string) => void): Promise<number> {
   const options = gateOptions(args);
   const chosen = SWITCHES.filter(
@@ -89,8 +87,7 @@ export async function judge(
   let by: string | undefined;
   try {
     for (const first of SERIES) {
-      const most = each.blind === undefined ? maxSeeds : Math.min(maxSeeds, BLIND_SEEDS);
-      const budget = first === SERIES[0] ? most : REPEAT_WITHIN;
+      const budget = first === SERIES[0] ? maxSeeds : REPEAT_WITHIN;
       for (let tried = 1; tried <= budget; tried++) {
         const result = await worker.run(first + tried - 1, { judges });
         const caught = catchOf(result, patched, judges);
@@ -110,10 +107,9 @@ export async function judge(
   return { switch: each, by, seeds, beside: [...beside].map(([code, count]) => `${count} × ${code}`) };
 }
 
-function line({ switch: { name, area, rule, blind }, by, seeds, beside }: Verdict): string {
+function line({ switch: { name, area, rule }, by, seeds, beside }: Verdict): string {
   const besides = beside.length === 0 ? '' : ` (beside: ${beside.join(', ')})`;
-  const missed = blind === undefined ? `NOT CAUGHT: ${rule}` : `blind spot: ${blind}`;
-  const outcome = by === undefined ? missed : `${by} after ${median(seeds)}`;
+  const outcome = by === undefined ? `NOT CAUGHT: ${rule}` : `${by} after ${median(seeds)}`;
   return `${area.padEnd(7)} ${name.padEnd(38)} ${outcome}${besides}`;
 }
 
@@ -124,12 +120,9 @@ function report(verdicts: readonly Verdict[], { judges }: GateOptions, say: (lin
   const sorted = [...verdicts].sort((a, b) => order.indexOf(a.switch.name) - order.indexOf(b.switch.name));
   for (const verdict of sorted) say(line(verdict));
   const caught = verdicts.filter(({ by }) => by !== undefined);
-  const blind = verdicts.filter(({ by, switch: each }) => by === undefined && each.blind !== undefined);
-  say(`${caught.length} of ${verdicts.length} switches caught, ${blind.length} known blind spots`);
+  say(`${caught.length} of ${verdicts.length} switches caught`);
   if (judges === 'relation') return caught.length >= RELATION_CATCHES ? 0 : 1;
-  const opened = caught.filter(({ switch: each }) => each.blind !== undefined).map(({ switch: { name } }) => name);
-  if (opened.length > 0) say(`caught, and still called blind: ${opened.join(', ')}`);
-  return caught.length + blind.length === verdicts.length ? 0 : 1;
+  return caught.length === verdicts.length ? 0 : 1;
 }
 
 function median(values: readonly number[]): number {

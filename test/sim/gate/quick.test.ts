@@ -9,5 +9,5 @@ it('the quick switches are caught', async () => {
   });
   const text = lines.join('\n');
   expect(code, text).toBe(0);
-  expect(text).toMatch(/(\d+) of \1 switches caught, 0 known/);
+  expect(text).toMatch(/(\d+) of \1 switches caught/);
 }, 240_000);

@@ -45,8 +45,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     name: 'cut-not-synced',
     area: 'storage',
     file: 'src/storage/write-table.ts',
-    text: '  await commit(disk, operations);\n  return true;',
-    replacement: '  await disk.database.batch(operations, { sync: false });\n  return true;',
+    text: '  await commit(disk, operations);\n}',
+    replacement: '  await disk.database.batch(operations, { sync: false });\n}',
     rule: 'A cut is synced like a write of the log.',
     source: 'F4; safety-review 18 "cut unsynced"',
   },
@@ -209,12 +209,14 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     source: 'F4; S4',
   },
   {
+    // The store writes in the order in which it is handed things, so that no cut of before comes behind the switch: what
+    // is left of the rule is the replica's.
     name: 'cut-of-before-an-install',
     area: 'storage',
-    file: 'src/storage/write-table.ts',
-    text: '  if (snapshot.index < disk.table.snapshot.index) return false;\n',
+    file: 'src/replica/applying.ts',
+    text: '  resetCuts(context, meta);\n',
     replacement: '',
-    rule: 'A cut that waited while a snapshot replaced the table is dropped.',
+    rule: 'What was cut, or due to be, before a snapshot replaced the state says nothing about the new one.',
     source: 'S4.2; safety-review 18 "stale-prefix cut"',
   },
   {

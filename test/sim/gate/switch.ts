@@ -14,11 +14,6 @@ export interface Switch extends Patch {
   readonly also?: readonly Patch[];
   /** Caught within a few seeds: part of `npm test`. */
   readonly quick?: true;
-  /**
-   * Nobody has noticed it yet: why, as far as is known. A blind spot that is to be opened; it is run for a few seeds and
-   * shown with the others, and does not fail the gate.
-   */
-  readonly blind?: string;
 }
 
 /** Everything that a switch changes. */

@@ -1,9 +1,9 @@
 /** All switches of the detection gate. */
-import { BLIND } from './blind.js';
 import { CLIENT_SWITCHES } from './client.js';
 import { FORMING_SWITCHES } from './forming.js';
 import { LEASE_SWITCHES } from './lease.js';
 import { LIMITS_SWITCHES } from './limits.js';
+import { MEMBERS_SWITCHES } from './members.js';
 import { RAFT_SWITCHES } from './raft.js';
 import { STORAGE_SWITCHES } from './storage.js';
 import type { Switch } from './switch.js';
@@ -13,6 +13,7 @@ import { WATCHING_SWITCHES } from './watching.js';
 /** See the head of the file. */
 export const SWITCHES: readonly Switch[] = [
   ...RAFT_SWITCHES,
+  ...MEMBERS_SWITCHES,
   ...LEASE_SWITCHES,
   ...WAITING_SWITCHES,
   ...LIMITS_SWITCHES,
@@ -20,7 +21,4 @@ export const SWITCHES: readonly Switch[] = [
   ...CLIENT_SWITCHES,
   ...STORAGE_SWITCHES,
   ...FORMING_SWITCHES,
-].map((each) => {
-  const blind = BLIND[each.name];
-  return blind === undefined ? each : { ...each, blind };
-});
+];

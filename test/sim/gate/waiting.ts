@@ -49,10 +49,10 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'later-waiter-offered-first',
     area: 'lease',
     file: 'src/replica/waiting.ts',
-    text: `  for (const { requestId } of queueOf(context.lease, name)) {
+    text: `  for (const { requestId } of queue) {
     const attachment = attachments.get(requestId);
     if (attachment === undefined || attachment.ending`,
-    replacement: `  for (const { requestId } of [...queueOf(context.lease, name)].reverse()) {
+    replacement: `  for (const { requestId } of [...queue].reverse()) {
     const attachment = attachments.get(requestId);
     if (attachment === undefined || attachment.ending`,
     rule: 'A leader proposes the calls that it holds for a free domain in queue order.',

@@ -54,6 +54,7 @@ function judged(
     case 'list':
     case 'transferLeadership':
     case 'changeLimits':
+    case 'changeMembers':
     case 'getStatus':
     case 'getStateHash':
       return undefined;

@@ -86,6 +86,7 @@ export class Holds implements AttemptObserver {
       case 'list':
       case 'transferLeadership':
       case 'changeLimits':
+      case 'changeMembers':
       case 'getStatus':
       case 'getStateHash':
         return;

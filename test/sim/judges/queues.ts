@@ -198,6 +198,7 @@ function take(seen: Seen, event: Event, leads: boolean): void {
     case 'diskFree':
     case 'forwardLost':
     case 'forwardResult':
+    case 'identified':
     case 'hello':
     case 'message':
     case 'probed':

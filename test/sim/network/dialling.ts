@@ -1,6 +1,7 @@
 /** Opening a stream: what a dialler gets, and what it must listen to. */
 import type { NodeId } from '../../../src/base/ids.js';
-import type { Hello } from '../../../src/replica/types.js';
+import type { Message } from '../../../src/raft/types.js';
+import type { FormRequest, FormResponse, Hello } from '../../../src/replica/types.js';
 import type { IncomingKind } from '../../../src/transport/incoming.js';
 import type { ForwardedResult } from '../../../src/wire/forward.js';
 import type { Carriage, Carried } from './carriage.js';
@@ -13,6 +14,8 @@ import type { Wire } from './wire.js';
 export interface DialOwner {
   /** The other end admitted the stream and says who it is. */
   answered(hello: Carried<Hello>): void;
+  /** Over a control stream: an answer of a member that has no stream of its own to this one. */
+  message?(message: Carried<Message>): void;
   /** Over a forward stream. */
   result?(result: Carried<ForwardedResult>): void;
   /** Over a snapshot stream: that request is done. */
@@ -41,6 +44,14 @@ export interface Network {
   readonly carriage: Carriage;
   /** Opens a stream. `owner` is never called before this returns. */
   dial(process: SimProcess, to: NodeId, kind: IncomingKind, owner: DialOwner): Dialled;
+  /** Asks who forms, or has formed, at `to`; `done` gets undefined when it could not be asked. */
+  ask(
+    from: NodeId,
+    to: NodeId,
+    request: FormRequest,
+    timeoutMs: number,
+    done: (response: FormResponse | undefined) => void,
+  ): () => void;
   /** Connects and closes again. `answered` is never called when nothing comes back. */
   knock(from: NodeId, to: NodeId, answered: (answer: Knock) => void): void;
   /** A defect that came up in a promise: ends the run. */

@@ -1,6 +1,7 @@
 /** Streams that others opened to a process: the twin of `transport/peer-server.ts` and of the handlers behind it. */
 import { assert } from '../../../src/base/assert.js';
 import type { NodeId } from '../../../src/base/ids.js';
+import type { Message } from '../../../src/raft/types.js';
 import type { CallId, CallResult, Hello } from '../../../src/replica/types.js';
 import { helloFault } from '../../../src/transport/greeting.js';
 import type { Carried } from './carriage.js';
@@ -24,6 +25,8 @@ export class IncomingStreams {
   /** A node dialled: whoever waits to dial it need not any more. */
   readonly #wake: (node: NodeId) => void;
   readonly #admitted = new Map<Stream, Incoming>();
+  /** The control streams of other nodes: the way back for answers to those that are not reached otherwise. */
+  readonly #callers = new Map<NodeId, Incoming>();
   readonly #forwarded = new Map<NodeId, ForwardedStream>();
 
   constructor(network: Network, process: SimProcess, wake: (node: NodeId) => void) {
@@ -56,6 +59,18 @@ export class IncomingStreams {
   /** Hands the result of a forwarded call back. */
   answer(to: NodeId, id: CallId, result: CallResult): void {
     this.#forwarded.get(to)?.answer(id, result);
+  }
+
+  /** Sends an answer over the stream that its receiver opened; false when there is none. */
+  answerMessage(message: Message): boolean {
+    const caller = this.#callers.get(message.to.node);
+    if (caller === undefined) return false;
+    this.#network.wire.surroundings.coverage.count('answered over the stream of the asker');
+    const carried = this.#network.carriage.message(message);
+    caller.back(() => {
+      caller.owner.message?.(carried);
+    });
+    return true;
   }
 
   /** Ends a stream; its handler is told. */
@@ -121,6 +136,7 @@ export class IncomingStreams {
     this.#process.emit({ type: 'hello', node, directory, boot });
     this.#wake(node);
     incoming.handler = this.#handlerOf(incoming);
+    if (kind === 'control') this.#callers.set(node, incoming);
     const answer = this.#network.carriage.hello(this.#process.hello);
     incoming.back(() => {
       incoming.owner.answered(answer);
@@ -162,6 +178,8 @@ export class IncomingStreams {
     if (incoming.over) return;
     incoming.over = true;
     this.#admitted.delete(incoming.stream);
+    const { node } = incoming.hello;
+    if (this.#callers.get(node) === incoming) this.#callers.delete(node);
     incoming.handler?.ended(replaced);
   }
 }
@@ -175,7 +193,8 @@ function messageStream(process: SimProcess, hello: Hello): StreamHandler {
       const { from, to, type } = message;
       assert(
         from.node === hello.node && from.directory === hello.directory && to.node === process.node,
-        `a message from ${from.node}/${from.directory} to ${to.node} came from ${hello.node}/${hello.directory} to ${process.node}`,
+        () =>
+          `a message from ${from.node}/${from.directory} to ${to.node} came from ${hello.node}/${hello.directory} to ${process.node}`,
       );
       assert(type !== 'installSnapshot', 'a snapshot comes over its own connection, in chunks');
       process.emit({ type: 'message', message });

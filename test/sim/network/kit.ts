@@ -70,6 +70,8 @@ export class TestProcess implements Endpoint {
     this.boot = hex(boot) as BootId;
     this.genesis = genesis;
     this.peers = world.network.attach(this);
+    const others = genesis.members.filter(({ node }) => node !== self.node);
+    this.peers.perform({ type: 'peers', peers: others.map(({ node }) => ({ node, peerAddress: `${node}:1` })) });
   }
 
   dispatch(event: Event): void {

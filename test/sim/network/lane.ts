@@ -46,6 +46,16 @@ export class Lane {
     this.#signal('start');
   }
 
+  /** Leaves the stream, and with it what is under way, and dials no more until the next start. */
+  rest(): void {
+    this.#signal('rest');
+  }
+
+  /** The stream is open. */
+  get isOpen(): boolean {
+    return this.#phase.type === 'open';
+  }
+
   /** The peer has just dialled this process: no need to wait any longer before dialling it. */
   wake(): void {
     this.#signal('wake');
@@ -53,6 +63,7 @@ export class Lane {
 
   /** Queues a part; false when it was dropped for lack of room. Without a stream it waits for the dial under way. */
   send(part: Part): boolean {
+    if (this.#phase.type === 'idle') return false;
     if (this.#waiting.length >= this.#network.wire.parameters.room) {
       this.#network.wire.surroundings.coverage.count('dropped for lack of room');
       this.#dropped = true;
@@ -85,7 +96,7 @@ export class Lane {
     const dial = this.#dial;
     this.#dial = undefined;
     dial?.stream.close('dialer', 'reset', 'left by its dialler');
-    if (dial === undefined && !wasOpen) return;
+    if (dial === undefined && this.#phase.type === 'connecting') return;
     const waiting = this.#dropped || this.#waiting.length > 0;
     this.#waiting = [];
     this.#dropped = false;
@@ -104,6 +115,9 @@ export class Lane {
       },
       result: (carried) => {
         if (this.#dial === dial) this.#take(carried);
+      },
+      message: (carried) => {
+        if (this.#dial === dial) this.#process.emit({ type: 'message', message: carried() });
       },
       lifeAsked: () => {
         if (this.#dial === dial && this.#phase.type === 'open') dial.send({ type: 'nothing' });
@@ -124,7 +138,7 @@ export class Lane {
   }
 
   #take(carried: Carried<ForwardedResult>): void {
-    assert(this.#kind === 'forward', `a result came over the ${this.#kind} lane`);
+    assert(this.#kind === 'forward', () => `a result came over the ${this.#kind} lane`);
     const { id: number, result } = carried();
     const id = this.forwarded.returned(number);
     if (id !== undefined) this.#process.emit({ type: 'forwardResult', from: this.#to, id, result });

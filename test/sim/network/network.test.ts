@@ -225,6 +225,7 @@ describe.each([true, false])('questions while forming, with codecs %s', (codecs)
     unixUs: 1_796_000_000_000_000,
     stateDigest: '',
     genesis: world.genesis,
+    listedDirectory: '',
   });
 
   test('one that listens answers; and after it has formed; nobody, or no machine, does not', async () => {

@@ -1,9 +1,10 @@
 /**
  * The network between the members of a simulated cluster. It tells every process exactly what the real transport would
- * (`src/transport`): each process opens three lanes to every other member of its history, and whoever is at their other
+ * (`src/transport`): each process opens three lanes to every other node that its configuration lists, and whoever is at their other
  * end is told of hellos, messages and endings. What the network does to them is its parameters' and its faults' matter.
  */
 import type { BootId, NodeId } from '../../../src/base/ids.js';
+import type { Message } from '../../../src/raft/types.js';
 import type { PeerPort } from '../../../src/replica/ports.js';
 import type { FormRequest, FormResponse } from '../../../src/replica/types.js';
 import type { IncomingKind } from '../../../src/transport/incoming.js';
@@ -66,7 +67,6 @@ export class SimNetwork implements Network {
     const process = new SimProcess(this.wire.surroundings, endpoint);
     const resident = this.#resident(process.node, endpoint.boot);
     resident.peers = new SimPeers(this, process);
-    resident.peers.start();
     return resident.peers;
   }
 
@@ -150,6 +150,12 @@ export class SimNetwork implements Network {
     this.#count('connections severed');
     this.wire.surroundings.trace(`sever ${node}`);
     for (const stream of [...this.#streams]) if (stream.touches(node)) stream.sever('severed on the way');
+  }
+
+  /** A message that was sent before arrives now, whatever is cut: the lane that it is on stood still. */
+  deliverLate(message: Message): void {
+    const { to } = message;
+    this.#host(to.node).residents[0]?.peers?.process.emit({ type: 'message', message });
   }
 
   /** Ends every cut, clog and refusal. */

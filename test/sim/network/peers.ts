@@ -5,6 +5,8 @@ import type { Member, Message } from '../../../src/raft/types.js';
 import type { PeerEffect, PeerPort } from '../../../src/replica/ports.js';
 import type { Event } from '../../../src/replica/types.js';
 import type { LaneKind } from '../../../src/transport/channel.js';
+import { identityOf, identityRequest } from '../../../src/transport/forming.js';
+import { isAnswer } from '../../../src/transport/message-stream.js';
 import type { Network } from './dialling.js';
 import { IncomingStreams } from './incoming.js';
 import { Lane } from './lane.js';
@@ -12,6 +14,8 @@ import { messagePart } from './part.js';
 import type { SimProcess } from './process.js';
 import { SnapshotSender } from './sender.js';
 
+/** How long a process gets to say who it is, in milliseconds. */
+const IDENTIFY_TIMEOUT_MS = 2_000;
 /** After this long without an answer a probe counts as `other`, in milliseconds. */
 const PROBE_TIMEOUT_MS = 300;
 
@@ -23,6 +27,8 @@ export class SimPeers implements PeerPort {
   readonly process: SimProcess;
   readonly incoming: IncomingStreams;
   readonly #network: Network;
+  /** Whom this process dials. */
+  #listed: ReadonlySet<NodeId> = new Set();
   readonly #lanes = new Map<NodeId, Lanes>();
   /** The transfer under way to each follower. */
   readonly #senders = new Map<NodeId, SnapshotSender>();
@@ -35,19 +41,6 @@ export class SimPeers implements PeerPort {
         lane.wake();
       });
     });
-    for (const { node } of process.endpoint.genesis.members) {
-      if (node === process.node) continue;
-      const lane = (kind: LaneKind): Lane => new Lane(network, process, node, kind);
-      this.#lanes.set(node, { control: lane('control'), append: lane('append'), forward: lane('forward') });
-    }
-  }
-
-  /** Dials the others. */
-  start(): void {
-    for (const node of this.#lanes.keys())
-      this.#each(node, (lane) => {
-        lane.start();
-      });
   }
 
   perform(effect: PeerEffect): void {
@@ -68,6 +61,12 @@ export class SimPeers implements PeerPort {
       case 'probe':
         this.#probe(effect.node);
         return;
+      case 'peers':
+        this.#dial(new Set(effect.peers.map(({ node }) => node)));
+        return;
+      case 'identify':
+        this.#identify(effect);
+        return;
       case 'sendSnapshot':
         this.#sendSnapshot(effect);
         return;
@@ -87,6 +86,30 @@ export class SimPeers implements PeerPort {
     for (const receiver of this.incoming.receivers.values()) receiver.staged(request, sequence);
   }
 
+  /** The nodes to hold streams with. Where they are is no matter here: a node is found by its name. */
+  #dial(nodes: ReadonlySet<NodeId>): void {
+    this.#listed = nodes;
+    const lane = (node: NodeId, kind: LaneKind): Lane => new Lane(this.#network, this.process, node, kind);
+    for (const node of nodes) {
+      if (!this.#lanes.has(node))
+        this.#lanes.set(node, {
+          control: lane(node, 'control'),
+          append: lane(node, 'append'),
+          forward: lane(node, 'forward'),
+        });
+      this.#each(node, (each) => {
+        each.start();
+      });
+    }
+    for (const node of this.#lanes.keys())
+      if (!nodes.has(node)) {
+        this.#senders.get(node)?.fail();
+        this.#each(node, (each) => {
+          each.rest();
+        });
+      }
+  }
+
   #each(node: NodeId, act: (lane: Lane) => void): void {
     const lanes = this.#lanes.get(node);
     if (lanes === undefined) return;
@@ -97,6 +120,7 @@ export class SimPeers implements PeerPort {
 
   #send(message: Message): void {
     const lanes = this.#lanes.get(message.to.node);
+    if (lanes?.control.isOpen !== true && isAnswer(message) && this.incoming.answerMessage(message)) return;
     lanes?.[laneOf(message)].send(messagePart(message, this.#network.carriage.message(message)));
   }
 
@@ -112,15 +136,23 @@ export class SimPeers implements PeerPort {
     const carried = this.#network.carriage.call({ id: number, term, principal, timeoutMs, holdMs, call });
     if (lane?.send({ type: 'call', carried }) === true) return;
     lane?.forwarded.take(id);
-    const fault =
-      lane === undefined
-        ? failure('NO_LEADER', `node ${to} leads, but this node's configuration has no peer address for it`)
-        : failure('OVERLOADED', `too many calls wait to be forwarded to node ${to}`);
+    const fault = !this.#listed.has(to)
+      ? failure('NO_LEADER', `node ${to} leads, and this node does not know yet where it is`)
+      : failure('OVERLOADED', `too many calls wait to be forwarded to node ${to}`);
     this.#report({ type: 'forwardResult', from: to, id, result: { type: 'failure', failure: fault } });
   }
 
+  #identify({ node, peerAddress }: Of<'identify'>): void {
+    const request = identityRequest(this.process.hello, 0);
+    this.#network.ask(this.process.node, node, request, IDENTIFY_TIMEOUT_MS, (response) => {
+      const outcome =
+        response === undefined ? ({ type: 'failed', reason: 'no answer' } as const) : identityOf(response);
+      this.process.emit({ type: 'identified', node, peerAddress, outcome });
+    });
+  }
+
   #probe(node: NodeId): void {
-    if (!this.#lanes.has(node)) {
+    if (!this.#listed.has(node)) {
       this.#report({ type: 'probed', node, outcome: 'other' });
       return;
     }
@@ -144,7 +176,7 @@ export class SimPeers implements PeerPort {
 
   #sendSnapshot({ to, term, request }: Of<'sendSnapshot'>): void {
     this.#abortSnapshot(to.node);
-    if (!this.#lanes.has(to.node)) {
+    if (!this.#listed.has(to.node)) {
       this.#report({ type: 'snapshotSent', to, index: 0, ok: false });
       return;
     }

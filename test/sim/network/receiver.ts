@@ -40,7 +40,7 @@ export class SnapshotReceiver implements StreamHandler {
   }
 
   frame(part: Part): void {
-    assert(part.type === 'chunk', `a ${part.type} came over a snapshot connection`);
+    assert(part.type === 'chunk', () => `a ${part.type} came over a snapshot connection`);
     this.#buffer.push(part.carried());
     this.#read();
   }

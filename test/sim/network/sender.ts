@@ -82,6 +82,11 @@ export class SnapshotSender {
     );
   }
 
+  /** Ends the transfer as failed. */
+  fail(): void {
+    this.#end('the node is listed there no more');
+  }
+
   /** Ends the transfer. */
   abort(): void {
     this.#aborted = true;

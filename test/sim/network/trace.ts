@@ -23,6 +23,8 @@ export function eventText(node: NodeId, event: Event): string | undefined {
       return `${node} ${event.type} ${event.node}`;
     case 'probed':
       return `${node} probed ${event.node} ${event.outcome}`;
+    case 'identified':
+      return `${node} identified ${event.node} ${event.outcome.type}`;
     case 'forwarded':
       return `${event.from}>${node} call ${event.id} ${event.call.type}`;
     case 'forwardCancelled':

@@ -12,7 +12,7 @@ import type { TestProcess } from './kit.js';
 const meta: SnapshotMeta = {
   index: 4_711,
   term: 3,
-  configuration: { voters: [member('n1'), member('n2')], outgoing: [], learners: [] },
+  configuration: { voters: [member('n1'), member('n2')], outgoing: [], learners: [], addresses: [] },
   configurationIndex: 0,
 };
 

@@ -16,6 +16,7 @@ const FAULTS: readonly (readonly [FaultKind, number])[] = [
   ['ENOSPC', 1],
   ['power at a write', 1],
   ['kill', 1],
+  ['flip', 2],
 ];
 
 /** `parameters` as such a run; as they are when there are too few members. */

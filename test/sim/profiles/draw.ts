@@ -2,13 +2,14 @@
  * Runs that are about one thing: swarm testing once more, for rules that matter for a few milliseconds only. A profile
  * changes what `drawParameters` drew; what it leaves alone is as in any other run.
  */
-import { stream, weighted } from '../chance.js';
+import { chance, stream, weighted } from '../chance.js';
 import { drawParameters } from '../parameters.js';
 import type { Parameters } from '../parameters.js';
 import { hardOnDisks } from './disks.js';
 import { elections } from './elections.js';
 import { endings } from './endings.js';
 import { forming } from './forming.js';
+import { members } from './members.js';
 import { snapshots } from './snapshots.js';
 import { transfer } from './transfer.js';
 
@@ -23,9 +24,14 @@ const PROFILES = [
   ['snapshots', 1],
 ] as const;
 
+/** In 1 000 seeds: in how many the members change. Drawn apart from the profiles above. */
+const MEMBERS = 90;
+
 /** The parameters of `seed`: those drawn, or what the profile of the seed makes of them. */
 export function parametersOf(seed: number): Parameters {
   const drawn = drawParameters(seed);
+  const own = stream(seed, 'members');
+  if (chance(own, MEMBERS)) return members(own, drawn);
   const random = stream(seed, 'profile');
   switch (weighted(random, PROFILES)) {
     case 'everything':

@@ -18,5 +18,6 @@ export function endings(random: Random, drawn: Parameters): Parameters {
       toTheEnd: 700,
     },
     durationMs: between(random, 1.9, 2.5) * clients.ttlMs[0],
+    faultWeights: [...drawn.faultWeights, ['followers stall', 20]],
   };
 }

@@ -63,7 +63,10 @@ export class Answers {
       const { passed } = call;
       const weaker =
         passed.type === 'failure' && result.type === 'failure' && passed.failure.reason === result.failure.reason;
-      if (passed !== result && !weaker) this.#fail(`answers call ${effect.id} otherwise than the leader did`);
+      // Taken back in the step in which it was passed on, before it was told that there was no room for it.
+      const takenBack = call.doubtful && result.type === 'failure' && result.failure.outcome === 'unknown';
+      if (passed !== result && !weaker && !takenBack)
+        this.#fail(`answers call ${effect.id} otherwise than the leader did`);
       if (call.attempted && result.type === 'failure' && result.failure.outcome === 'not-done') {
         this.#fail(`says that nothing came of call ${effect.id}, which was passed on before`);
       }

@@ -53,10 +53,12 @@ function checkNotDone({ calls, fail }: Grounds, call: OpenCall): void {
     fail(`says that nothing came of call ${call.id}, which was passed on`);
   const subject = subjectOf(call.call);
   if (subject === undefined) return;
-  const decided = calls.decided.get(subject)?.filter(({ index }) => index > call.since.index) ?? [];
+  const did = calls.decided
+    .get(subject)
+    ?.some(({ index, outcome: { type } }) => index > call.since.index && type !== 'reused' && type !== 'overQuota');
   // Of several calls of one subject it is not known which one the entry was for.
-  if (calls.taken.get(subject) === 1 && decided.length > 0)
-    fail(`says that nothing came of call ${call.id}, whose entry is applied`);
+  if (calls.taken.get(subject) === 1 && did === true)
+    fail(`says that nothing came of call ${call.id}, whose entry did something`);
 }
 
 function checkAnswer(grounds: Grounds, call: OpenCall, result: Answered): void {
@@ -114,6 +116,7 @@ function checkAnswer(grounds: Grounds, call: OpenCall, result: Answered): void {
       return;
     case 'getStatus':
     case 'getStateHash':
+    case 'changeMembers':
     case 'transferLeadership':
   }
 }

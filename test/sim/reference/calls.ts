@@ -1,6 +1,6 @@
 /** The calls that a process has taken and not answered, and what they have been through. */
 import type { Call } from '../../../src/base/api.js';
-import { ANSWER_BEFORE_DEADLINE_MS, MAX_HOLD_MS } from '../../../src/base/limits.js';
+import { ANSWER_BEFORE_DEADLINE_MS, MAX_HOLD_MS, MEMBER_CHANGE_HOLD_MS } from '../../../src/base/limits.js';
 import type { Command } from '../../../src/lease/commands.js';
 import type { ChangeableLimits } from '../../../src/lease/types.js';
 import type { CallResult, Effect, Event, Principal } from '../../../src/replica/types.js';
@@ -72,6 +72,7 @@ export function subjectOf(call: Call | Command): string | undefined {
     case 'verify':
     case 'get':
     case 'list':
+    case 'changeMembers':
     case 'transferLeadership':
     case 'getStatus':
     case 'getStateHash':
@@ -91,12 +92,18 @@ function limitsSubject(change: { readonly [K in keyof ChangeableLimits]?: Change
   return `limits ${JSON.stringify([queue, leasesPerPrincipal, waitersPerPrincipal, prefixes])}`;
 }
 
-/** Counted at the node that took it: half its TTL, 20 s, and until shortly before its deadline (design 8). */
+/** Counted at the node that took it: half its TTL, 20 s (a change of the members: 1 s), and until shortly before its deadline (design 8). */
 function holdUntil(event: Taken, now: number): number {
   const { call, timeoutMs } = event;
   if (event.type === 'forwarded') return now + event.holdMs;
-  if (call.type !== 'acquire') return now;
-  return now + Math.min(call.ttlMs / 2, MAX_HOLD_MS, timeoutMs - Math.min(ANSWER_BEFORE_DEADLINE_MS, timeoutMs / 4));
+  const before = timeoutMs - Math.min(ANSWER_BEFORE_DEADLINE_MS, timeoutMs / 4);
+  if (call.type === 'changeMembers') return now + Math.min(MEMBER_CHANGE_HOLD_MS, before);
+  return call.type === 'acquire' ? now + Math.min(call.ttlMs / 2, MAX_HOLD_MS, before) : now;
+}
+
+/** A leader may wait for something before it answers. */
+function isHeld({ type }: Call): boolean {
+  return type === 'acquire' || type === 'changeMembers';
 }
 
 /** See the head of the file. */
@@ -242,8 +249,8 @@ export class Calls {
     for (const { from, id, over, arrivedAt, timeoutMs, call } of this.all()) {
       if (from !== '' || over) continue;
       const marginMs = Math.min(ANSWER_BEFORE_DEADLINE_MS, timeoutMs / 4);
-      // A leader may hold an acquire until then: its answer has to come back.
-      const answerBy = arrivedAt + timeoutMs - (call.type === 'acquire' ? 0.6 : 1) * marginMs;
+      // A leader may hold such a call until then: its answer has to come back.
+      const answerBy = arrivedAt + timeoutMs - (isHeld(call) ? 0.6 : 1) * marginMs;
       if (nowMs - answerBy >= 20) fail(`has not answered call ${id}, due ${nowMs - answerBy} ms ago`);
     }
   }

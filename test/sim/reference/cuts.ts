@@ -4,6 +4,7 @@ import type { Cut } from '../../../src/replica/types.js';
 import { checkCut, recordsOf } from './lease-compare.js';
 import type { Table } from './lease-compare.js';
 import type { LeaseModel } from './lease-model.js';
+import { whoText } from './member-changes.js';
 import type { RaftModel } from './raft-state.js';
 
 /** See the head of the file. */
@@ -31,6 +32,12 @@ export class Cuts {
     }
     if (index > model.handed) fail(`cuts at ${index}, the log was handed over up to ${model.handed}`);
     if (cut.keepFrom > index + 1) fail(`a cut at ${index} forgets the log up to ${cut.keepFrom - 1}`);
+    const { configurationIndex, configuration } = cut.meta;
+    const there = model.electorates.findLast((each) => each.index <= index);
+    // Whoever starts from it has no other: both halves of a joint one, and learners (M8).
+    if (there?.index !== configurationIndex || whoText(there.configuration) !== whoText(configuration)) {
+      fail(`cuts at ${index} with the members ${whoText(configuration)} of ${configurationIndex}`);
+    }
     checkCut(leases, this.#table, cut, fail);
     this.#underWay = index;
     model.pendingWrites.set('cut', nowMs);
@@ -55,7 +62,7 @@ export class Cuts {
     this.#table.revision = state.revision;
   }
 
-  /** A cut that waits behind one that the store dropped counts as begun when that one is reported. */
+  /** A cut that waits behind one of before a snapshot counts as begun when that one is reported. */
   follow({ pendingWrites }: RaftModel, { cuts, time }: Readonly<Context>, fail: (text: string) => void): void {
     const { underWay } = cuts;
     if (underWay?.meta.index !== this.#underWay) fail(`has a cut at ${underWay?.meta.index ?? 'none'} under way`);

@@ -27,6 +27,7 @@ export function nodeOf(key: string): string {
 export interface Electorate {
   /** Of the entry that set it. */
   readonly index: number;
+  readonly configuration: Configuration;
   /** The voters of each half; one half unless it is joint. */
   readonly halves: readonly (readonly string[])[];
   /** Everybody whom it names. */
@@ -37,7 +38,7 @@ export interface Electorate {
 export function electorate(index: number, configuration: Configuration): Electorate {
   const halves = [configuration.voters, configuration.outgoing].filter((half) => half.length > 0);
   const all = [...configuration.voters, ...configuration.outgoing, ...configuration.learners];
-  return { index, halves: halves.map((half) => half.map(keyOf)), listed: new Set(all.map(keyOf)) };
+  return { index, configuration, halves: halves.map((half) => half.map(keyOf)), listed: new Set(all.map(keyOf)) };
 }
 
 /** True when more than half of every half satisfies `yes`. */

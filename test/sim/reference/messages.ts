@@ -2,7 +2,7 @@
 import type { Append, AppendReply, Message } from '../../../src/raft/types.js';
 import { sameEntry } from './log.js';
 import { keyOf } from './members.js';
-import { inForce } from './raft-state.js';
+import { isMember } from './raft-state.js';
 import type { Leading, RaftModel } from './raft-state.js';
 
 /** Judges one message that leaves at the end of a step. */
@@ -77,10 +77,12 @@ export function checkSent(model: RaftModel, message: Message, fail: (text: strin
       if (match < model.log.last) fail(`hands over to ${message.to.node}, which has ${match} of ${model.log.last}`);
       return;
     }
-    case 'notMember':
-      if (inForce(model).listed.has(to)) fail(`tells the member ${message.to.node} that it is none`);
-      leadingOf(model, message, fail);
+    case 'notMember': {
+      const leading = leadingOf(model, message, fail);
+      // Who is added by the same step may have asked before.
+      if (isMember(model, to, leading?.who.index)) fail(`tells the member ${message.to.node} that it is none`);
       return;
+    }
     case 'installSnapshot':
       fail('sends an installSnapshot, which never leaves a member');
   }

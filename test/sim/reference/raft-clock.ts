@@ -2,7 +2,7 @@
 import type { Context } from '../../../src/replica/state.js';
 import { majority } from './members.js';
 import { advance } from './raft-messages.js';
-import { askPreVotes, countVote, follow, mayCampaign } from './raft-roles.js';
+import { askPreVotes, askWhetherListed, countVote, follow, mayCampaign } from './raft-roles.js';
 import { inForce } from './raft-state.js';
 import type { RaftModel } from './raft-state.js';
 
@@ -59,7 +59,10 @@ export function passTicks(model: RaftModel, count: number): void {
     model.elapsed++;
     if (model.elapsed >= model.timeout) {
       if (mayCampaign(model)) askPreVotes(model, false);
-      else follow(model, model.term, undefined);
+      else {
+        follow(model, model.term, undefined);
+        askWhetherListed(model);
+      }
     } else passEarly(model);
   }
 }

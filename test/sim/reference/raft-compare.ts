@@ -2,8 +2,10 @@
 import type { Context } from '../../../src/replica/state.js';
 import type { Effect } from '../../../src/replica/types.js';
 import { sameEntry } from './log.js';
-import { optionalKey } from './members.js';
+import { electorate, optionalKey } from './members.js';
+import { checkChange, checkMembersSettled } from './member-changes.js';
 import { append } from './raft-roles.js';
+import { inForce } from './raft-state.js';
 import type { RaftModel } from './raft-state.js';
 
 type Persist = Extract<Effect, { readonly type: 'persist' }>['write'];
@@ -28,6 +30,7 @@ export function adopt(model: RaftModel, context: Readonly<Context>, fail: (text:
       return;
     }
     if (entry.kind === 'noop') fail(`a no-op at ${index} inside term ${entry.term}`);
+    if (entry.configuration !== undefined) checkChange(model, entry.configuration, fail);
     append(model, entry);
   }
 }
@@ -38,6 +41,7 @@ function takeOver(model: RaftModel, context: Readonly<Context>, fail: (text: str
   if (raft.commit < model.commit && raft.log.anchor.index < model.commit) fail(`commit fell to ${raft.commit}`);
   model.log.reset(raft.log.anchor);
   for (const entry of raft.log.entries) model.log.push(entry);
+  model.electorates = raft.configurations.map(({ index, configuration }) => electorate(index, configuration));
   model.commit = raft.commit;
   model.vote = optionalKey(raft.hard.vote);
   model.stable = raft.persistence.stable;
@@ -106,6 +110,9 @@ export function compareRaft(
   const role = raft.role.type === 'candidate' ? raft.role.stage : raft.role.type;
   const leader = optionalKey(raft.leader);
   if (role !== model.role || leader !== model.leader) fail(`is ${role} under ${leader ?? 'nobody'}; ${told(model)}`);
+  const members = raft.configurations.at(-1)?.index;
+  if (members !== inForce(model).index) fail(`goes by the members of ${members ?? 'nowhere'}; ${told(model)}`);
+  checkMembersSettled(model, raft.role.type === 'leader' && raft.role.handover !== undefined, fail);
   const { timeout } = raft.timer;
   if (timeout !== model.timeout) fail(`waits ${timeout} ticks for a leader, not the ${model.timeout} that it drew`);
   if (raft.attempt !== model.attempt) fail(`has campaigned ${raft.attempt} times; ${told(model)}`);

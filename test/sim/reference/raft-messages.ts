@@ -3,7 +3,7 @@ import { nextInt } from '../../../src/base/random.js';
 import type { Append, InstallSnapshot, Message } from '../../../src/raft/types.js';
 import { electorate, keyOf, nodeOf, reached } from './members.js';
 import { append, askVotes, countVote, follow, hear, installing, mayCampaign, sticky, upToDate } from './raft-roles.js';
-import { inForce } from './raft-state.js';
+import { inForce, isMember } from './raft-state.js';
 import type { RaftModel } from './raft-state.js';
 
 /** Takes one message. `installed` is told of a snapshot that was accepted. */
@@ -13,7 +13,7 @@ export function receive(model: RaftModel, message: Message, installed: (index: n
   const from = keyOf(message.from);
   switch (message.type) {
     case 'preVote':
-      if (model.role === 'leader' && !inForce(model).listed.has(from)) return;
+      if (model.role === 'leader' && !isMember(model, from)) return;
       if (message.term > model.term && !sticky(model) && upToDate(model, message.last)) {
         model.facts.preVotes.add(`${from} ${message.term} ${message.attempt}`);
       }
@@ -28,7 +28,7 @@ export function receive(model: RaftModel, message: Message, installed: (index: n
       return;
     }
     case 'vote':
-      if (model.role === 'leader' && !inForce(model).listed.has(from)) return;
+      if (model.role === 'leader' && !isMember(model, from)) return;
       if (message.term > model.term) {
         // A leader that is heard is not overthrown, unless it handed over.
         if (!message.transfer && sticky(model)) return;
@@ -53,7 +53,7 @@ export function receive(model: RaftModel, message: Message, installed: (index: n
       if (mayCampaign(model)) askVotes(model, true);
       return;
     case 'notMember':
-      if (message.term < model.term || model.role === 'leader') return;
+      if (message.term < model.term || model.leader !== undefined) return;
       model.expelled = true;
       if (model.role !== 'follower') follow(model, model.term, undefined);
       return;
@@ -136,7 +136,6 @@ function takeSnapshot(model: RaftModel, { meta, request }: InstallSnapshot, inst
   model.cutFrom = undefined;
   model.install = meta;
   model.commit = meta.index;
-  model.pendingWrites.delete('cut');
   prove(model, request, meta.index);
   installed(meta.index);
 }
@@ -162,13 +161,13 @@ function takeReply(
   advance(model);
 }
 
-/** A round is confirmed when a majority of each half answered it in this term; the leader counts itself. */
-export function confirm(model: RaftModel): void {
+/** A round is confirmed when a majority of each half answered it in this term; the leader counts itself where it votes. */
+export function confirm(model: RaftModel, who = inForce(model)): void {
   const { leading } = model;
   if (leading === undefined) return;
-  leading.confirmed = reached(inForce(model), (voter) =>
-    voter === model.key ? leading.issued : (leading.round.get(voter) ?? 0),
-  );
+  const confirmed = reached(who, (voter) => (voter === model.key ? leading.issued : (leading.round.get(voter) ?? 0)));
+  // What those confirmed who counted then stays so, whoever counts now.
+  leading.confirmed = Math.max(leading.confirmed, confirmed);
 }
 
 /** Commits what a majority of each half has durable, if it is of the own term (5.4.2). */

@@ -2,7 +2,7 @@
 import { nextInt } from '../../../src/base/random.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { electorate, majority } from './members.js';
-import { inForce } from './raft-state.js';
+import { inForce, openElectorates } from './raft-state.js';
 import type { Campaign, RaftModel } from './raft-state.js';
 
 /** Follows in `term`. A greater term has no vote yet, and nobody was heard in it. */
@@ -57,7 +57,12 @@ export function installing(model: RaftModel): boolean {
 /** Only a voter that nobody has told otherwise, whose disk works and whose state is its own. */
 export function mayCampaign(model: RaftModel): boolean {
   if (model.role === 'leader' || model.expelled || model.stalled || installing(model)) return false;
-  return inForce(model).halves.some((half) => half.includes(model.key));
+  return mayBeNeeded(model);
+}
+
+/** A voter, or one whose removal is not committed. */
+function mayBeNeeded(model: RaftModel): boolean {
+  return openElectorates(model).some(({ halves }) => halves.some((half) => half.includes(model.key)));
 }
 
 /** A time-out drawn anew for each attempt (E6). */
@@ -66,15 +71,27 @@ function restartTimer(model: RaftModel): void {
   model.timeout = nextInt(model.random, model.minTicks, model.maxTicks);
 }
 
-function begin(model: RaftModel, stage: 'pre' | 'real', term: number, transfer: boolean): Campaign {
+function ask(model: RaftModel, stage: 'pre' | 'real', term: number, transfer: boolean): Campaign {
   model.attempt++;
   const last = { index: model.log.last, term: model.log.lastTerm };
   const campaign: Campaign = { stage, term, attempt: model.attempt, last, transfer, votes: new Map() };
+  model.facts.campaigns.push(campaign);
+  return campaign;
+}
+
+function begin(model: RaftModel, stage: 'pre' | 'real', term: number, transfer: boolean): Campaign {
+  const campaign = ask(model, stage, term, transfer);
   model.role = stage;
   model.campaign = campaign;
   model.leader = undefined;
-  model.facts.campaigns.push(campaign);
   return campaign;
+}
+
+/** Who does not count asks as a candidate would, only to be told if it was removed (S3). */
+export function askWhetherListed(model: RaftModel): void {
+  if (model.expelled || mayBeNeeded(model)) return;
+  restartTimer(model);
+  ask(model, 'pre', model.term + 1, false);
 }
 
 /** Asks who would vote; `early` leaves the time-out running. */
@@ -115,7 +132,8 @@ function decide(model: RaftModel): void {
 
 function lead(model: RaftModel): void {
   const { log, term } = model;
-  const others = new Set([...inForce(model).listed].filter((each) => each !== model.key));
+  const who = inForce(model);
+  const others = new Set([...who.listed].filter((each) => each !== model.key));
   model.role = 'leader';
   model.leader = model.key;
   model.campaign = undefined;
@@ -123,6 +141,7 @@ function lead(model: RaftModel): void {
   model.leading = {
     term,
     termStart: log.last + 1,
+    who,
     others,
     match: new Map(),
     round: new Map(),

@@ -22,8 +22,9 @@ export interface Campaign {
 export interface Leading {
   readonly term: number;
   readonly termStart: number;
-  /** The others, listed when it began. */
-  readonly others: ReadonlySet<string>;
+  /** The configuration that it speaks to, and the others that it lists; what a step appends counts here with the next one. */
+  who: Electorate;
+  others: ReadonlySet<string>;
   readonly match: Map<string, number>;
   readonly round: Map<string, number>;
   /** Tick of the last reply. */
@@ -204,4 +205,17 @@ export function inForce(model: RaftModel): Electorate {
   const last = model.electorates.at(-1);
   if (last === undefined) throw new Error('the relation knows no configuration');
   return last;
+}
+
+/** The newest configuration that is known to be committed, and those behind it. */
+export function openElectorates(model: RaftModel): readonly Electorate[] {
+  return model.electorates.filter((_each, at, all) => (all[at + 1]?.index ?? Infinity) > model.commit);
+}
+
+/**
+ * Whether a leader still has to take `key` for a member: its removal may be taken back until it is committed. `upTo`: by the
+ * configurations up to that index.
+ */
+export function isMember(model: RaftModel, key: string, upTo = Infinity): boolean {
+  return openElectorates(model).some(({ index, listed }) => index <= upTo && listed.has(key));
 }

@@ -17,6 +17,7 @@ import { sameEntry } from './log.js';
 import { leasesOf } from './matching.js';
 import { checkOwed } from './owed.js';
 import { keyOf, nodeOf } from './members.js';
+import { checkAsked, followMembers } from './member-changes.js';
 import { checkSent } from './messages.js';
 import { noticeDisk, noticeGap, passTicks, TickCount, writeDone } from './raft-clock.js';
 import { adopt, compareRaft, takeWrite } from './raft-compare.js';
@@ -147,6 +148,7 @@ export class Watched {
     this.#logBefore = model.log.last;
     if (this.#reign?.term !== model.leading?.term) this.#reign = undefined;
     resetFacts(model);
+    followMembers(model);
     if (model.proofs.size > 1) for (const term of model.proofs.keys()) if (term < model.term) model.proofs.delete(term);
     const led = model.leading;
     noticeGap(model, nowMs, context.options.electionMaxMs);
@@ -221,6 +223,7 @@ export class Watched {
       case 'watch':
       case 'watchReady':
       case 'watchClosed':
+      case 'identified':
     }
   }
 
@@ -232,7 +235,8 @@ export class Watched {
     }
     this.#leases = state;
     this.#cuts.replaced(this.#model, state);
-    compareLeases(state, this.#context.lease, this.#context.applied === index, this.#fail);
+    // What came behind it in the same step is applied by now.
+    if (this.#context.applied === index) compareLeases(state, this.#context.lease, true, this.#fail);
   };
 
   #peer(node: string): { boot: string | undefined; silent: boolean } {
@@ -303,6 +307,8 @@ export class Watched {
       leading.issued++;
       if (this.#reign !== undefined) this.#reign.clock.rounds[leading.issued] = this.#step;
     }
+    // A lone voter confirms a round at once, and may go on to the next configuration by it.
+    if (leading.confirmed < role.rounds.confirmed) confirm(this.#model, leading.who);
     confirm(this.#model);
     if (leading.confirmed !== role.rounds.confirmed) {
       this.#fail(`takes round ${role.rounds.confirmed} for confirmed; ${leading.confirmed} is`);
@@ -355,6 +361,9 @@ export class Watched {
       case 'serving':
       case 'log':
       case 'stopped':
+      case 'peers':
+      case 'identify':
+      case 'configured':
     }
   }
 
@@ -384,6 +393,7 @@ export class Watched {
   #proposed(index: number, moment: Moment): void {
     const entry = this.#model.log.at(index);
     const actual = this.#context.raft.log.entries[index - this.#context.raft.log.anchor.index - 1];
+    if (entry?.kind === 'configuration') checkAsked(this.#model, index, this.#calls, this.#fail);
     if (entry?.kind !== 'command' || !sameEntry(entry, actual)) return;
     const command = this.#decode(entry.payload);
     if (this.#reign?.term !== entry.term) {

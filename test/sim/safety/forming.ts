@@ -5,6 +5,7 @@
  */
 import type { Incarnation, NodeId } from '../../../src/base/ids.js';
 import { MAX_FORMING_CLOCK_SPREAD_MS } from '../../../src/base/limits.js';
+import type { Member } from '../../../src/raft/types.js';
 import type { Machine } from '../machine.js';
 import type { Process, Report } from '../observation.js';
 
@@ -22,15 +23,17 @@ interface FirstStart {
 export class FormingJudge {
   readonly #now: () => number;
   readonly #report: Report;
+  readonly #isAdmitted: (member: Member) => boolean;
   readonly #starts = new Map<NodeId, FirstStart>();
   /** What was known of the clocks when a history was made. */
   readonly #known = new Map<Incarnation, readonly FirstStart[]>();
   /** The one history that may exist since the members were last new. */
   #incarnation: Incarnation | undefined;
 
-  /** `now`: true time. */
-  constructor(now: () => number, report: Report) {
+  /** `now`: true time. `isAdmitted`: whether a configuration ever listed this directory. */
+  constructor(now: () => number, isAdmitted: (member: Member) => boolean, report: Report) {
     this.#now = now;
+    this.#isAdmitted = isAdmitted;
     this.#report = report;
   }
 
@@ -61,8 +64,8 @@ export class FormingJudge {
    */
   runs({ member, genesis }: Process, issued: number): { readonly ahead: boolean } | undefined {
     const { incarnation, history, members } = genesis;
-    if (!members.some(({ directory }) => directory === member.directory)) {
-      this.#fault(`${member.node} runs with a directory that ${incarnation} does not list`);
+    if (!members.some(({ directory }) => directory === member.directory) && !this.#isAdmitted(member)) {
+      this.#fault(`${member.node} runs with a directory that neither ${incarnation} nor any configuration lists`);
     }
     if (this.#incarnation === incarnation) return undefined;
     if (this.#incarnation !== undefined) {

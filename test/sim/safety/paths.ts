@@ -128,6 +128,7 @@ export class Paths implements Observer {
       case 'watch':
       case 'watchReady':
       case 'watchClosed':
+      case 'identified':
       case 'stop':
     }
   }
@@ -189,6 +190,9 @@ export class Paths implements Observer {
       case 'watchNews':
       case 'watchFailed':
       case 'stopped':
+      case 'peers':
+      case 'identify':
+      case 'configured':
     }
   }
 

@@ -51,6 +51,7 @@ function answerText(answer: Answer): string {
       return `${answer.released ? 'released' : 'not live'}, current ${answer.currentToken}`;
     case 'list':
     case 'changeLimits':
+    case 'changeMembers':
     case 'transferLeadership':
     case 'getStatus':
     case 'getStateHash':

@@ -10,6 +10,7 @@
 import type {
   Answer,
   ChangeLimitsCall,
+  ChangeMembersCall,
   ForwardableCall,
   ListCall,
   TransferLeadershipCall,
@@ -18,7 +19,10 @@ import type { NodeId, RequestId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 
 /** The calls that are judged. */
-export type JudgedCall = Exclude<ForwardableCall, TransferLeadershipCall | ListCall | ChangeLimitsCall>;
+export type JudgedCall = Exclude<
+  ForwardableCall,
+  TransferLeadershipCall | ListCall | ChangeLimitsCall | ChangeMembersCall
+>;
 
 /** What became of a call. */
 export type Outcome =

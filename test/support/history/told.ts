@@ -128,6 +128,7 @@ function read(call: JudgedCall, answer: Answer): Said {
       return over(call.token, 'force_released');
     case 'list':
     case 'changeLimits':
+    case 'changeMembers':
     case 'transferLeadership':
     case 'getStatus':
     case 'getStateHash':

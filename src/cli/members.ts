@@ -1,0 +1,42 @@
+/** Members as commands show them. What only a leader knows is a question mark, or null, from anybody else. */
+import type { MemberView } from '../base/api.js';
+import { type Cell, table } from './table.js';
+
+/** The members, and whether a leader told of them. */
+export interface Members {
+  readonly fromLeader: boolean;
+  readonly members: readonly MemberView[];
+}
+
+/** For people. */
+export function memberTable({ fromLeader, members }: Members, colour: boolean): string {
+  return table(
+    [
+      { title: 'member' },
+      { title: 'peer address' },
+      { title: 'part' },
+      { title: 'reachable' },
+      { title: 'lag', numeric: true },
+      { title: 'directory' },
+    ],
+    members.map((member): readonly Cell[] => [
+      member.node,
+      member.peerAddress,
+      member.voter ? 'voter' : 'learner',
+      !fromLeader ? '?' : member.reachable ? 'yes' : { text: 'no', tone: 'bad' },
+      fromLeader ? String(member.lag) : '?',
+      member.directory ?? 'none',
+    ]),
+    colour,
+  );
+}
+
+/** For `--json`. */
+export function membersAsJson({ fromLeader, members }: Members): readonly unknown[] {
+  return members.map((member) => ({
+    ...member,
+    directory: member.directory ?? null,
+    reachable: fromLeader ? member.reachable : null,
+    lag: fromLeader ? member.lag : null,
+  }));
+}

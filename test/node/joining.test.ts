@@ -1,0 +1,117 @@
+/** Whole nodes that are added to a running cluster, with disks and sockets: what forming, storage and transport do together. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, expect, it } from 'vitest';
+import type { MemberChange } from '../../src/base/api.js';
+import type { NodeId } from '../../src/base/ids.js';
+import type { NodeConfig } from '../../src/node/config.js';
+import { createLog } from '../../src/node/log.js';
+import { Node } from '../../src/node/node.js';
+import { systemPorts } from '../../src/node/ports.js';
+import type { Replica } from '../../src/replica/replica.js';
+import type { Event } from '../../src/replica/types.js';
+import { freePort, until } from '../transport/harness.js';
+import { configOf } from './config-kit.js';
+
+const cleanUp: (() => Promise<unknown>)[] = [];
+
+afterEach(async () => {
+  for (const each of cleanUp.splice(0).reverse()) await each();
+});
+
+/** A node that is started, stopped and asked for changes. */
+class TestNode {
+  readonly config: NodeConfig;
+  log = '';
+  replica: Replica | undefined;
+  #dispatch: (event: Event) => void = () => undefined;
+  #stop: () => Promise<void> = () => Promise.resolve();
+  #calls = 1_000;
+
+  constructor(config: NodeConfig) {
+    this.config = config;
+  }
+
+  async start(more: Partial<NodeConfig> = {}): Promise<void> {
+    let ends: () => void = () => undefined;
+    const ended = new Promise<void>((resolve) => (ends = resolve));
+    this.log = '';
+    const log = createLog('info', {}, { write: (line) => (this.log += line) });
+    const node = new Node({ ...this.config, ...more }, 'test', log, ends, {
+      ...systemPorts,
+      runs: (replica, dispatch) => {
+        this.replica = replica;
+        this.#dispatch = dispatch;
+      },
+    });
+    await node.start();
+    this.#stop = async () => {
+      node.stop();
+      await ended;
+      this.replica = undefined;
+    };
+    cleanUp.push(this.#stop);
+  }
+
+  stop(): Promise<void> {
+    return this.#stop();
+  }
+
+  /** Asks for it until the members are these; learners in brackets. */
+  async change(change: MemberChange, members: string): Promise<void> {
+    await until(`${change.type} ${change.node} is done`, () => {
+      if (this.replica?.context.calls.size === 0)
+        this.#dispatch({
+          type: 'call',
+          id: ++this.#calls,
+          principal: { name: 'test', authenticated: false },
+          timeoutMs: 10_000,
+          call: { type: 'changeMembers', change, force: false },
+        });
+      return this.members === members;
+    });
+  }
+
+  /** In force here. */
+  get members(): string {
+    const configuration = this.replica?.context.shownMembers;
+    if (configuration === undefined) return '';
+    const { voters, outgoing, learners } = configuration;
+    return [...voters, ...outgoing, ...learners.map(({ node }) => ({ node: `(${node})` }))]
+      .map(({ node }) => node)
+      .join(' ');
+  }
+}
+
+async function nodeCalled(name: string): Promise<TestNode> {
+  const directory = await mkdtemp(join(tmpdir(), 'fencepost-joining-'));
+  cleanUp.push(() => rm(directory, { recursive: true }));
+  const peerAddress = `127.0.0.1:${await freePort()}`;
+  return new TestNode(configOf(name as NodeId, join(directory, 'data'), peerAddress, `127.0.0.1:${await freePort()}`));
+}
+
+it('a node that names only itself is added, comes back after a restart, loses its disk and is replaced', async () => {
+  const one = await nodeCalled('n1');
+  const two = await nodeCalled('n2');
+  const { nodeId: node, peerAddress, dataDir } = two.config;
+  await one.start();
+  await two.start({ form: false });
+  await until('it says what it waits for', () => two.log.includes(`fencepost member add n2 ${peerAddress}`));
+  await one.change({ type: 'add', node, peerAddress }, 'n1 (n2)');
+  await until('it serves and has the log', () => two.log.includes('"serving"') && two.members === 'n1 (n2)');
+  await two.stop();
+  await two.start();
+  await until('it serves again', () => two.log.includes('"serving"'));
+  await two.stop();
+
+  await rm(dataDir, { recursive: true });
+  // As a file does that has served to form the cluster.
+  await two.start({ form: true, members: [...two.config.members, ...one.config.members] });
+  await until('it says what it waits for', () => two.log.includes('fencepost member replace n2'));
+  expect(two.replica).toBeUndefined();
+  await one.change({ type: 'replace', node, peerAddress: undefined }, 'n1 (n2)');
+  await until('it serves with its new disk', () => two.log.includes('"serving"'));
+  await one.change({ type: 'promote', node }, 'n1 n2');
+  await until('it votes', () => two.members === 'n1 n2');
+});

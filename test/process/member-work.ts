@@ -1,0 +1,74 @@
+/** What tests that change the members share: the command, and clients that must see no error. */
+import { execFile } from 'node:child_process';
+import { resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { expect } from 'vitest';
+import { connect } from '../../src/client/index.js';
+import type { Client, Lease } from '../../src/client/index.js';
+import { until } from './cluster.js';
+import type { ProcessNode } from './cluster.js';
+
+const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');
+const run = promisify(execFile);
+
+/** The arguments of Node for `fencepost member …`, asking these nodes. */
+export function memberCommand(nodes: readonly ProcessNode[], words: readonly string[]): string[] {
+  return [MAIN, 'member', ...words, '--endpoints', nodes.map(({ clientAddress }) => clientAddress).join()];
+}
+
+/** Runs it; rejects unless it ends with 0. Gives what it showed. */
+export async function member(nodes: readonly ProcessNode[], ...words: string[]): Promise<string> {
+  return (await run(process.execPath, memberCommand(nodes, words))).stdout;
+}
+
+/** Leases that are kept, and domains that are taken and given back without a pause. A client must see no error. */
+export class Work implements AsyncDisposable {
+  readonly #client: Client;
+  readonly #kept: Lease[] = [];
+  readonly #workers: Promise<void>[];
+  readonly #faults: string[] = [];
+  #grants = 0;
+  #stop = false;
+
+  private constructor(nodes: readonly ProcessNode[]) {
+    this.#client = connect({ endpoints: nodes.map(({ clientAddress }) => clientAddress) });
+    this.#workers = Array.from({ length: 8 }, (_, at) => this.#work(`work/${at}`));
+  }
+
+  static async on(nodes: readonly ProcessNode[]): Promise<Work> {
+    const work = new Work(nodes);
+    for (let at = 0; at < 20; at++) work.#kept.push(await work.#client.acquire(`kept/${at}`));
+    return work;
+  }
+
+  /** Nothing was lost, refused or granted with a lower token, and there was something to lose since the last look. */
+  async expectWell(): Promise<void> {
+    const before = this.#grants;
+    await until('further grants', () => this.#grants > before + 8 || this.#faults.length > 0);
+    expect(this.#faults).toEqual([]);
+    expect(this.#kept.filter((lease) => !lease.isHeld()).map(({ domain }) => domain)).toEqual([]);
+    const states = await Promise.all(this.#kept.map(({ domain, token }) => this.#client.renew(domain, token)));
+    expect(states.filter(({ current }) => !current)).toEqual([]);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stop = true;
+    await Promise.all(this.#workers);
+    await this.#client.close();
+  }
+
+  async #work(domain: string): Promise<void> {
+    let last = 0n;
+    while (!this.#stop) {
+      try {
+        const lease = await this.#client.acquire(domain);
+        if (lease.token <= last) this.#faults.push(`${domain} was granted with ${lease.token} after ${last}`);
+        last = lease.token;
+        this.#grants++;
+        await lease.release();
+      } catch (error) {
+        this.#faults.push(`${domain}: ${String(error)}`);
+      }
+    }
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * An operator who changes the members all the time: looks at the status of some node, which may be an old one, and asks
+ * any node for what makes sense by that, or for what does not. What is not done, or of what nothing is heard, is asked for
+ * again, mostly elsewhere; now and then another change is begun instead.
+ */
+import type { Call, MemberChange, MemberView } from '../../../src/base/api.js';
+import { ERRORS } from '../../../src/base/errors.js';
+import type { NodeId } from '../../../src/base/ids.js';
+import type { Random } from '../../../src/base/random.js';
+import { nextInt } from '../../../src/base/random.js';
+import type { Channel, Reply } from '../../../src/client/channel.js';
+import { chance, pick, skewed, weighted } from '../chance.js';
+import type { Claim } from '../judges/holds.js';
+import { openChannel } from './channel.js';
+import type { ClientPorts, SimClient } from './client-ports.js';
+import { ClientProcess } from './process.js';
+
+/** How long it waits for an answer, in milliseconds at least and at most: a leader holds such a call for a second. */
+const TIMEOUT_MS = [50, 4_000] as const;
+/** It gives a change up after so many calls. */
+const MOST_CALLS = 12;
+
+/** See the head of the file. */
+export class MembersOperator implements SimClient {
+  readonly leaked = 0;
+  readonly #ports: ClientPorts;
+  readonly #everyMs: number;
+  readonly #random: Random;
+  readonly #process: ClientProcess;
+  readonly #channels = new Map<NodeId, Channel>();
+  #open = 0;
+  #restsUntil = 0;
+  #stopped = false;
+
+  /** Begins something every `everyMs`, on the average. */
+  constructor(ports: ClientPorts, everyMs: number) {
+    this.#ports = ports;
+    this.#everyMs = everyMs;
+    this.#random = ports.surroundings.random;
+    this.#process = new ClientProcess(ports.machine, ports.surroundings.scheduler, this.#random);
+  }
+
+  /** No call of it is under way. */
+  get idle(): boolean {
+    return this.#open === 0;
+  }
+
+  start(): void {
+    this.#later(() => {
+      if (this.#mayCall && this.#open < 2) this.#look();
+      this.start();
+    });
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** Asks for nothing for so many true milliseconds. */
+  rest(ms: number): void {
+    this.#restsUntil = this.#ports.surroundings.scheduler.now + ms;
+  }
+
+  claims(): readonly Claim[] {
+    return [];
+  }
+
+  halt(why: 'stopped' | 'asleep'): void {
+    this.#process.halt(why);
+  }
+
+  goOn(why: 'stopped' | 'asleep'): void {
+    this.#process.goOn(why);
+  }
+
+  get #mayCall(): boolean {
+    const { now } = this.#ports.surroundings.scheduler;
+    return !this.#stopped && this.#process.runs && now >= this.#restsUntil;
+  }
+
+  #later(act: () => void): void {
+    this.#ports.surroundings.scheduler.after(skewed(this.#random, this.#everyMs / 2, 2 * this.#everyMs), () => {
+      if (!this.#stopped) act();
+    });
+  }
+
+  #look(): void {
+    this.#send({ type: 'getStatus' }, (reply) => {
+      if (reply.type !== 'answer' || reply.answer.type !== 'getStatus' || !this.#mayCall) return;
+      this.#ask(this.#change(reply.answer.members), MOST_CALLS);
+    });
+  }
+
+  /** Asks until it is done, is refused for good, or `calls` are spent. */
+  #ask(change: MemberChange, calls: number): void {
+    // Only what costs no majority is ever forced.
+    const force = change.type === 'setAddress' && chance(this.#random, 200);
+    this.#send({ type: 'changeMembers', change, force }, (reply) => {
+      const { coverage } = this.#ports.surroundings;
+      if (reply.type === 'answer' && reply.answer.type === 'changeMembers' && reply.answer.done) {
+        coverage.count(`member ${change.type} done`);
+        return;
+      }
+      if (reply.type === 'failure' && !ERRORS[reply.failure.reason].retryable) return;
+      if (calls <= 1 || chance(this.#random, 80)) return;
+      this.#later(() => {
+        if (!this.#mayCall) return;
+        coverage.count('change of members asked for again');
+        this.#ask(change, calls - 1);
+      });
+    });
+  }
+
+  /** What may come next, with the members as they were seen. */
+  #change(members: readonly MemberView[]): MemberChange {
+    const random = this.#random;
+    const { node, listening } = pick(random, this.#ports.servers());
+    const known = members.filter((member) => member.node === node);
+    const votes = known.some(({ voter }) => voter);
+    const type =
+      known.length === 0
+        ? weighted(random, [
+            ['add', 20],
+            ['replace', 1],
+            ['promote', 1],
+            ['remove', 1],
+          ] as const)
+        : !listening || known.length > 1
+          ? weighted(random, [
+              ['replace', 14],
+              ['remove', 3],
+              ['promote', 1],
+            ] as const)
+          : votes
+            ? weighted(random, [
+                ['remove', 8],
+                ['setAddress', 4],
+                ['replace', 4],
+                ['promote', 1],
+                ['add', 1],
+              ] as const)
+            : weighted(random, [
+                ['promote', 16],
+                ['remove', 2],
+                ['setAddress', 1],
+                ['replace', 1],
+              ] as const);
+    const peerAddress = `${node}:${nextInt(random, 7_201, 7_204)}`;
+    switch (type) {
+      case 'add':
+      case 'setAddress':
+        return { type, node, peerAddress };
+      case 'replace':
+        return { type, node, peerAddress: chance(random, 300) ? peerAddress : undefined };
+      case 'promote':
+      case 'remove':
+        return { type, node };
+    }
+  }
+
+  #send(call: Call, done: (reply: Reply) => void): void {
+    const { node } = pick(this.#random, this.#ports.servers());
+    this.#open++;
+    this.#channel(node).send(call, skewed(this.#random, ...TIMEOUT_MS), (reply) => {
+      this.#open--;
+      done(reply);
+    });
+  }
+
+  #channel(node: NodeId): Channel {
+    const known = this.#channels.get(node);
+    if (known !== undefined) return known;
+    const { name, surroundings, links, attempts, servers, codecs } = this.#ports;
+    const ports = { surroundings, process: this.#process, links, attempts, client: name, life: name, servers, codecs };
+    const channel = openChannel(ports, node);
+    this.#channels.set(node, channel);
+    return channel;
+  }
+}

@@ -1,0 +1,147 @@
+/** Peers that come, go and move while the transport runs. */
+import { afterEach, describe, expect, test } from 'vitest';
+import type { Message } from '../../src/raft/types.js';
+import type { FormResponse } from '../../src/replica/types.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
+import {
+  addresses,
+  addressOf,
+  closeAll,
+  closeLater,
+  cluster,
+  INCARNATION,
+  member,
+  redirect,
+  TestNode,
+  track,
+  until,
+} from './harness.js';
+
+afterEach(closeAll);
+
+const reply = (from: TestNode, to: TestNode, round: number): Message => ({
+  type: 'heartbeatReply',
+  from: from.self,
+  to: to.self,
+  term: 1,
+  round,
+  diskLow: false,
+});
+
+test('a peer that is added is dialled; one that is removed is left, and what was under way to it is lost', async () => {
+  const list = await addresses('n1', 'n2');
+  const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), []).start());
+  const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), []).start());
+  n1.send(n1.heartbeat(n2.self, 1));
+  expect(n2.all('hello')).toEqual([]);
+  n1.dial(list);
+  await n1.reach(n2);
+  await until('all lanes are open', () => n2.all('hello').length === 3);
+  n1.transport.perform({
+    type: 'forward',
+    to: n2.self.node,
+    id: 1,
+    term: 1,
+    principal: { name: 'addr:test', authenticated: false },
+    timeoutMs: 1_000,
+    holdMs: 1_000,
+    call: { type: 'transferLeadership', to: undefined },
+  });
+  await until('a call is under way', () => n2.all('forwarded').length === 1);
+  n1.dial(list);
+  n1.dial([]);
+  // Never from within an effect.
+  expect(n1.all('unreachable')).toEqual([]);
+  await until('n2 knows', () => n2.all('streamEnded').length === 2 && n2.all('forwarderLost').length === 1);
+  expect(n1.all('unreachable')).not.toEqual([]);
+  expect(n1.all('forwardLost')).toHaveLength(1);
+  const before = n2.messages.length;
+  n1.send(n1.heartbeat(n2.self, 1));
+  n1.dial(list);
+  await until('n1 reaches n2 again', () => {
+    n1.send(n1.heartbeat(n2.self, 2));
+    return n2.messages.length > before;
+  });
+  expect(n2.messages[before]).toMatchObject({ round: 2 });
+});
+
+test('a peer that moves is dialled at once at the other address, also out of a pause between dials', async () => {
+  const list = await addresses('n1', 'n2', 'old');
+  const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), []).start());
+  const n1 = track(new TestNode('n1', addressOf(list, 'n1'), redirect(list.slice(0, 2), 'n2', addressOf(list, 'old'))));
+  await n1.start();
+  await until('a dial has failed', () => n1.lines.length > 0);
+  n1.dial(list.slice(0, 2));
+  await n1.reach(n2);
+  const proxy = closeLater(await TcpProxy.start(Number(n2.bind.split(':')[1])));
+  n1.dial(redirect(list.slice(0, 2), 'n2', proxy.address));
+  await until('the lanes go over the proxy', () => proxy.accepted === 3);
+  const before = n2.messages.length;
+  await until('messages come again', () => {
+    n1.send(n1.heartbeat(n2.self, 1));
+    return n2.messages.length > before;
+  });
+});
+
+test('a node that is not listed here is answered over the stream that it opened (S3)', async () => {
+  const list = await addresses('n1', 'n2');
+  // n1 has never heard of n2, or knows an address at which it no longer is.
+  for (const peers of [[], redirect(list, 'n2', '127.0.0.1:1')]) {
+    const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), peers).start());
+    const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), list).start());
+    await n2.reach(n1);
+    n1.send(reply(n1, n2, 7));
+    n1.send({ type: 'notMember', from: n1.self, to: n2.self, term: 1 });
+    await until('the answers have come', () => n2.messages.length === 2);
+    expect(n2.messages).toEqual([reply(n1, n2, 7), { type: 'notMember', from: n1.self, to: n2.self, term: 1 }]);
+    // What asks has to have a stream of its own: the end of that is what tells that its sender is gone.
+    n1.send(n1.heartbeat(n2.self, 1));
+    n1.send(reply(n1, n2, 8));
+    await until('the next answer has come', () => n2.messages.length === 3);
+    expect(n2.messages[2]).toEqual(reply(n1, n2, 8));
+    await Promise.all([n1.transport.close(), n2.transport.close()]);
+  }
+});
+
+describe('who is there?', () => {
+  const identify = async (n1: TestNode, peerAddress: string) => {
+    n1.transport.perform({ type: 'identify', node: member('n2').node, peerAddress });
+    const [event] = await until('it is known', () => n1.all('identified').length > 0 && n1.all('identified'));
+    expect(event).toMatchObject({ node: 'n2', peerAddress });
+    return event?.outcome;
+  };
+
+  test('a process says who it is, whether it has a history or not', async () => {
+    for (const incarnation of ['', INCARNATION] as const) {
+      const [n2] = (await cluster(['n2'], {
+        n2: {
+          directory: 5,
+          onForm: (request): Promise<FormResponse> => {
+            expect(request).toMatchObject({ genesis: undefined, listedDirectory: '', hello: { node: 'n1' } });
+            return Promise.resolve({
+              ...request,
+              hello: { ...n2.hello, incarnation },
+              forming: false,
+            });
+          },
+        },
+      })) as [TestNode];
+      const [n1] = (await cluster(['n1'])) as [TestNode];
+      expect(await identify(n1, n2.bind)).toEqual({
+        type: 'answered',
+        cluster: 'test',
+        incarnation,
+        ...member('n2', 5),
+      });
+    }
+  });
+
+  test('nobody is there, or the address is none', async () => {
+    const [nobody] = await addresses('n2');
+    const [n1] = (await cluster(['n1'])) as [TestNode];
+    // Operators read it in a sentence that has the address already.
+    expect(await identify(n1, nobody?.peerAddress ?? '')).toEqual({ type: 'failed', reason: 'ECONNREFUSED' });
+    const [other] = (await cluster(['n1'])) as [TestNode];
+    expect(await identify(other, 'http://n2/x')).toMatchObject({ type: 'failed' });
+  });
+});
