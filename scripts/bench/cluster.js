@@ -187,7 +187,7 @@ export class BenchCluster {
 async function configure(home, settings) {
   const { nodeId: name, clientAddress, peerAddress } = settings;
   const file = join(home, `${name}.json`);
-  const config = { cluster: 'bench', dataDir: join(home, name), logLevel: 'error', ...settings };
+  const config = { cluster: 'bench', dataDir: join(home, name), httpAddress: 'none', logLevel: 'error', ...settings };
   await writeFile(file, JSON.stringify(config));
   return { name, clientAddress, peerAddress, file, child: undefined };
 }

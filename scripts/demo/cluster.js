@@ -26,6 +26,7 @@ export async function startCluster(directory) {
       dataDir: join(directory, nodeId),
       clientAddress: endpoints[at],
       peerAddress,
+      httpAddress: 'none',
     };
     mkdirSync(config.dataDir, { recursive: true });
     writeFileSync(file, JSON.stringify({ ...config, members, form: true }));

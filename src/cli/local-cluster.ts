@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseAddress } from '../base/address.js';
 import { environmentName, FIELD_NAMES } from '../node/config-fields.js';
-import type { NodeConfig } from '../node/config.js';
+import { NO_HTTP, type NodeConfig } from '../node/config.js';
 import { UsageFaults } from '../node/usage-faults.js';
 import { ask, leaderOf, type NodeStatus } from './commands/status.js';
 import { DEFAULT_ENDPOINTS, ENDPOINTS_VARIABLE } from './endpoints.js';
@@ -73,6 +73,7 @@ async function refuseTakenPorts(nodes: readonly LocalNode[]): Promise<void> {
   const wanted = nodes.flatMap(({ file, config }) => [
     { file, address: config.clientAddress },
     { file, address: config.peerAddress },
+    ...(config.httpAddress === NO_HTTP ? [] : [{ file, address: config.httpAddress }]),
   ]);
   const taken = await Promise.all(
     wanted.map(async ({ file, address }) => ((await isFree(address)) ? [] : [`${address} is in use (${file})`])),

@@ -20,7 +20,7 @@ import {
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { LIMIT_RANGES, PREFIX_COUNT_RULE, PREFIX_RULE } from '../base/shared-limits.js';
 import { parseAddress } from '../base/address.js';
-import type { NodeConfig } from './config.js';
+import { NO_HTTP, type NodeConfig } from './config.js';
 
 /** How a text from the environment or a flag becomes a value. */
 export type Kind = 'text' | 'integer' | 'boolean' | 'members' | 'quotas';
@@ -109,6 +109,20 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     schema: address,
     fallback: '127.0.0.1:7201',
     about: 'where this node listens for the other members',
+  },
+  httpAddress: {
+    kind: 'text',
+    schema: z.custom<string>((value) => value === NO_HTTP || address.safeParse(value).success, {
+      error: `must be host:port with a port from 1 to 65535, or ${NO_HTTP}`,
+    }),
+    fallback: '127.0.0.1:7301',
+    about: 'where /livez, /readyz and /metrics are served, in plain HTTP; none turns that off',
+  },
+  drainMs: {
+    kind: 'integer',
+    schema: integer(0, 600_000),
+    fallback: 0,
+    about: 'when told to stop: serve on for so long while /readyz says 503, so that load balancers notice',
   },
   members: {
     kind: 'members',

@@ -4,6 +4,9 @@ import type { Revision } from '../base/revision.js';
 import type { PrefixQuota } from '../base/shared-limits.js';
 import type { LogLevel } from './log.js';
 
+/** The `httpAddress` of a node without an HTTP port. */
+export const NO_HTTP = 'none';
+
 /** An initial member as every member's configuration names it. */
 export interface MemberConfig {
   readonly nodeId: NodeId;
@@ -23,6 +26,10 @@ export interface NodeConfig {
   readonly clientAddress: string;
   /** `host:port` where this node listens for the others. Default 127.0.0.1:7201. */
   readonly peerAddress: string;
+  /** `host:port` of `/livez`, `/readyz` and `/metrics`, in plain HTTP, or {@link NO_HTTP}. Default 127.0.0.1:7301. */
+  readonly httpAddress: string;
+  /** Milliseconds for which a node that is told to stop is not ready and still serves, 0–600 000. Default 0. */
+  readonly drainMs: number;
   /**
    * This node, and with it all initial members, the same list on each. Whoever is added later may name itself only: the
    * others find it. Required.

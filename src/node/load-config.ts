@@ -147,6 +147,9 @@ function checkRelations(valid: Valid, faults: string[]): void {
     faults.push(
       `defaultTtlMs (${defaultTtlMs}) must be at least three times electionMaxMs (${electionMaxMs}), or a change of leader costs leases`,
     );
+  for (const name of ['clientAddress', 'peerAddress'] as const)
+    if (valid.httpAddress !== undefined && valid[name] === valid.httpAddress)
+      faults.push(`${name} and httpAddress are both ${valid.httpAddress}: give each its own port`);
   checkMembers(valid, faults);
   checkListeners(valid, faults);
   for (const prefix of repeatedPrefixes(valid.prefixQuotas ?? [])) faults.push(`prefixQuotas names ${prefix} twice`);

@@ -21,7 +21,7 @@ import { endTime } from '../replica/clock.js';
 import type { Store } from '../replica/ports.js';
 import type { Replica } from '../replica/replica.js';
 import type { Event, Genesis } from '../replica/types.js';
-import type { NodeConfig } from './config.js';
+import { NO_HTTP, type NodeConfig } from './config.js';
 import type { Log } from './log.js';
 import { Node } from './node.js';
 import type { Ending } from './node.js';
@@ -143,6 +143,8 @@ function configOf(cluster: string): NodeConfig {
     dataDir: '',
     clientAddress: '127.0.0.1:0',
     peerAddress,
+    httpAddress: NO_HTTP,
+    drainMs: 0,
     members: [{ nodeId: NODE, peerAddress }],
     form: true,
     floor: ZERO_REVISION,

@@ -43,6 +43,7 @@ import { createExecutor } from './executor.js';
 import type { Executor } from './executor.js';
 import { FormingDriver } from './forming.js';
 import type { Log } from './log.js';
+import { Monitor } from './monitor.js';
 import { systemPorts } from './ports.js';
 import type { NodePorts } from './ports.js';
 import { startTicker } from './ticker.js';
@@ -73,6 +74,7 @@ export class Node {
   readonly #watches = new WatchTable();
   readonly #server: ClientServer;
   readonly #transport: Transport;
+  readonly #monitor: Monitor;
   #directory: DirectoryId | undefined;
   #forming: FormingDriver | undefined;
   #waitingFor: string[] = [];
@@ -128,10 +130,18 @@ export class Node {
         else log.error('a call failed in an unexpected way', { error: String(error) });
       },
     );
+    this.#monitor = new Monitor(config.httpAddress, log, () => ({
+      context: this.#replica?.context,
+      waitingFor: this.#waitingFor,
+      stopping: this.#stopping,
+    }));
     this.#transport = ports.createTransport({
       node,
       bind: config.peerAddress,
-      listener: (event) => this.#executor?.dispatch(event),
+      listener: (event) => {
+        this.#monitor.heard(event);
+        this.#executor?.dispatch(event);
+      },
       onForm: (request) => this.#forming?.answer(request) ?? Promise.reject(new Error('this node is starting')),
       openSnapshot: () => {
         if (this.#store === undefined) throw new Error('a snapshot was asked for before the store was opened');
@@ -178,23 +188,28 @@ export class Node {
     return this.#clientPort;
   }
 
-  /** Hands over, answers what it took, closes. The ending is `stopped`. */
+  /** Serves on for `drainMs`, hands over, answers what it took, closes. The ending is `stopped`. */
   stop(): void {
     if (this.#stopping) return;
     this.#stopping = true;
     this.#log.info('stopping');
     this.#server.setServing(false);
-    if (this.#executor === undefined || this.#failed) this.#close();
-    else this.#executor.dispatch({ type: 'stop' });
+    const handOver = (): void => {
+      if (this.#executor === undefined || this.#failed) this.#close();
+      else this.#executor.dispatch({ type: 'stop' });
+    };
+    // A node that was never ready is known to no load balancer.
+    if (this.#config.drainMs === 0 || this.#executor === undefined) handOver();
+    else setTimeout(handOver, this.#config.drainMs);
   }
 
   async #listen(): Promise<void> {
-    const results = await Promise.allSettled([this.#server.listen(), this.#transport.listen()]);
+    const results = await Promise.allSettled([this.#server.listen(), this.#transport.listen(), this.#monitor.listen()]);
     const [clients] = results;
     if (clients.status === 'fulfilled') this.#clientPort = clients.value;
     const faults = results.flatMap((result) => (result.status === 'rejected' ? [textOf(result.reason)] : []));
     if (faults.length === 0) return;
-    await Promise.all([this.#server.close(0), this.#transport.close()]);
+    await Promise.all([this.#server.close(0), this.#transport.close(), this.#monitor.close()]);
     throw new UsageFaults('The node cannot listen', faults);
   }
 
@@ -263,7 +278,7 @@ export class Node {
         },
         serving: ({ serving, leader }) => {
           this.#log.info(serving ? 'serving' : 'not serving', leader === undefined ? {} : { leader });
-          this.#server.setServing(serving);
+          this.#server.setServing(serving && !this.#stopping);
         },
         configured: (members) => {
           this.#forming?.configured(members);
@@ -349,6 +364,7 @@ export class Node {
       for (const stop of this.#timers) stop();
       this.#executor?.halt();
       await this.#store?.close();
+      await this.#monitor.close();
       this.#end({ type: 'stopped' });
     };
     closing().catch((error: unknown) => {

@@ -10,6 +10,8 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     dataDir,
     clientAddress,
     peerAddress,
+    httpAddress: 'none',
+    drainMs: 0,
     members: [{ nodeId, peerAddress }],
     form: true,
     floor: ZERO_REVISION,

@@ -164,15 +164,16 @@ describe('wrong usage', () => {
     for (const part of ['cluster', 'dataDir', 'members', 'no-such-flag']) expect(stderr).toContain(part);
   });
 
-  it('names both ports that are taken and exits with 2', async () => {
+  it('names all ports that are taken and exits with 2', async () => {
     await using cluster = await ProcessCluster.create({ nodes: 1 });
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('a node expected');
-    const blockers = await Promise.all([node.clientAddress, node.peerAddress].map(listenOn));
+    const blockers = await Promise.all([node.clientAddress, node.peerAddress, node.httpAddress].map(listenOn));
     cluster.start(node);
     expect(await node.exited).toBe(2);
     expect(node.log).toContain(node.clientAddress);
     expect(node.log).toContain(node.peerAddress);
+    expect(node.log).toContain(`${node.httpAddress} is in use`);
     for (const blocker of blockers) blocker.close();
   });
 
@@ -285,7 +286,11 @@ async function start(...flags: string[]): Promise<{ readonly stderr: string; rea
 /** A configuration for the same directory on other ports. */
 async function configBeside(cluster: ProcessCluster, node: ProcessNode): Promise<string> {
   const [client, peer] = await freePorts(2);
-  await cluster.configure(node, { clientAddress: `127.0.0.1:${client ?? 0}`, peerAddress: `127.0.0.1:${peer ?? 0}` });
+  await cluster.configure(node, {
+    clientAddress: `127.0.0.1:${client ?? 0}`,
+    peerAddress: `127.0.0.1:${peer ?? 0}`,
+    httpAddress: 'none',
+  });
   return join(node.dataDir, '..', `${node.name}.json`);
 }
 

@@ -22,6 +22,7 @@ export interface ProcessNode {
   readonly name: string;
   readonly clientAddress: string;
   readonly peerAddress: string;
+  readonly httpAddress: string;
   readonly dataDir: string;
   child: ChildProcess | undefined;
   /** Resolves with the exit code, or the signal that ended it. */
@@ -64,13 +65,14 @@ export class ProcessCluster implements AsyncDisposable {
   static async create(settings: ProcessSettings = {}): Promise<ProcessCluster> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-'));
     const count = settings.nodes ?? 3;
-    const ports = await freePorts(2 * count);
+    const ports = await freePorts(3 * count);
     const nodes = Array.from({ length: count }, (_, at): ProcessNode => {
       const name = `n${at + 1}`;
       return {
         name,
         clientAddress: `127.0.0.1:${ports[2 * at] ?? 0}`,
         peerAddress: `127.0.0.1:${ports[2 * at + 1] ?? 0}`,
+        httpAddress: `127.0.0.1:${ports[2 * count + at] ?? 0}`,
         dataDir: join(home, name),
         child: undefined,
         exited: Promise.resolve('never started'),
@@ -97,7 +99,7 @@ export class ProcessCluster implements AsyncDisposable {
 
   /** Writes a node's configuration file, with `more` on top. */
   async configure(node: ProcessNode, more: Readonly<Record<string, unknown>> = {}): Promise<void> {
-    const { name, clientAddress, peerAddress, dataDir } = node;
+    const { name, clientAddress, peerAddress, httpAddress, dataDir } = node;
     const members = this.nodes.map((each) => ({ nodeId: each.name, peerAddress: each.peerAddress }));
     const config = {
       cluster: 'test',
@@ -105,6 +107,7 @@ export class ProcessCluster implements AsyncDisposable {
       dataDir,
       clientAddress,
       peerAddress,
+      httpAddress,
       members,
       form: true,
       diskFloorBytes: 0,

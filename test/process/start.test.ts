@@ -143,7 +143,7 @@ describe('fencepost dev', () => {
     const endpoints = await endpointsOf(first);
     const second = await fencepost(['dev', '--nodes', '1', '--data-dir', data]);
     expect(second.code).toBe(2);
-    expect(second.err).toContain('2 faults:');
+    expect(second.err).toContain('3 faults:');
     expect(second.err).toContain(`  - ${endpoints} is in use`);
   });
 
@@ -182,6 +182,7 @@ describe('fencepost start', () => {
     const [client, peer] = servers.map(({ address }) => address);
     const { code, err } = await fencepost([
       ...['start', '--cluster', 'c', '--node-id', 'n1', '--data-dir', join(temporary(), 'n1'), '--form'],
+      ...['--http-address', 'none'],
       ...['--client-address', client ?? '', '--peer-address', peer ?? '', '--members', `n1=${peer ?? ''}`],
     ]);
     for (const { close } of servers) await close();

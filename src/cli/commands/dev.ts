@@ -10,6 +10,7 @@ import { isFree, type LocalNode, runLocalCluster } from '../local-cluster.js';
 
 const FIRST_CLIENT_PORT = 7101;
 const FIRST_PEER_PORT = 7201;
+const FIRST_HTTP_PORT = 7301;
 
 /** `fencepost dev`. */
 export const spec: CommandSpec = {
@@ -23,7 +24,8 @@ export const spec: CommandSpec = {
     },
     { flag: 'config-dir', value: 'DIR', about: 'run the nodes whose JSON files are in DIR instead' },
   ],
-  notes: 'Takes the usual ports (7101–7103, 7201–7203) if they are free, else others. Ctrl-C stops the nodes.',
+  notes:
+    'Takes the usual ports (7101–7103, 7201–7203, 7301–7303) if they are free, else others. Ctrl-C stops the nodes.',
   exitCodes:
     'Exit codes: 0 stopped by a signal; 2 wrong usage, a bad configuration or a port in use; else the greatest exit code\nof the nodes, which have all ended (see fencepost start --help).',
   async run(input, io) {
@@ -98,15 +100,16 @@ async function nodesUnder(directory: string, count: number): Promise<LocalNode[]
       ]);
     return nodes;
   }
-  const members: { nodeId: string; peerAddress: string; clientAddress: string }[] = [];
+  const members: { nodeId: string; peerAddress: string; clientAddress: string; httpAddress: string }[] = [];
   for (let at = 0; at < count; at++)
     members.push({
       nodeId: `n${at + 1}`,
       peerAddress: await freeAddress(FIRST_PEER_PORT + at),
       clientAddress: await freeAddress(FIRST_CLIENT_PORT + at),
+      httpAddress: await freeAddress(FIRST_HTTP_PORT + at),
     });
   mkdirSync(configs, { recursive: true });
-  for (const { nodeId, peerAddress, clientAddress } of members)
+  for (const { nodeId, peerAddress, clientAddress, httpAddress } of members)
     writeFileSync(
       join(configs, `${nodeId}.json`),
       `${JSON.stringify(
@@ -116,6 +119,7 @@ async function nodesUnder(directory: string, count: number): Promise<LocalNode[]
           dataDir: join(directory, nodeId),
           clientAddress,
           peerAddress,
+          httpAddress,
           members: members.map((member) => ({ nodeId: member.nodeId, peerAddress: member.peerAddress })),
           form: true,
         },
