@@ -123,7 +123,11 @@ export function answerNotGranted(
 
 /** The id stands for something else. */
 export function refuseReuse(context: Context, served: Served, difference: string): void {
-  refuseForGood(context, served, 'REQUEST_ID_REUSED', `the request id was used before with another ${difference}`);
+  const message =
+    difference === 'owner'
+      ? `the request and its lease have another owner than ${served.principal.name}: the certificate subject that first used the id`
+      : `the request id was used before with another ${difference}`;
+  refuseForGood(context, served, 'REQUEST_ID_REUSED', message);
 }
 
 function endedUnless(released: boolean, ended: EndedView | undefined): EndedView | undefined {

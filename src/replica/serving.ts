@@ -11,7 +11,7 @@ import type { Command, Passing, Stamped } from '../lease/commands.js';
 import { findRequest } from '../lease/lookup.js';
 import type { Applied } from '../lease/types.js';
 import type { Effect as RaftEffect } from '../raft/types.js';
-import { leaseState } from './views.js';
+import { isOthers, leaseState, renewedState } from './views.js';
 import { answer, answerGranted, answerResult, refuse, refuseReuse } from './answers.js';
 import { timedOf } from './clock.js';
 import { diskIsLow } from './disk.js';
@@ -59,12 +59,14 @@ function start(context: Context, leadership: Leadership, served: Served): void {
     case 'acquire':
       startAcquire(context, leadership, served);
       return;
-    case 'renew':
-      renewNow(context, leadership, call.leases, served.arrivedAt, () => {
-        const results = call.leases.map((ref) => leaseState(context.lease, ref));
+    case 'renew': {
+      const own = call.leases.filter((ref) => !isOthers(context.lease, ref, owner));
+      renewNow(context, leadership, own, served.arrivedAt, () => {
+        const results = call.leases.map((ref) => renewedState(context.lease, ref, owner));
         answer(context, served, { type: 'renew', results });
       });
       return;
+    }
     case 'release':
       propose(
         context,

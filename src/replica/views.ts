@@ -3,7 +3,8 @@ import type { EndedView, LeaseRef, LeaseState, LeaseView, WaiterView } from '../
 import { assert } from '../base/assert.js';
 import type { RequestId } from '../base/ids.js';
 import type { Lease, Waiter } from '../lease/types.js';
-import { describeEnd, endedRequest, findRequest, leaseOf } from '../lease/lookup.js';
+import { describeEnd, endedRequest, findRequest, leaseOf, liveLease } from '../lease/lookup.js';
+import { isForeign } from '../lease/reuse.js';
 import type { State } from '../lease/state.js';
 
 /** A lease without what only the cluster needs. The request id is a bearer secret and never leaves (S6.5). */
@@ -29,4 +30,17 @@ export function leaseState(state: State, ref: LeaseRef): LeaseState {
   const lease = leaseOf(state, ref.domain);
   if (lease?.token === ref.token) return { type: 'live', ttlMs: lease.ttlMs };
   return { type: 'ended', ended: describeEnd(state, ref) };
+}
+
+/** True when the lease lives and is bound to another subject than `owner`. Domain and token are no secret (S6.5). */
+export function isOthers(state: State, ref: LeaseRef, owner: string): boolean {
+  const lease = liveLease(state, ref);
+  return lease !== undefined && isForeign(lease, { owner });
+}
+
+/** What `owner` is told of a lease that it renews. That of another is no error: it must not fail the rest of the call. */
+export function renewedState(state: State, ref: LeaseRef, owner: string): LeaseState {
+  if (!isOthers(state, ref, owner)) return leaseState(state, ref);
+  const note = 'the lease belongs to another certificate subject';
+  return { type: 'ended', ended: { lease: ref, reason: 'never_granted', by: '', note, currentToken: ref.token } };
 }
