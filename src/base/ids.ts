@@ -39,3 +39,8 @@ export function parseRequestId(text: string): RequestId | undefined {
   const lower = text.toLowerCase();
   return UUID.test(lower) ? (lower as RequestId) : undefined;
 }
+
+/** The subject alternative name by which a certificate is that of a member. */
+export function nodeUri(node: string): string {
+  return `fencepost://node/${node}`;
+}

@@ -54,6 +54,7 @@ export const COMMANDS: readonly Entry[] = [
     about: 'look after the fences of a resource: migrate, show, reset, doctor',
     load: () => import('./commands/fence.js'),
   },
+  { name: 'cert', about: 'make certificates for TLS, for development', load: () => import('./commands/cert.js') },
 ];
 
 const EXIT_CODES = `Exit codes: 0 done; 1 not granted, or the lease is not live; 2 wrong usage or configuration (one message lists every

@@ -1,0 +1,73 @@
+/** The folder that `fencepost cert` fills: one below it for the authorities, and one for each node and client. */
+import { createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import { dirname, join } from 'node:path';
+import { nodeUri } from '../../base/ids.js';
+import { createAuthority, issue } from './authority.js';
+import type { Order, Pair } from './authority.js';
+
+/** The folder of the authorities. */
+export const AUTHORITIES = 'ca';
+
+/** A node, and the host names and IP addresses by which clients call it. */
+export interface NodeHosts {
+  readonly name: string;
+  readonly hosts: readonly string[];
+}
+
+/** Issues anew for all that are named; makes the authorities unless they are there. Rejects with an Error that names the file. */
+export async function fillFolder(dir: string, nodes: readonly NodeHosts[], clients: readonly string[]): Promise<void> {
+  const ca = await authorityAt(join(dir, AUTHORITIES, 'ca'), 'Fencepost development CA');
+  const peerCa = await authorityAt(join(dir, AUTHORITIES, 'peer-ca'), 'Fencepost development peer CA');
+  for (const { name, hosts } of nodes) {
+    const server: Order = {
+      commonName: name,
+      altNames: hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
+      usages: ['serverAuth'],
+    };
+    const peer: Order = {
+      commonName: name,
+      altNames: [{ type: 'url', value: nodeUri(name) }],
+      usages: ['serverAuth', 'clientAuth'],
+    };
+    await replace(join(dir, name, 'ca.pem'), ca.cert);
+    await replace(join(dir, name, 'peer-ca.pem'), peerCa.cert);
+    await writePair(join(dir, name, 'server'), await issue(ca, server));
+    await writePair(join(dir, name, 'peer'), await issue(peerCa, peer));
+  }
+  for (const name of clients) {
+    const client: Order = { commonName: name, altNames: [], usages: ['clientAuth'] };
+    await replace(join(dir, name, 'ca.pem'), ca.cert);
+    await writePair(join(dir, name, 'client'), await issue(ca, client));
+  }
+}
+
+/** Half an authority is never replaced: all that it has signed would be shut out. */
+async function authorityAt(stem: string, name: string): Promise<Pair> {
+  const [certFile, keyFile] = [`${stem}.pem`, `${stem}-key.pem`];
+  if (!existsSync(certFile) && !existsSync(keyFile)) await writePair(stem, await createAuthority(name));
+  try {
+    const pair = { cert: await readFile(certFile, 'utf8'), key: await readFile(keyFile, 'utf8') };
+    if (!new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key)))
+      throw new Error('they do not match');
+    return pair;
+  } catch (cause) {
+    const next = 'bring them back, or delete both and issue all certificates anew';
+    throw new Error(`${certFile} and ${keyFile} are no authority (${(cause as Error).message}): ${next}`, { cause });
+  }
+}
+
+async function writePair(stem: string, { cert, key }: Pair): Promise<void> {
+  await replace(`${stem}-key.pem`, key, 0o600);
+  await replace(`${stem}.pem`, cert);
+}
+
+/** By a new file: a running node never reads half of it, and it has its mode whatever stood there. */
+async function replace(path: string, text: string, mode = 0o644): Promise<void> {
+  const draft = `${path}.${randomUUID()}`;
+  await mkdir(dirname(path), { recursive: true });
+  await writeFile(draft, text, { mode, flag: 'wx' });
+  await rename(draft, path);
+}
