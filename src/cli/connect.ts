@@ -5,19 +5,22 @@ import { openGrpcWatch } from '../client/grpc-watch.js';
 import { observe } from '../client/observe.js';
 import { observeSettings } from '../client/options.js';
 import { systemSurroundings } from '../client/surroundings.js';
+import type { TlsOptions } from '../client/tls-files.js';
+import { securityOf } from '../client/tls.js';
 import { type OpenCall, Transport } from '../client/transport.js';
 import type { Answered, Cluster } from './cluster.js';
 
 /** Opens a real way to a cluster. Connects at the first call, so it does not fail when no node is there. */
-export function connect(endpoints: readonly string[], timeoutMs: number): Cluster {
+export function connect(endpoints: readonly string[], timeoutMs: number, tls?: TlsOptions): Cluster {
   const surroundings = systemSurroundings();
+  const security = securityOf(tls);
   const timeline = new Timeline(surroundings.clocks);
   const closed = new AbortController();
   const transport = new Transport(endpoints, {
     timeline,
     timers: surroundings.timers,
     random: () => surroundings.random(),
-    open: openGrpcChannel,
+    open: (endpoint) => openGrpcChannel(endpoint, security),
   });
   return {
     endpoints,
@@ -25,7 +28,14 @@ export function connect(endpoints: readonly string[], timeoutMs: number): Cluste
     ask: (endpoint, call) => answered(transport.once(call, timeoutMs, endpoint)),
     observe: (prefix, from) =>
       observe(
-        { endpoints, open: openGrpcWatch, timeline, surroundings, giveUpMs: timeoutMs, closed: closed.signal },
+        {
+          endpoints,
+          open: (endpoint, call, listener) => openGrpcWatch(endpoint, call, listener, security),
+          timeline,
+          surroundings,
+          giveUpMs: timeoutMs,
+          closed: closed.signal,
+        },
         observeSettings(prefix, from === undefined ? {} : { from }),
       ),
     close: () => {

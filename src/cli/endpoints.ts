@@ -1,9 +1,11 @@
 import type { Freshness } from '../base/api.js';
 import { parseAddress } from '../base/address.js';
+import type { TlsOptions } from '../client/tls-files.js';
 import type { Cluster } from './cluster.js';
 import type { OptionSpec } from './command.js';
 import type { Input } from './input.js';
 import type { Io } from './io.js';
+import { readTls, TLS_OPTIONS } from './tls-options.js';
 
 /** Where the nodes of `npm start` and `fencepost dev` listen. */
 export const DEFAULT_ENDPOINTS: readonly string[] = ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103'];
@@ -25,14 +27,19 @@ export const CLUSTER_OPTIONS: readonly OptionSpec[] = [
     about: `nodes to ask (default ${ENDPOINTS_VARIABLE}, else ${DEFAULT_ENDPOINTS.join(',')})`,
   },
   { flag: 'timeout-ms', value: 'MS', about: `give up after so long (default ${DEFAULT_TIMEOUT_MS})` },
+  ...TLS_OPTIONS,
   JSON_OPTION,
 ];
 
-/** Reads `--endpoints` and `--timeout-ms`; the way to the cluster is opened by {@link withCluster}, after `finish`. */
-export function readEndpoints(
-  input: Input,
-  io: Io,
-): { readonly endpoints: readonly string[]; readonly timeoutMs: number } {
+/** Where a cluster is, and how it is spoken to. */
+export interface Where {
+  readonly endpoints: readonly string[];
+  readonly timeoutMs: number;
+  readonly tls: TlsOptions | undefined;
+}
+
+/** Reads {@link CLUSTER_OPTIONS}; the way to the cluster is opened by {@link withCluster}, after `finish`. */
+export function readEndpoints(input: Input, io: Io): Where {
   const flag = input.text('endpoints');
   const variable = io.environment[ENDPOINTS_VARIABLE];
   const text = flag ?? variable;
@@ -41,16 +48,16 @@ export function readEndpoints(
   for (const endpoint of endpoints)
     if (parseAddress(endpoint) === undefined)
       input.fault(`${origin} must be HOST:PORT,… with ports from 1 to 65535; ${JSON.stringify(endpoint)} is not one`);
-  return { endpoints, timeoutMs: input.integer('timeout-ms', 1, MAX_TIMEOUT_MS) ?? DEFAULT_TIMEOUT_MS };
+  return {
+    endpoints,
+    timeoutMs: input.integer('timeout-ms', 1, MAX_TIMEOUT_MS) ?? DEFAULT_TIMEOUT_MS,
+    tls: readTls(input, io),
+  };
 }
 
 /** Opens the way to the cluster for `use`, and closes it whatever happens. */
-export async function withCluster<T>(
-  io: Io,
-  where: { readonly endpoints: readonly string[]; readonly timeoutMs: number },
-  use: (cluster: Cluster) => Promise<T>,
-): Promise<T> {
-  const cluster = io.connect(where.endpoints, where.timeoutMs);
+export async function withCluster<T>(io: Io, where: Where, use: (cluster: Cluster) => Promise<T>): Promise<T> {
+  const cluster = io.connect(where.endpoints, where.timeoutMs, where.tls);
   try {
     return await use(cluster);
   } finally {

@@ -1,3 +1,4 @@
+import type { TlsOptions } from '../client/tls-files.js';
 import type { Cluster } from './cluster.js';
 
 /** How a command ends; what `$?` shows. Printed by `--help`. */
@@ -24,5 +25,5 @@ export interface Io {
   readonly folder: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Opens a way to the cluster; whoever calls closes it. */
-  connect(endpoints: readonly string[], timeoutMs: number): Cluster;
+  connect(endpoints: readonly string[], timeoutMs: number, tls?: TlsOptions): Cluster;
 }

@@ -2,14 +2,16 @@
 import { Metadata, status } from '@grpc/grpc-js';
 import type { ServiceError, StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../base/api.js';
+import { handshakeFaultIn } from '../base/handshake.js';
 import { failureFromTrailers } from '../wire/public-error.js';
 import { METHOD_OF, encodeCall } from '../wire/public.js';
 import type { Channel, Reply } from './channel.js';
 import { GrpcConnection } from './grpc-connection.js';
+import { PLAIN } from './tls.js';
 
 /** Opens the channel to `endpoint`, `host:port`, with a call for each send. Connects with the first one. */
-export function openGrpcChannel(endpoint: string): Channel {
-  const connection = new GrpcConnection(endpoint);
+export function openGrpcChannel(endpoint: string, security = PLAIN): Channel {
+  const connection = new GrpcConnection(endpoint, security);
   return {
     send: (call, timeoutMs, done) => sendUnary(connection, call, timeoutMs, done),
     close() {
@@ -139,6 +141,8 @@ const SYSTEM_ERRORS: Readonly<Record<string, string>> = {
 };
 
 function inPlainWords({ code, details }: StatusObject, timeoutMs: number): string {
+  const handshake = handshakeFaultIn(details);
+  if (handshake !== undefined) return handshake;
   const system = /\bE[A-Z_]{3,}\b/.exec(details)?.[0];
   const known = system === undefined ? undefined : SYSTEM_ERRORS[system];
   if (known !== undefined) return known;

@@ -3,9 +3,10 @@
  * because a peer that accepts and stays silent keeps a grpc-js channel connecting for ever (grpc-node #2785, seen on
  * 1.14; `grpc-channel.test.ts` fails without the watchdog; remove it when that is fixed).
  */
-import { Client, connectivityState, credentials } from '@grpc/grpc-js';
+import { Client, connectivityState } from '@grpc/grpc-js';
 import type { ChannelOptions } from '@grpc/grpc-js';
 import type { Reply } from './channel.js';
+import type { Security } from './tls.js';
 
 /** How long a connection may take, with its HTTP/2 greeting, in milliseconds. */
 export const CONNECT_MS = 1_000;
@@ -31,13 +32,15 @@ export const CHANNEL_OPTIONS: ChannelOptions = {
 /** See the head of the file. */
 export class GrpcConnection {
   readonly #endpoint: string;
+  readonly #security: Security;
   #client: Client | undefined;
   #closed = false;
   /** Clients that were connected at least once: only through them can a call have left. */
   readonly #wasReady = new WeakSet<Client>();
 
   /** `endpoint` is `host:port`. Connects with the first call. */
-  constructor(endpoint: string) {
+  constructor(endpoint: string, security: Security) {
+    this.#security = security;
     this.#endpoint = endpoint;
   }
 
@@ -45,7 +48,7 @@ export class GrpcConnection {
   client(): Client {
     if (this.#closed) throw new Error(`the channel to ${this.#endpoint} is closed`);
     if (this.#client !== undefined) return this.#client;
-    const made = new Client(this.#endpoint, credentials.createInsecure(), CHANNEL_OPTIONS);
+    const made = new Client(this.#endpoint, this.#security(this.#endpoint), CHANNEL_OPTIONS);
     // Called at each change, before anything else can happen: a short connection is not missed.
     const watch = (): void => {
       const state = made.getChannel().getConnectivityState(false);

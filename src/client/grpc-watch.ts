@@ -1,15 +1,21 @@
 /** The real {@link OpenWatch}: one gRPC connection, and one stream over it. */
-import { Client, connectivityState, credentials } from '@grpc/grpc-js';
+import { Client, connectivityState } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 import type { WatchCall } from '../base/watch.js';
 import { WATCH_METHOD } from '../wire/public-watch.js';
 import { replyFor } from './grpc-channel.js';
 import { CHANNEL_OPTIONS, CONNECT_MS } from './grpc-connection.js';
+import { PLAIN } from './tls.js';
 import type { OpenedWatch, WatchEnd, WatchListener } from './watch-channel.js';
 
 /** Connects and watches. */
-export function openGrpcWatch(endpoint: string, call: WatchCall, listener: WatchListener): OpenedWatch {
-  const client = new Client(endpoint, credentials.createInsecure(), CHANNEL_OPTIONS);
+export function openGrpcWatch(
+  endpoint: string,
+  call: WatchCall,
+  listener: WatchListener,
+  security = PLAIN,
+): OpenedWatch {
+  const client = new Client(endpoint, security(endpoint), CHANNEL_OPTIONS);
   const { path, requestSerialize, responseDeserialize } = WATCH_METHOD;
   const stream = client.makeServerStreamRequest(path, requestSerialize, asIs, call);
   let open = true;

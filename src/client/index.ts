@@ -10,6 +10,7 @@ import { openGrpcWatch } from './grpc-watch.js';
 import type { ConnectOptions } from './options.js';
 import { openPipelineChannel } from './pipeline-channel.js';
 import { systemSurroundings } from './surroundings.js';
+import { securityOf } from './tls.js';
 
 /**
  * Makes a client of the cluster behind `endpoints`. Connects when the first call needs it, so it returns at once and
@@ -17,12 +18,14 @@ import { systemSurroundings } from './surroundings.js';
  */
 export function connect(options: ConnectOptions): Client {
   // Plain JavaScript may give none; the client says so.
-  const { transport } = (options as ConnectOptions | undefined) ?? {};
+  const { transport, tls } = (options as ConnectOptions | undefined) ?? {};
+  const security = securityOf(tls);
+  const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;
   return createClient(
     options,
     systemSurroundings(),
-    transport === 'unary' ? openGrpcChannel : openPipelineChannel,
-    openGrpcWatch,
+    (endpoint) => open(endpoint, security),
+    (endpoint, call, listener) => openGrpcWatch(endpoint, call, listener, security),
   );
 }
 
@@ -53,4 +56,5 @@ export type { MemberInfo, NodeInfo, NodeStatus } from './node-status.js';
 export type { Observation } from './observe.js';
 export type { AcquireOptions, ConnectOptions, ObserveOptions } from './options.js';
 export type { SlotOptions, Slots } from './slots.js';
+export type { TlsOptions } from './tls-files.js';
 export type { DomainChange, DomainInfo, DomainSummary, EndInfo, LeaseInfo, TokenState, WaiterInfo } from './views.js';

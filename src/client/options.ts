@@ -25,6 +25,8 @@ import type { Revision } from '../base/revision.js';
 import { utf8Length } from '../base/utf8.js';
 import { InvalidOptionsError } from './errors.js';
 import type { FencepostError } from './errors.js';
+import { tlsFaults } from './tls-files.js';
+import type { TlsOptions } from './tls-files.js';
 
 /** For {@link connect}. */
 export interface ConnectOptions {
@@ -45,6 +47,11 @@ export interface ConnectOptions {
    * call of its own, for a proxy that takes no long streams. Default: `pipelined`.
    */
   readonly transport?: 'pipelined' | 'unary';
+  /**
+   * Connects by TLS 1.2 or later; the host of each endpoint must be a name in its node's certificate. `{}` trusts the public
+   * authorities and shows no certificate. Default: no TLS.
+   */
+  readonly tls?: TlsOptions | undefined;
 }
 
 /** For `acquire`, `tryAcquire` and `withLease`. */
@@ -131,6 +138,7 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
     holder = defaultHolder(),
     callTimeoutMs = DEFAULT_CALL_MS,
     transport = 'pipelined',
+    tls,
     ...others
   } = options;
   const faults = unknownFaults(others);
@@ -155,6 +163,7 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
   }
   if (!TRANSPORTS.includes(transport))
     faults.push(`transport must be ${TRANSPORTS.join(' or ')}, not ${show(transport)}`);
+  if (tls !== undefined) faults.push(...tlsOptionFaults(tls));
   refuse('connect', faults);
   return { endpoints: [...endpoints], holder, callTimeoutMs };
 }
@@ -236,6 +245,12 @@ export function checkedLease(domain: string, token: bigint): { domain: Domain; t
 export function checkedNode(name: string): NodeId {
   refuse('call', isNodeId(name) ? [] : [`node ${show(name)} must be 1–63 characters of [A-Za-z0-9._-]`]);
   return name as NodeId;
+}
+
+function tlsOptionFaults(tls: TlsOptions): string[] {
+  if (!isObject(tls)) return ['tls must be an object, with any of caFile, certFile and keyFile'];
+  const { caFile, certFile, keyFile, ...others } = tls;
+  return [...unknownFaults(others).map((fault) => `tls: ${fault}`), ...tlsFaults({ caFile, certFile, keyFile })];
 }
 
 function defaultHolder(): string {

@@ -12,13 +12,15 @@ import { replyFor, sendUnary } from './grpc-channel.js';
 import { GrpcConnection } from './grpc-connection.js';
 import { PipelineStream } from './pipeline-stream.js';
 import type { OpenOperation } from './pipeline-stream.js';
+import { PLAIN } from './tls.js';
+import type { Security } from './tls.js';
 
 /** A node that knows no pipeline is asked again for one after this, in milliseconds: it may have been replaced. */
 const UNARY_MS = 60_000;
 
 /** Opens the channel to `endpoint`, `host:port`. Connects with the first call. */
-export function openPipelineChannel(endpoint: string): Channel {
-  return new PipelineChannel(endpoint);
+export function openPipelineChannel(endpoint: string, security = PLAIN): Channel {
+  return new PipelineChannel(endpoint, security);
 }
 
 class PipelineChannel implements Channel {
@@ -26,8 +28,8 @@ class PipelineChannel implements Channel {
   #stream: PipelineStream | undefined;
   #unaryUntil = -Infinity;
 
-  constructor(endpoint: string) {
-    this.#connection = new GrpcConnection(endpoint);
+  constructor(endpoint: string, security: Security) {
+    this.#connection = new GrpcConnection(endpoint, security);
   }
 
   send(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {

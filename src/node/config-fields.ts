@@ -87,6 +87,8 @@ const prefixQuotas = z
   .max(MAX_PREFIX_QUOTAS, { error: PREFIX_COUNT_RULE });
 const limit = (name: keyof typeof LIMIT_RANGES) => integer(LIMIT_RANGES[name].least, LIMIT_RANGES[name].most);
 const nonEmpty = z.string({ error: 'must be a text' }).min(1, { error: 'must not be empty' });
+/** An empty text is refused: a variable that was left empty by mistake must not turn TLS off. */
+const optionalFile = (about: string): Field<string> => ({ kind: 'text', schema: nonEmpty, fallback: '', about });
 
 /** All settings; `NodeConfig` documents what each does. */
 export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } = {
@@ -148,6 +150,12 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     fallback: 0,
     about: 'when forming: grant nothing for so long, because holders of an earlier cluster may live',
   },
+  clientCertFile: optionalFile('TLS on the client port: PEM file with the certificate that clients are shown'),
+  clientKeyFile: optionalFile('PEM file with the private key of clientCertFile'),
+  clientCaFile: optionalFile('demand client certificates: PEM file with their authorities; needs TLS between members'),
+  peerCertFile: optionalFile('mutual TLS between members: PEM file with the certificate that names this node'),
+  peerKeyFile: optionalFile('PEM file with the private key of peerCertFile'),
+  peerCaFile: optionalFile('PEM file with the authorities of the members'),
   insecure: {
     kind: 'boolean',
     schema: boolean,

@@ -41,6 +41,18 @@ export interface NodeConfig {
   readonly floor: Revision;
   /** When forming: milliseconds in which nothing is granted, 0–86 400 000. Default 0. */
   readonly holdMs: number;
+  /** TLS on the client port: PEM file with the certificate that clients are shown. Default '', none. */
+  readonly clientCertFile: string;
+  /** PEM file with the private key of clientCertFile. Default '', none. */
+  readonly clientKeyFile: string;
+  /** Demand client certificates: PEM file with their authorities; needs TLS between members. Default '', none. */
+  readonly clientCaFile: string;
+  /** Mutual TLS between members: PEM file with the certificate that names this node. Default '', none. */
+  readonly peerCertFile: string;
+  /** PEM file with the private key of peerCertFile. Default '', none. */
+  readonly peerKeyFile: string;
+  /** PEM file with the authorities of the members. Default '', none. */
+  readonly peerCaFile: string;
   /** Says that listening without TLS where other machines can connect is meant. Default false. */
   readonly insecure: boolean;
   /** Bytes that must be free for new leases to be granted. Default 536 870 912 (512 MiB). */

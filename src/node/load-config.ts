@@ -152,6 +152,7 @@ function checkRelations(valid: Valid, faults: string[]): void {
       faults.push(`${name} and httpAddress are both ${valid.httpAddress}: give each its own port`);
   checkMembers(valid, faults);
   checkListeners(valid, faults);
+  checkTls(valid, faults);
   for (const prefix of repeatedPrefixes(valid.prefixQuotas ?? [])) faults.push(`prefixQuotas names ${prefix} twice`);
 }
 
@@ -173,13 +174,32 @@ function checkListeners(valid: Valid, faults: string[]): void {
   if (clientAddress !== undefined && clientAddress === peerAddress)
     faults.push(`clientAddress and peerAddress are both ${clientAddress}: give each its own port`);
   if (insecure !== false) return;
-  for (const name of ['clientAddress', 'peerAddress'] as const) {
-    const address = parseAddress(valid[name] ?? '');
-    if (address !== undefined && !isLoopback(address))
+  for (const port of ['client', 'peer'] as const) {
+    const text = valid[`${port}Address`] ?? '';
+    const address = parseAddress(text);
+    if (address !== undefined && !isLoopback(address) && valid[`${port}CertFile`] === '')
       faults.push(
-        `${name} (${valid[name] ?? ''}) can be reached from other machines, without TLS: set insecure to true if that network is trusted, or listen on 127.0.0.1`,
+        `${port}Address (${text}) can be reached from other machines, without TLS: give it ${port}CertFile, set insecure to true if that network is trusted, or listen on 127.0.0.1`,
       );
   }
+}
+
+/** Which files go together. What is in them is judged when the node reads them, `tls/material.ts`. */
+function checkTls(valid: Valid, faults: string[]): void {
+  const given = (name: keyof NodeConfig): boolean => valid[name] !== '';
+  const demand = (by: readonly (keyof NodeConfig)[], needed: readonly (keyof NodeConfig)[]): void => {
+    const first = by.find(given);
+    const missing = needed.filter((name) => !given(name));
+    if (first !== undefined && missing.length > 0) faults.push(`${first} needs ${missing.join(' and ')}, too`);
+  };
+  const client = ['clientCertFile', 'clientKeyFile'] as const;
+  const peer = ['peerCertFile', 'peerKeyFile', 'peerCaFile'] as const;
+  demand([...client, 'clientCaFile'], client);
+  demand(peer, peer);
+  if (given('clientCaFile') && !peer.some(given))
+    faults.push(
+      `clientCaFile needs ${peer.join(', ')}: without them whoever reaches the peer port can act as any client`,
+    );
 }
 
 function deepFreeze<T>(value: T): T {

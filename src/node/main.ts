@@ -24,7 +24,7 @@ export const EXIT = {
  * Runs a node to its end and returns the exit code, {@link EXIT}. After a failed write or assertion the process ends
  * here and at once: nothing of it may be answered any more.
  *
- * @throws `UsageFaults` when an address cannot be listened on.
+ * @throws `UsageFaults` when an address cannot be listened on, or the certificate files cannot be used.
  */
 export async function runNode(config: NodeConfig): Promise<number> {
   // What it would write to standard error beside our log is reported to us as well, by its callbacks.

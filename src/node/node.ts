@@ -47,6 +47,7 @@ import { Monitor } from './monitor.js';
 import { systemPorts } from './ports.js';
 import type { NodePorts } from './ports.js';
 import { startTicker } from './ticker.js';
+import { loadTls } from './tls/node-tls.js';
 import { UsageFaults } from './usage-faults.js';
 
 /** How a node ended. */
@@ -91,7 +92,7 @@ export class Node {
   #failed = false;
   #clientPort: number | undefined;
 
-  /** `end` is called once. `version` is shown by status. */
+  /** `end` is called once. `version` is shown by status. Throws {@link UsageFaults} for the certificate files. */
   constructor(
     config: NodeConfig,
     version: string,
@@ -110,6 +111,8 @@ export class Node {
     };
     const limits = { minTtlMs: 3 * config.electionMaxMs, maxTtlMs: MAX_TTL_MS, defaultTtlMs: config.defaultTtlMs };
     const { nodeId: node, cluster } = config;
+    const tls = loadTls(config, log);
+    this.#timers.push(tls.watch());
     this.#server = createClientServer(
       config.clientAddress,
       {
@@ -129,6 +132,7 @@ export class Node {
         if (error instanceof AssertionFailed) this.#end({ type: 'defect', error });
         else log.error('a call failed in an unexpected way', { error: String(error) });
       },
+      tls.client,
     );
     this.#monitor = new Monitor(config.httpAddress, log, () => ({
       context: this.#replica?.context,
@@ -138,6 +142,7 @@ export class Node {
     this.#transport = ports.createTransport({
       node,
       bind: config.peerAddress,
+      tls: tls.peer,
       listener: (event) => {
         this.#monitor.heard(event);
         this.#executor?.dispatch(event);

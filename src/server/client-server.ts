@@ -1,11 +1,14 @@
 /** The gRPC server for clients: leases, cluster, health, reflection. */
-import { Server, ServerCredentials } from '@grpc/grpc-js';
+import type { Socket } from 'node:net';
+import { Server } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
 import { PIPELINE_METHOD } from '../wire/public-pipeline.js';
 import { CLUSTER_SERVICE, LEASE_SERVICE } from '../wire/public.js';
 import { createHandler } from './handler.js';
 import type { HandlerContext } from './handler.js';
+import { Listener } from './listener.js';
 import { Pipelines } from './pipeline.js';
+import type { Caller } from './principal.js';
 import { addReflection } from './reflection.js';
 import { createWatchHandler } from './watch-handler.js';
 
@@ -30,11 +33,20 @@ export interface ClientServer {
   close(graceMs: number): Promise<void>;
 }
 
-/** A server for `address` (`host:port`), without TLS. */
+/** The TLS of the client port. */
+export interface ClientTls {
+  /** Whether every client has to show a certificate. */
+  readonly authenticates: boolean;
+  /** Makes what takes accepted sockets; those whose handshake succeeds go on to `secured`. */
+  readonly acceptor: (secured: (socket: Socket) => void) => (socket: Socket) => void;
+}
+
+/** A server for `address` (`host:port`); without `tls` in the clear. */
 export function createClientServer(
   address: string,
   context: HandlerContext,
   report: (error: unknown) => void,
+  tls?: ClientTls,
 ): ClientServer {
   const server = new Server({
     'grpc.max_receive_message_length': MAX_REQUEST_BYTES,
@@ -43,11 +55,18 @@ export function createClientServer(
     'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
     'grpc.enable_channelz': 0,
   });
-  const handler = createHandler(context, report);
+  const listener = new Listener(server, tls?.acceptor, report);
+  // The certificate goes with its connection. A call that has outlived it is not served as that of nobody.
+  const identified =
+    <C extends Caller, A extends unknown[]>(handle: (call: C, ...rest: A) => void) =>
+    (call: C, ...rest: A): void => {
+      if (tls?.authenticates !== true || call.getAuthContext().sslPeerCertificate !== undefined) handle(call, ...rest);
+    };
+  const handler = identified(createHandler(context, report));
   const pipelines = new Pipelines(context, report);
   const leaseService = { ...LEASE_SERVICE, Pipeline: PIPELINE_METHOD };
   server.addService(leaseService, {
-    Pipeline: pipelines.handler,
+    Pipeline: identified(pipelines.handler),
     Acquire: handler,
     Renew: handler,
     Release: handler,
@@ -55,7 +74,7 @@ export function createClientServer(
     Verify: handler,
     Get: handler,
     List: handler,
-    Watch: createWatchHandler(context, report),
+    Watch: identified(createWatchHandler(context, report)),
   });
   server.addService(CLUSTER_SERVICE, {
     GetStatus: handler,
@@ -66,7 +85,6 @@ export function createClientServer(
     GetStateHash: handler,
   });
   const health = new HealthImplementation({ [ALWAYS]: 'SERVING' });
-  let bound: Promise<number> | undefined;
   const setServing = (serving: boolean): void => {
     for (const name of NEEDS_LEADER) health.setStatus(name, serving ? 'SERVING' : 'NOT_SERVING');
   };
@@ -75,41 +93,10 @@ export function createClientServer(
   addReflection(server);
   return {
     setServing,
-    listen: () => {
-      bound = new Promise((resolve, reject) => {
-        server.bindAsync(address, ServerCredentials.createInsecure(), (error, port) => {
-          if (error === null) resolve(port);
-          else reject(cannotListen(address, error));
-        });
-      });
-      return bound;
-    },
-    close: async (graceMs) => {
-      // A shutdown that overtakes the binding would leave the port held (grpc-node #2590).
-      const [listening] = await Promise.allSettled([bound]);
-      // `forceShutdown` ends no connection while channelz is off: grpc-js then keeps no list of them. `drain` does; it
-      // comes before `tryShutdown`, or it would take every connection for one that has closed already.
-      if (listening.status === 'fulfilled' && listening.value !== undefined) {
-        server.drain(withPort(address, listening.value), graceMs);
-      }
-      pipelines.close();
-      await new Promise<void>((resolve) => {
-        server.tryShutdown(() => {
-          resolve();
-        });
-      });
-    },
+    listen: () => listener.listen(address),
+    close: (graceMs) =>
+      listener.close(graceMs, () => {
+        pipelines.close();
+      }),
   };
-}
-
-function cannotListen(address: string, error: Error): Error {
-  const what = error.message.includes('EADDRINUSE')
-    ? 'is in use; stop the process that has it, or change clientAddress'
-    : `cannot be listened on: ${error.message}`;
-  return new Error(`client listener: ${address} ${what}`, { cause: error });
-}
-
-/** The address as it is bound: port 0 has become a real one. */
-function withPort(address: string, port: number): string {
-  return `${address.slice(0, address.lastIndexOf(':'))}:${port}`;
 }

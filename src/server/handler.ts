@@ -14,7 +14,7 @@ import { parseRequest } from '../wire/public-parse.js';
 import type { ParsedCall, TtlLimits } from '../wire/public-parse.js';
 import type { WireRequest } from '../wire/public-types.js';
 import type { CallTable } from './call-table.js';
-import { principalOf } from './principal.js';
+import { callerOf } from './principal.js';
 import { endOf } from './status.js';
 import type { WatchTable } from './watch-table.js';
 
@@ -70,7 +70,7 @@ function handle(
     answerUnformed(context, call, respond);
     return;
   }
-  const principal = principalOf(incoming.getPeer());
+  const principal = callerOf(incoming);
   const timeoutMs = timeLeftMs(incoming.getDeadline());
   const id = context.calls.open(principal, timeoutMs, call, (header, result) => {
     // Runs inside the replica's turn. A wrong answer is a defect and ends the node; one that cannot be sent does not.

@@ -17,7 +17,7 @@ import type { HandlerContext } from './handler.js';
 import { PipelineStream } from './pipeline-stream.js';
 import type { StreamPorts } from './pipeline-stream.js';
 import { Shares } from './pipeline-shares.js';
-import { principalOf } from './principal.js';
+import { callerOf } from './principal.js';
 import { endOf } from './status.js';
 
 /** How often what waits in the streams is looked at, in milliseconds: about as long as an entry takes to be applied. */
@@ -45,7 +45,7 @@ export class Pipelines {
 
   /** The handler of the method; never throws. */
   readonly handler = (raw: RawStream): void => {
-    const stream = new PipelineStream(raw, this.#portsFor(principalOf(raw.getPeer())));
+    const stream = new PipelineStream(raw, this.#portsFor(callerOf(raw)));
     const over = (): void => {
       stream.drop();
       this.#streams.delete(stream);

@@ -1,7 +1,44 @@
 /** Who calls, as far as this node can tell (design 1, request id; S6). */
+import { X509Certificate } from 'node:crypto';
+import type { PeerCertificate } from 'node:tls';
+import type { ServerUnaryCall } from '@grpc/grpc-js';
 import type { Principal } from '../replica/types.js';
 
 const IPV4_IN_IPV6 = '::ffff:';
+/** A subject is kept with each lease and request of its client. */
+const MAX_SUBJECT_BYTES = 512;
+
+/** What a call of any kind tells of its connection. */
+export type Caller = Pick<ServerUnaryCall<unknown, unknown>, 'getPeer' | 'getAuthContext'>;
+
+const subjects = new WeakMap<PeerCertificate, string>();
+
+/** The subject of the verified certificate that the caller showed, else its address. */
+export function callerOf(call: Caller): Principal {
+  const certificate = call.getAuthContext().sslPeerCertificate;
+  return certificate === undefined
+    ? principalOf(call.getPeer())
+    : { name: subjectOf(certificate), authenticated: true };
+}
+
+/** Why a client's certificate cannot stand for a principal; undefined when it can. */
+export function subjectFault(certificate: PeerCertificate): string | undefined {
+  const bytes = Buffer.byteLength(subjectOf(certificate));
+  if (bytes > 0 && bytes <= MAX_SUBJECT_BYTES) return undefined;
+  return `the subject of its certificate has ${bytes} bytes; it names the client, and must have 1 to ${MAX_SUBJECT_BYTES}`;
+}
+
+/** `O=Shop,CN=billing`, in the order of the certificate. Commas within a value come escaped: no subject reads as another. */
+function subjectOf(certificate: PeerCertificate): string {
+  let subject = subjects.get(certificate);
+  if (subject === undefined) {
+    // An empty one is undefined, whatever its type says.
+    const lines = new X509Certificate(certificate.raw).subject as string | undefined;
+    subject = lines?.replaceAll('\n', ',') ?? '';
+    subjects.set(certificate, subject);
+  }
+  return subject;
+}
 
 /**
  * The remote address without its port: it serves quotas and audit lines, and binds no request id. `peer` is what grpc-js

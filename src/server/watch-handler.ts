@@ -9,7 +9,7 @@ import { parseWatch } from '../wire/public-watch.js';
 import type { UnreadWatch, WatchMessage } from '../wire/public-watch.js';
 import type { HandlerContext } from './handler.js';
 import { notFormed } from './handler.js';
-import { principalOf } from './principal.js';
+import { callerOf } from './principal.js';
 import { endOf } from './status.js';
 
 type Stream = ServerWritableStream<UnreadWatch, WatchMessage>;
@@ -35,7 +35,7 @@ export function createWatchHandler(
       return;
     }
     try {
-      const id = context.watches.open(principalOf(stream.getPeer()), parsed.ok, {
+      const id = context.watches.open(callerOf(stream), parsed.ok, {
         send: (message, sent) => {
           stream.write(message, (error?: Error | null) => {
             if (error === undefined || error === null) sent();

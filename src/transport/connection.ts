@@ -5,19 +5,24 @@
  */
 import type { Socket } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
+import type { MemberAddress } from '../raft/types.js';
 import { targetOf } from './address.js';
 import { CLIENT_OPTIONS } from './channel.js';
+import type { PeerTls } from './peer-tls.js';
+import { secureDial } from './peer-tls.js';
 
 type SecureConnector = grpc.experimental.SecureConnector;
+type Secure = (socket: Socket) => Promise<Socket>;
 
 /** See the head of this file. */
 export class Connection {
   readonly client: grpc.Client;
-  readonly #credentials = new NotingCredentials();
+  readonly #credentials: NotingCredentials;
 
-  /** Dials at the first call. The name in `address` is resolved then. */
-  constructor(address: string) {
-    this.client = new grpc.Client(targetOf(address), this.#credentials, CLIENT_OPTIONS);
+  /** Dials at the first call. The name in the address is resolved then. With `tls` only that node may answer. */
+  constructor({ node, peerAddress }: MemberAddress, tls: PeerTls | undefined) {
+    this.#credentials = new NotingCredentials(tls && ((socket) => secureDial(socket, node, tls)));
+    this.client = new grpc.Client(targetOf(peerAddress), this.#credentials, CLIENT_OPTIONS);
   }
 
   /**
@@ -30,11 +35,17 @@ export class Connection {
   }
 }
 
-/** No credentials: plain TCP. Knows the sockets that connections are made on. */
+/** Plain TCP, or what `secure` makes of it. Knows the sockets that connections are made on. */
 class NotingCredentials extends grpc.ChannelCredentials {
   readonly #plain = grpc.credentials.createInsecure();
   readonly #sockets = new Set<Socket>();
+  readonly #secure: Secure | undefined;
   #closed = false;
+
+  constructor(secure: Secure | undefined) {
+    super();
+    this.#secure = secure;
+  }
 
   destroySockets(): void {
     this.#closed = true;
@@ -42,7 +53,7 @@ class NotingCredentials extends grpc.ChannelCredentials {
   }
 
   override _isSecure(): boolean {
-    return false;
+    return this.#secure !== undefined;
   }
 
   override _equals(other: grpc.ChannelCredentials): boolean {
@@ -58,7 +69,8 @@ class NotingCredentials extends grpc.ChannelCredentials {
         this.#sockets.add(socket);
         socket.once('close', () => this.#sockets.delete(socket));
         if (this.#closed) socket.destroy();
-        return plain.connect(socket);
+        if (this.#closed || this.#secure === undefined) return plain.connect(socket);
+        return this.#secure(socket).then((secured) => ({ socket: secured, secure: true }));
       },
       waitForReady: () => plain.waitForReady(),
       getCallCredentials: () => plain.getCallCredentials(),

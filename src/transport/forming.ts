@@ -1,17 +1,19 @@
 /** The asking side of forming: one call, on a connection of its own that is closed afterwards. */
 import * as grpc from '@grpc/grpc-js';
+import { handshakeFaultIn } from '../base/handshake.js';
 import type { NodeId } from '../base/ids.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
 import { decodeFormResponse, encodeFormRequest } from '../wire/hello.js';
 import { asBuffer, identity, messageOf, PATHS } from './channel.js';
 import { Connection } from './connection.js';
+import type { PeerTls } from './peer-tls.js';
 
 /** Why a question while forming got no answer. `refused`: the node was reached and said no; the message has its reason. */
 export class AskFailed extends Error {
   override readonly name = 'AskFailed';
   readonly node: NodeId;
-  readonly kind: 'unreachable' | 'timedOut' | 'refused' | 'closed';
+  readonly kind: 'unreachable' | 'handshake' | 'timedOut' | 'refused' | 'closed';
   /** The message without whom it is about. */
   readonly detail: string;
 
@@ -49,8 +51,8 @@ export function identityOf({ hello: { cluster, incarnation, node, directory } }:
 }
 
 /** Asks `peer`; gives up after `timeoutMs`, the connect included. */
-export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number): Ask {
-  const connection = new Connection(peer.peerAddress);
+export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number, tls: PeerTls | undefined): Ask {
+  const connection = new Connection(peer, tls);
   let cancel: () => void = () => undefined;
   const answer = new Promise<FormResponse>((resolve, reject) => {
     const options = { deadline: Date.now() + timeoutMs };
@@ -86,6 +88,8 @@ export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number
 
 function failureOf(peer: MemberAddress, error: grpc.ServiceError, timeoutMs: number): AskFailed {
   const { code, details } = error;
+  const handshake = handshakeFaultIn(details);
+  if (handshake !== undefined) return new AskFailed(peer, 'handshake', handshake);
   // Of what grpc-js writes around it, the system's name of the error is what tells.
   if (code === grpc.status.UNAVAILABLE)
     return new AskFailed(peer, 'unreachable', /\bE[A-Z_]{3,}\b/.exec(details)?.[0] ?? details);

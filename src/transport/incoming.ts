@@ -1,4 +1,5 @@
 /** One stream that a peer opened to this node: first its hello, then, once the server has admitted it, its frames. */
+import type { PeerCertificate } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import type { Hello } from '../replica/types.js';
 import { decodeHello } from '../wire/hello.js';
@@ -83,6 +84,11 @@ export class Incoming {
   /** Address of the other end, for the log. */
   get remote(): string {
     return this.#stream.getPeer();
+  }
+
+  /** The verified certificate of the other end; undefined without TLS, and when the connection is gone. */
+  get certificate(): PeerCertificate | undefined {
+    return this.#stream.getAuthContext().sslPeerCertificate;
   }
 
   /** Answers the hello with this node's (encoded as a frame) and begins to read. */

@@ -4,9 +4,10 @@
  * whose hello is never answered is ended by a watchdog, which closes the client and builds another.
  */
 import * as grpc from '@grpc/grpc-js';
+import { handshakeFaultIn } from '../base/handshake.js';
 import type { ClientStream, LaneKind } from './channel.js';
 import { asBuffer, CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, identity, faultOf, PATHS } from './channel.js';
-import { Connection } from './connection.js';
+import type { Connection } from './connection.js';
 import type { OutboxLimits } from './outbox.js';
 import { Outbox } from './outbox.js';
 
@@ -58,8 +59,8 @@ export function backoffMs(failures: number): number {
 
 /** What a link needs of its owner. Both frame functions throw to end the stream: the bytes are wrong, or the peer is. */
 export interface LinkOwner {
-  /** Where the peer is now, `host:port`; asked at every dial. */
-  address(): string;
+  /** A new connection to where the peer is now; asked at every dial. */
+  connection(): Connection;
   /** The first frame of every stream. */
   hello(): Uint8Array;
   /** The first frame of the answer: checks who answered. */
@@ -194,14 +195,14 @@ export class PeerLink {
   }
 
   #connect(): void {
-    const connection = new Connection(this.#owner.address());
+    const connection = this.#owner.connection();
     const stream = connection.client.makeBidiStreamRequest(PATHS[this.#kind], identity, identity);
     const dial = { connection, stream };
     this.#dial = dial;
     // Every ending arrives as a status; the error beside it must have a listener.
     stream.on('error', () => undefined);
     stream.on('status', (status) => {
-      this.#ended(dial, `${status.details} (${grpc.status[status.code]})`);
+      this.#ended(dial, handshakeFaultIn(status.details) ?? `${status.details} (${grpc.status[status.code]})`);
     });
     stream.on('data', (frame: Buffer) => {
       this.#received(dial, frame);

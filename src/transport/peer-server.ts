@@ -6,6 +6,7 @@
  */
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer } from 'node:net';
+import type { PeerCertificate } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import type { BootId, NodeId } from '../base/ids.js';
 import type { FormRequest, FormResponse, Hello } from '../replica/types.js';
@@ -17,6 +18,8 @@ import { asBuffer, CLOSE_GRACE_MS, identity, faultOf, PATHS, SERVER_OPTIONS } fr
 import { helloFault, secondBootFault } from './greeting.js';
 import type { IncomingKind, IncomingOwner, StreamHandler } from './incoming.js';
 import { Incoming } from './incoming.js';
+import type { PeerTls } from './peer-tls.js';
+import { nameFault } from './peer-tls.js';
 
 /** How often, and how many times, the streams of an older process are looked at after they were asked for a sign of life. */
 const CHALLENGE_STEP_MS = 50;
@@ -29,6 +32,7 @@ const NOTHING = Buffer.alloc(0);
 export interface PeerServerOptions {
   /** `host:port` to listen on; port 0 takes a free one. */
   readonly bind: string;
+  readonly tls: PeerTls | undefined;
   /** Makes the handler of a stream that is being admitted; called before the answering hello leaves. */
   readonly admitted: (incoming: Incoming, hello: Hello) => StreamHandler;
   /** Answers a question while forming. A rejection is told to the asker as FAILED_PRECONDITION with its message. */
@@ -54,10 +58,14 @@ export class PeerServer implements IncomingOwner {
       this.#streams.add(new Incoming(kind, stream, this));
     };
     const injector = this.#server.createConnectionInjector(grpc.ServerCredentials.createInsecure());
+    const inject = (socket: Socket): void => {
+      injector.injectConnection(socket);
+    };
+    const accept = options.tls?.acceptor(inject) ?? inject;
     this.#listener.on('connection', (socket) => {
       this.#sockets.add(socket);
       socket.on('close', () => this.#sockets.delete(socket));
-      injector.injectConnection(socket);
+      accept(socket);
     });
     this.#server.addService(
       {
@@ -73,7 +81,7 @@ export class PeerServer implements IncomingOwner {
         Forward: take('forward'),
         InstallSnapshot: take('snapshot'),
         Form: (call: grpc.ServerUnaryCall<Buffer, Buffer>, callback: grpc.sendUnaryData<Buffer>) => {
-          this.#form(call.request).then(
+          this.#form(call.request, call.getAuthContext().sslPeerCertificate).then(
             (response) => {
               callback(null, response);
             },
@@ -137,7 +145,7 @@ export class PeerServer implements IncomingOwner {
       incoming.refuse(grpc.status.UNAVAILABLE, this.#closing ? 'this node is stopping' : 'not formed yet');
       return;
     }
-    const fault = helloFault(self, hello);
+    const fault = this.#claimFault(incoming.certificate, hello) ?? helloFault(self, hello);
     if (fault !== undefined) {
       this.#refuse(incoming, hello, 'warn', fault);
       return;
@@ -161,8 +169,16 @@ export class PeerServer implements IncomingOwner {
     });
   }
 
-  async #form(bytes: Buffer): Promise<Buffer> {
-    return asBuffer(encodeFormResponse(await this.#options.onForm(decodeFormRequest(bytes))));
+  async #form(bytes: Buffer, certificate: PeerCertificate | undefined): Promise<Buffer> {
+    const request = decodeFormRequest(bytes);
+    const fault = this.#claimFault(certificate, request.hello);
+    if (fault !== undefined) throw new Error(fault);
+    return asBuffer(encodeFormResponse(await this.#options.onForm(request)));
+  }
+
+  /** With TLS a node is who its certificate says: else one stolen key would vote for a majority. */
+  #claimFault(certificate: PeerCertificate | undefined, hello: Hello): string | undefined {
+    return this.#options.tls === undefined ? undefined : nameFault(certificate, hello.node);
   }
 
   /** Admitted streams of another process that calls itself the same node. */

@@ -9,12 +9,14 @@ import { decodeHello, encodeHello } from '../wire/hello.js';
 import { encodeMessage } from '../wire/message.js';
 import { decodeFrame, helloFrame, numberFrame, partFrame } from '../wire/peer-frames.js';
 import type { LaneKind, Log } from './channel.js';
+import { Connection } from './connection.js';
 import { ForwardIds } from './forward-ids.js';
 import { helloFault } from './greeting.js';
 import { takeMessages } from './message-stream.js';
 import type { OutboxLimits } from './outbox.js';
 import type { LinkOwner } from './peer-link.js';
 import { PeerLink } from './peer-link.js';
+import type { PeerTls } from './peer-tls.js';
 
 /** What may wait for each lane. Heartbeats are few and small; entries are bounded by the core's own windows. */
 const LIMITS: Readonly<Record<LaneKind, OutboxLimits>> = {
@@ -31,6 +33,7 @@ export class Peer {
   readonly #node: NodeId;
   readonly #emit: (event: Event) => void;
   readonly #log: Log;
+  readonly #tls: PeerTls | undefined;
   readonly #lanes: Readonly<Record<LaneKind, PeerLink>>;
   readonly #forwarded: ForwardIds;
   #address: string | undefined;
@@ -39,12 +42,13 @@ export class Peer {
   /** Why this peer cannot be spoken with, as logged already: the same reason is not logged with every dial. */
   #reported: string | undefined;
 
-  constructor(self: Hello, node: NodeId, emit: (event: Event) => void, log: Log) {
+  constructor(self: Hello, node: NodeId, emit: (event: Event) => void, log: Log, tls: PeerTls | undefined) {
     this.#self = self;
     this.#node = node;
     this.#forwarded = new ForwardIds(self.boot);
     this.#emit = emit;
     this.#log = log;
+    this.#tls = tls;
     this.#lanes = { control: this.#link('control'), append: this.#link('append'), forward: this.#link('forward') };
   }
 
@@ -101,9 +105,9 @@ export class Peer {
     const node = this.#node;
     const lost: Event = kind === 'forward' ? { type: 'forwardLost', node } : { type: 'unreachable', node };
     const owner: LinkOwner = {
-      address: () => {
+      connection: () => {
         assert(this.#address !== undefined, () => `node ${node} is dialled without an address`);
-        return this.#address;
+        return new Connection({ node, peerAddress: this.#address }, this.#tls);
       },
       hello: () => helloFrame(encodeHello(this.#self)),
       accepted: (frame) => {

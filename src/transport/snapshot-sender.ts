@@ -10,6 +10,7 @@ import { decodeDone, decodeFrame, helloFrame, partFrame } from '../wire/peer-fra
 import type { ClientStream } from './channel.js';
 import { asBuffer, CONNECT_TIMEOUT_MS, identity, faultOf, PATHS } from './channel.js';
 import { Connection } from './connection.js';
+import type { PeerTls } from './peer-tls.js';
 import { helloFault } from './greeting.js';
 
 /** One transfer. */
@@ -17,6 +18,7 @@ export interface SnapshotJob {
   readonly to: Member;
   /** `host:port` of the follower's peer listener. */
   readonly address: string;
+  readonly tls: PeerTls | undefined;
   readonly self: Hello;
   readonly term: number;
   readonly request: number;
@@ -50,7 +52,7 @@ export class SnapshotSender {
   /** Begins at once; `over` is called once, never from within the constructor, when the transfer has ended. */
   constructor(job: SnapshotJob, over: (outcome: SnapshotOutcome) => void) {
     this.#job = job;
-    this.#connection = new Connection(job.address);
+    this.#connection = new Connection({ node: job.to.node, peerAddress: job.address }, job.tls);
     this.#stream = this.#connection.client.makeBidiStreamRequest(PATHS.snapshot, identity, identity);
     this.#listen();
     const report = (reason: string, ended: 'done' | 'failed'): void => {

@@ -21,6 +21,7 @@ import type { Incoming, StreamHandler } from './incoming.js';
 import { isAnswer, MessageStream } from './message-stream.js';
 import { Peer } from './peer.js';
 import { PeerServer } from './peer-server.js';
+import type { PeerTls } from './peer-tls.js';
 import type { Probe } from './probe.js';
 import { probe } from './probe.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
@@ -35,6 +36,8 @@ export interface TransportOptions {
   readonly node: NodeId;
   /** `host:port` of this node's peer listener. */
   readonly bind: string;
+  /** Mutual TLS, for the listener and every dial; without it plain TCP. */
+  readonly tls?: PeerTls | undefined;
   /** Takes every event, in order. Never called from within `perform`. */
   readonly listener: (event: Event) => void;
   /** Answers a member that forms; before and after {@link Transport.activate}. A rejection's message goes to the asker. */
@@ -77,6 +80,8 @@ class GrpcTransport implements Transport {
   readonly #transfers = new Set<SnapshotSender>();
   readonly #probes = new Set<Probe>();
   readonly #asks = new Set<Ask>();
+  /** Why the last handshake for a question to each node failed, as logged already. */
+  readonly #handshakes = new Map<NodeId, string>();
   readonly #emit: (event: Event) => void;
   #self: Hello | undefined;
   #closing = false;
@@ -90,6 +95,7 @@ class GrpcTransport implements Transport {
     placeOf(options.bind);
     this.#server = new PeerServer({
       bind: options.bind,
+      tls: options.tls,
       admitted: (incoming, hello) => this.#admitted(incoming, hello),
       onForm: options.onForm,
       log: options.log,
@@ -102,10 +108,27 @@ class GrpcTransport implements Transport {
 
   async ask(peer: MemberAddress, request: FormRequest, timeoutMs: number): Promise<FormResponse> {
     if (this.#closing) throw new AskFailed(peer, 'closed', 'this node is stopping');
-    const question = ask(peer, request, timeoutMs);
+    const question = ask(peer, request, timeoutMs, this.#options.tls);
     this.#asks.add(question);
     try {
-      return await question.answer;
+      const answer = await question.answer;
+      this.#handshakes.delete(peer.node);
+      return answer;
+    } catch (error) {
+      // Forming says only for whom it waits; this is the one cause that waiting does not mend.
+      if (
+        error instanceof AskFailed &&
+        error.kind === 'handshake' &&
+        this.#handshakes.get(peer.node) !== error.detail
+      ) {
+        this.#handshakes.set(peer.node, error.detail);
+        this.#options.log('warn', 'no connection to a peer', {
+          peer: peer.node,
+          address: peer.peerAddress,
+          reason: error.detail,
+        });
+      }
+      throw error;
     } finally {
       this.#asks.delete(question);
     }
@@ -223,7 +246,8 @@ class GrpcTransport implements Transport {
     assert(self !== undefined, 'a node without a history dials others');
     const addresses = new Map(peers.map(({ node, peerAddress }) => [node, peerAddress]));
     for (const node of addresses.keys())
-      if (!this.#peers.has(node)) this.#peers.set(node, new Peer(self, node, this.#emit, this.#options.log));
+      if (!this.#peers.has(node))
+        this.#peers.set(node, new Peer(self, node, this.#emit, this.#options.log, this.#options.tls));
     for (const [node, peer] of this.#peers) {
       const address = addresses.get(node);
       if (address !== peer.address) this.#senders.get(node)?.fail('the node is listed there no more');
@@ -287,8 +311,8 @@ class GrpcTransport implements Transport {
       this.#report({ type: 'snapshotSent', to, index: 0, ok: false });
       return;
     }
-    const open = this.#options.openSnapshot;
-    const sender = new SnapshotSender({ to, address, self, term, request, open }, ({ type, index, reason }) => {
+    const { openSnapshot: open, tls } = this.#options;
+    const sender = new SnapshotSender({ to, address, tls, self, term, request, open }, ({ type, index, reason }) => {
       this.#transfers.delete(sender);
       if (type === 'aborted') return;
       this.#senders.delete(to.node);

@@ -18,6 +18,9 @@ const OWN_FLAGS: Readonly<Record<string, Action>> = {
   note: 'reset',
   incarnation: 'reset',
   endpoints: 'doctor',
+  'ca-file': 'doctor',
+  'cert-file': 'doctor',
+  'key-file': 'doctor',
 };
 
 const MAX_DOMAIN_BYTES = 255;

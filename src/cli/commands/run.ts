@@ -66,12 +66,12 @@ ${RUN_EXIT.notGranted} not granted; ${RUN_EXIT.lost} the lease was lost before t
 refused; ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} it was not found; ${EXIT.usage} wrong usage, nothing was run.`,
   async run(input, io) {
     const orders = read(input);
-    const { endpoints, timeoutMs: callTimeoutMs } = readEndpoints(input, io);
+    const { endpoints, timeoutMs: callTimeoutMs, tls } = readEndpoints(input, io);
     input.finish('run');
     // A reader of standard error that went away must not end this process, and leave the command without a keeper.
     process.stderr.on('error', () => undefined);
     const signals = new Signals();
-    const client = connect({ endpoints, callTimeoutMs, holder: orders.holder });
+    const client = connect({ endpoints, callTimeoutMs, tls, holder: orders.holder });
     try {
       const lease = await acquire(client, orders, signals);
       if (lease === undefined) return signals.exitCode();

@@ -1,16 +1,10 @@
 import { UnexpectedAnswerError } from '../../client/errors.js';
-import { withCluster } from '../endpoints.js';
+import { type Where, withCluster } from '../endpoints.js';
 import { EXIT, type Io } from '../io.js';
 import { type Cell, pairs, toned } from '../table.js';
 import { aboveCluster, type ComparedCluster, type Floor, floorsOf, greatestFloor, poisoned } from './floor.js';
 import type { FenceStore, Finding, StoredFence } from './store.js';
 import { dateOf, tokenText } from './views.js';
-
-/** Where the cluster to compare with is. */
-interface Where {
-  readonly endpoints: readonly string[];
-  readonly timeoutMs: number;
-}
 
 interface Report {
   readonly resource: string;

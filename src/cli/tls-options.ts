@@ -1,0 +1,35 @@
+/** The flags by which a command speaks TLS to a cluster; any of them turns it on. */
+import { resolve } from 'node:path';
+import { tlsFaults, type TlsOptions } from '../client/tls-files.js';
+import type { OptionSpec } from './command.js';
+import type { Input } from './input.js';
+import type { Io } from './io.js';
+
+const FILES = {
+  caFile: { flag: 'ca-file', variable: 'FENCEPOST_CA_FILE', about: 'use TLS, and trust nodes of these authorities' },
+  certFile: { flag: 'cert-file', variable: 'FENCEPOST_CERT_FILE', about: 'client certificate to show to the nodes' },
+  keyFile: { flag: 'key-file', variable: 'FENCEPOST_KEY_FILE', about: 'its private key' },
+} as const;
+
+/** For `--help`. */
+export const TLS_OPTIONS: readonly OptionSpec[] = Object.values(FILES).map(({ flag, variable, about }) => ({
+  flag,
+  value: 'FILE',
+  about: `${about} (default ${variable})`,
+}));
+
+/** Reads {@link TLS_OPTIONS} and checks their files; undefined when none is given. */
+export function readTls(input: Input, io: Io): TlsOptions | undefined {
+  const pathOf = (option: keyof TlsOptions): string | undefined => {
+    const path = input.text(FILES[option].flag) ?? io.environment[FILES[option].variable];
+    return path && resolve(io.folder, path);
+  };
+  const originOf = (option: keyof TlsOptions): string => {
+    const { flag, variable } = FILES[option];
+    return !input.has(flag) && io.environment[variable] !== undefined ? variable : `--${flag}`;
+  };
+  const tls = { caFile: pathOf('caFile'), certFile: pathOf('certFile'), keyFile: pathOf('keyFile') };
+  if (Object.values(tls).every((path) => path === undefined)) return undefined;
+  for (const fault of tlsFaults(tls, originOf)) input.fault(fault);
+  return tls;
+}

@@ -1,0 +1,122 @@
+/** Certificate, key and authorities of one port: whether they can be used, by the same rules at the start and at a reload. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createSecureContext } from 'node:tls';
+import type { SecureContext, SecureContextOptions } from 'node:tls';
+import { nodeUri } from '../../base/ids.js';
+import type { NodeId } from '../../base/ids.js';
+import { messageOf } from '../../transport/channel.js';
+import { nodesNamed } from '../../transport/peer-tls.js';
+
+/** A file as it was found. `name` is its setting and path, for messages. */
+export type Found = { readonly name: string } & ({ readonly text: string } | { readonly error: string });
+
+/** One of something for each file of a port; there is no `ca` where callers need no certificate. */
+export interface PortFiles<T> {
+  readonly cert: T;
+  readonly key: T;
+  readonly ca: T | undefined;
+}
+
+/** Files that fit together. */
+export interface Material {
+  /** For a listener, which makes its context by itself. */
+  readonly options: SecureContextOptions;
+  readonly context: SecureContext;
+  readonly own: X509Certificate;
+  readonly intermediates: readonly X509Certificate[];
+  readonly authorities: readonly X509Certificate[];
+}
+
+const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^-]*-----END \1-----/g;
+/** Extended key usages, RFC 5280 4.2.1.12. */
+const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
+
+/** The material of `files`, or all their faults. `member` is given for the peer port: whom the certificate must name. */
+export function checkMaterial(
+  files: PortFiles<Found>,
+  member: NodeId | undefined,
+): Material | { readonly faults: readonly string[] } {
+  const faults: string[] = [];
+  const [own, ...intermediates] = certificatesIn(files.cert, faults);
+  const key = keyIn(files.key, own, faults);
+  const authorities = files.ca === undefined ? [] : certificatesIn(files.ca, faults);
+  const rooted = authorities.some((each) => signs(each, each));
+  if (files.ca !== undefined && authorities.length > 0 && !rooted)
+    faults.push(`${files.ca.name} holds no root, a certificate that signs itself: add that of the authority`);
+  if (own === undefined) return { faults };
+  const chain = [own, ...intermediates];
+  const unfit = [...chain.flatMap(dateFaults), ...purposeFaults(own, member)];
+  if (member !== undefined && rooted && !leadsTo(own, [...chain, ...authorities], authorities))
+    unfit.push('is of no authority in peerCaFile: add its authority there first, on every member');
+  faults.push(...unfit.map((fault) => `${files.cert.name} ${fault}`));
+  if (faults.length > 0) return { faults };
+  const ca = authorities.map(String);
+  const options: SecureContextOptions = { cert: chain.map(String).join(''), key, ca, minVersion: 'TLSv1.2' };
+  try {
+    return { options, context: createSecureContext(options), own, intermediates, authorities };
+  } catch (error) {
+    return { faults: [`${files.cert.name} is refused by OpenSSL: ${messageOf(error)}`] };
+  }
+}
+
+function textIn(file: Found, faults: string[]): string | undefined {
+  if ('text' in file) return file.text;
+  faults.push(`${file.name} cannot be read: ${file.error}`);
+  return undefined;
+}
+
+/** All or none: OpenSSL would take a bundle up to its first damage, without a word. */
+function certificatesIn(file: Found, faults: string[]): X509Certificate[] {
+  const text = textIn(file, faults);
+  if (text === undefined) return [];
+  const blocks = [...text.matchAll(PEM_BLOCK)].filter(([, label]) => label === 'CERTIFICATE');
+  try {
+    if (/^-/m.test(text.replace(PEM_BLOCK, ''))) faults.push(`${file.name} is cut off within a certificate`);
+    else if (blocks.length === 0) faults.push(`${file.name} holds no certificate in PEM form`);
+    else return blocks.map(([block]) => new X509Certificate(block));
+  } catch (error) {
+    faults.push(`${file.name} holds a damaged certificate: ${messageOf(error)}`);
+  }
+  return [];
+}
+
+function keyIn(file: Found, own: X509Certificate | undefined, faults: string[]): string | undefined {
+  const text = textIn(file, faults);
+  if (text === undefined) return undefined;
+  try {
+    const key = createPrivateKey(text);
+    if (own?.checkPrivateKey(key) === false)
+      faults.push(`${file.name} is not the key of the certificate: replace the two together`);
+  } catch {
+    faults.push(`${file.name} holds no private key in PEM form without a passphrase`);
+  }
+  return text;
+}
+
+function dateFaults({ validFrom, validTo }: X509Certificate): string[] {
+  if (Date.now() > Date.parse(validTo)) return [`expired on ${validTo}: renew it`];
+  return Date.now() < Date.parse(validFrom) ? [`is not valid before ${validFrom}: compare the clocks`] : [];
+}
+
+function purposeFaults(own: X509Certificate, member: NodeId | undefined): string[] {
+  // Undefined, whatever its type says, for a certificate that is good for every use.
+  const usages = own.keyUsage as readonly string[] | undefined;
+  const needed = member === undefined ? (['serverAuth'] as const) : (['serverAuth', 'clientAuth'] as const);
+  const faults = needed
+    .filter((usage) => usages?.includes(USAGES[usage]) === false)
+    .map((usage) => `lacks the extended key usage ${usage}`);
+  if (member !== undefined && !nodesNamed(own.subjectAltName).includes(member))
+    faults.push(`is not that of node ${member}: it needs the subject alternative name URI:${nodeUri(member)}`);
+  return faults;
+}
+
+/** Whether signatures lead to a root among `trusted`. Finds an operator's slip early; who gets in, OpenSSL decides. */
+function leadsTo(from: X509Certificate, via: readonly X509Certificate[], trusted: readonly X509Certificate[]): boolean {
+  if (trusted.includes(from) && signs(from, from)) return true;
+  const rest = via.filter((each) => each !== from);
+  return rest.some((issuer) => signs(issuer, from) && leadsTo(issuer, rest, trusted));
+}
+
+function signs(issuer: X509Certificate, certificate: X509Certificate): boolean {
+  return certificate.issuer === issuer.subject && certificate.verify(issuer.publicKey);
+}

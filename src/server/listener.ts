@@ -1,0 +1,70 @@
+/** The client port. Listens by itself and hands the connections to gRPC, so that TLS can stand between the two. */
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
+import { ServerCredentials } from '@grpc/grpc-js';
+import type { Server } from '@grpc/grpc-js';
+import { parseAddress } from '../base/address.js';
+
+type Take = (socket: Socket) => void;
+
+/** See the head of the file. */
+export class Listener {
+  readonly #server: Server;
+  readonly #report: (error: unknown) => void;
+  readonly #listener = createServer({ noDelay: true });
+  readonly #sockets = new Set<Socket>();
+  #bound: Promise<unknown> | undefined;
+
+  /** `report` is told of connections that could not be accepted, for want of file descriptors say. */
+  constructor(server: Server, acceptor: ((secured: Take) => Take) | undefined, report: (error: unknown) => void) {
+    this.#server = server;
+    this.#report = report;
+    const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
+    const inject: Take = (socket) => {
+      // A handshake may end after the port was closed.
+      if (this.#listener.listening) injector.injectConnection(socket);
+      else socket.destroy();
+    };
+    const accept = acceptor?.(inject) ?? inject;
+    this.#listener.on('connection', (socket) => {
+      this.#sockets.add(socket);
+      socket.on('close', () => this.#sockets.delete(socket));
+      accept(socket);
+    });
+  }
+
+  /** Binds `host:port` and resolves with the port; rejects with the address in the message. */
+  async listen(address: string): Promise<number> {
+    try {
+      const place = parseAddress(address, 0);
+      if (place === undefined) throw new Error('it is not host:port');
+      this.#bound = once(this.#listener.listen(place), 'listening');
+      await this.#bound;
+    } catch (cause) {
+      const { code, message } = cause as NodeJS.ErrnoException;
+      const what =
+        code === 'EADDRINUSE'
+          ? 'is in use; stop the process that has it, or change clientAddress'
+          : `cannot be listened on: ${message}`;
+      throw new Error(`client listener: ${address} ${what}`, { cause });
+    }
+    this.#listener.on('error', this.#report);
+    // After listen() on TCP the address is an AddressInfo.
+    return (this.#listener.address() as AddressInfo).port;
+  }
+
+  /** Takes no new connection or call, then calls `draining`; ends what is still open after `graceMs`. */
+  async close(graceMs: number, draining: () => void): Promise<void> {
+    await Promise.allSettled([this.#bound]);
+    // Called when the last connection has closed; at once, with an error, when it never listened.
+    const closed = new Promise((resolve) => this.#listener.close(resolve));
+    this.#server.tryShutdown(() => undefined);
+    draining();
+    const force = setTimeout(() => {
+      for (const socket of this.#sockets) socket.destroy();
+    }, graceMs);
+    await closed;
+    clearTimeout(force);
+  }
+}

@@ -1,0 +1,214 @@
+/** Three real nodes with mutual TLS on both ports, by the files of `fencepost cert`. The tests share them, in this order. */
+import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { Call } from '../../src/base/api.js';
+import type { RequestId } from '../../src/base/ids.js';
+import { connect as connectCli } from '../../src/cli/connect.js';
+import type { Reply } from '../../src/client/channel.js';
+import { openGrpcChannel } from '../../src/client/grpc-channel.js';
+import { connect } from '../../src/client/index.js';
+import type { Client, ConnectOptions, TlsOptions } from '../../src/client/index.js';
+import { openPipelineChannel } from '../../src/client/pipeline-channel.js';
+import { securityOf } from '../../src/client/tls.js';
+import { run } from '../cli/kit.js';
+import { acquireOf } from '../replica/helpers.js';
+import { ProcessCluster, until } from './cluster.js';
+import type { ProcessNode } from './cluster.js';
+
+const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');
+const EVERYBODY = '--node n1=127.0.0.1 --node n2=127.0.0.1 --node n3=127.0.0.1 --client alice --client bob';
+
+let home: string;
+let cluster: ProcessCluster;
+
+/** Below `home`: `live` is what nodes and clients read, and begins as a copy of `old`; `new` has other authorities. */
+const filesOf = (name: string, set = 'live') => ({
+  caFile: join(home, 'live', name, 'ca.pem'),
+  certFile: join(home, set, name, 'client.pem'),
+  keyFile: join(home, set, name, 'client-key.pem'),
+});
+const endpoints = (): string[] => cluster.nodes.map(({ clientAddress }) => clientAddress);
+const flags = (): string =>
+  `--endpoints ${endpoints().join(',')} --ca-file live/bob/ca.pem --cert-file live/bob/client.pem --key-file live/bob/client-key.pem`;
+const cli = (line: string) => run(line, undefined, { folder: home, connect: connectCli });
+const logged = (node: ProcessNode, text: string | RegExp, from = 0) =>
+  until(
+    `${node.name} to log ${String(text)}`,
+    () => new RegExp(text).test(node.log.slice(from)),
+    undefined,
+    () => cluster.logs(),
+  );
+
+function clientOf(options: Partial<ConnectOptions>): Client {
+  const client = connect({ endpoints: endpoints(), ...options });
+  onTestFinished(() => client.close());
+  return client;
+}
+
+/** One call over a new connection. On a busy machine connecting may take too long; then nothing has left. */
+async function send(address: string, tls: TlsOptions | undefined, call: Call, open = openGrpcChannel): Promise<Reply> {
+  for (;;) {
+    const channel = open(address, securityOf(tls));
+    const reply = await new Promise<Reply>((done) => channel.send(call, 30_000, done));
+    channel.close();
+    if (reply.type !== 'silent' || !reply.why.startsWith('no connection within')) return reply;
+  }
+}
+
+/** Waits until all three name the same leader. */
+async function roles(): Promise<{ leader: ProcessNode; follower: ProcessNode }> {
+  let named: (string | undefined)[] = [];
+  const agree = async (): Promise<boolean> => {
+    const replies = await Promise.all(endpoints().map((each) => send(each, filesOf('bob'), { type: 'getStatus' })));
+    named = replies.map((reply) => (reply.type === 'answer' ? reply.header?.leader : undefined));
+    return named.every((name) => name !== undefined && name === named[0]);
+  };
+  await until('one leader for all', agree, undefined, () => cluster.logs());
+  const leader = cluster.nodes.find(({ name }) => name === named[0]);
+  const follower = cluster.nodes.find((node) => node !== leader);
+  if (leader === undefined || follower === undefined) throw new Error('no leader');
+  return { leader, follower };
+}
+
+beforeAll(async () => {
+  home = await mkdtemp(join(tmpdir(), 'fencepost-tls-'));
+  for (const set of ['old', 'new'])
+    expect(await cli(`cert --dir ${set} ${EVERYBODY}`)).toMatchObject({ code: 0, err: '' });
+  await cp(join(home, 'old'), join(home, 'live'), { recursive: true });
+  cluster = await ProcessCluster.create({ config: { auditGrants: true } });
+  for (const node of cluster.nodes) {
+    const file = (name: string): string => join(home, 'live', node.name, `${name}.pem`);
+    await cluster.configure(node, {
+      clientCertFile: file('server'),
+      clientKeyFile: file('server-key'),
+      clientCaFile: file('ca'),
+      peerCertFile: file('peer'),
+      peerKeyFile: file('peer-key'),
+      peerCaFile: file('peer-ca'),
+    });
+    cluster.start(node);
+  }
+  for (const node of cluster.nodes) await logged(node, '"serving"');
+}, 120_000);
+
+afterAll(async () => {
+  await cluster[Symbol.asyncDispose]();
+  await rm(home, { recursive: true, force: true });
+});
+
+describe('a cluster with mutual TLS', () => {
+  it.each(['pipelined', 'unary'] as const)('serves a %s client, and its watch', async (transport) => {
+    const client = clientOf({ tls: filesOf('alice'), transport });
+    const { token } = await client.acquire(transport, {});
+    for await (const { revision } of client.observe(transport)) {
+      expect(revision).toBeGreaterThanOrEqual(token);
+      break;
+    }
+    const line = new RegExp(`"domain":"${transport}".*"principal":"CN=alice"`);
+    await until('the audit line', () => cluster.nodes.some(({ log }) => line.test(log)));
+  });
+
+  it('serves the command line, without a warning', async () => {
+    expect(await cli(`acquire by-hand ${flags()}`)).toMatchObject({ code: 0 });
+    const words = [MAIN, ...`run job ${flags()} -- echo done`.split(' ')];
+    const ran = await new Promise((done) =>
+      execFile(process.execPath, words, { cwd: home }, (...all) => {
+        done(all);
+      }),
+    );
+    expect(ran).toEqual([null, 'done\n', expect.not.stringContaining('Warning')]);
+  });
+
+  it.each([
+    ['leader', 'calls', openGrpcChannel],
+    ['leader', 'pipeline', openPipelineChannel],
+    ['follower', 'calls', openGrpcChannel],
+    ['follower', 'pipeline', openPipelineChannel],
+  ] as const)('keeps lease and request id for their subject: at the %s, by %s', async (role, way, open) => {
+    const { clientAddress } = (await roles())[role];
+    const as = (name: string, call: Call) => send(clientAddress, filesOf(name), call, open);
+    const acquire = acquireOf(`${role}/${way}`, { requestId: randomUUID() as RequestId, ttlMs: 600_000 });
+    const reply = await as('alice', acquire);
+    if (reply.type !== 'answer' || reply.answer.type !== 'acquire' || reply.answer.outcome.type !== 'granted')
+      throw new Error(JSON.stringify(reply));
+    const { domain, requestId } = acquire;
+    const lease = { domain, token: reply.answer.outcome.lease.token };
+    const renew: Call = { type: 'renew', leases: [lease] };
+    const release: Call = { type: 'release', lease };
+    for (const call of [acquire, release, { type: 'withdraw', domain, requestId } as const])
+      expect(await as('bob', call), call.type).toMatchObject({ failure: { reason: 'REQUEST_ID_REUSED' } });
+    expect(await as('bob', renew)).toMatchObject({ answer: { results: [{ ended: { reason: 'never_granted' } }] } });
+    expect(await as('alice', renew)).toMatchObject({ answer: { results: [{ type: 'live' }] } });
+    expect(await as('alice', release)).toMatchObject({ answer: { released: true } });
+  });
+
+  it.each([
+    ['no TLS', () => undefined, 'a node that demands TLS', 'speaks no TLS'],
+    [
+      'no certificate',
+      () => ({ caFile: filesOf('bob').caFile }),
+      /demands (a client certificate|TLS)/,
+      'showed no certificate',
+    ],
+    ['a foreign certificate', () => filesOf('bob', 'new'), 'refuses this certificate', 'of no authority'],
+  ])('refuses a client with %s, and both ends say why', async (_, tls, why, line) => {
+    const { follower } = await roles();
+    const reply = await send(follower.clientAddress, tls(), { type: 'getStatus' });
+    expect(reply).toEqual({ type: 'silent', reached: false, why: expect.stringMatching(why) as string });
+    await logged(follower, `"port":"client","remote":"127.0.0.1","reason":"[^"]*${line}`);
+  });
+
+  it('changes its authorities and every certificate under a holder, who keeps its lease', async () => {
+    const client = clientOf({ tls: filesOf('alice') });
+    const lease = await client.acquire('rotation', { ttlMs: 60_000 });
+    const put = async (name: string, files: readonly string[], sets: readonly string[]): Promise<void> => {
+      for (const file of files) {
+        const texts = await Promise.all(sets.map((set) => readFile(join(home, set, name, `${file}.pem`), 'utf8')));
+        await writeFile(join(home, 'live', name, `${file}.pem`), texts.join(''));
+      }
+    };
+    const step = async (ofNodes: readonly string[], ofClients: readonly string[], sets: readonly string[]) => {
+      for (const name of ['alice', 'bob']) await put(name, ofClients, sets);
+      await Promise.all(
+        cluster.nodes.map(async (node) => {
+          const from = node.log.length;
+          await put(node.name, ofNodes, sets);
+          for (const port of ['client', 'peer']) await logged(node, `"port":"${port}".*certificates reloaded`, from);
+        }),
+      );
+      return await roles();
+    };
+    await step(['ca', 'peer-ca'], ['ca'], ['old', 'new']);
+    await step(['server', 'server-key', 'peer', 'peer-key'], ['client', 'client-key'], ['new']);
+    const { leader, follower } = await step(['ca', 'peer-ca'], ['ca'], ['new']);
+    expect(await send(follower.clientAddress, filesOf('bob', 'old'), { type: 'getStatus' })).toMatchObject({
+      type: 'silent',
+    });
+
+    // New connections: the holder's, and those of a member that has only ever seen the new files.
+    cluster.signal(leader, 'SIGTERM');
+    expect(await leader.exited).toBe(0);
+    cluster.start(leader);
+    await logged(leader, '"serving"');
+    expect(await client.verify(lease.domain, lease.token)).toMatchObject({ current: true });
+    expect(lease.isHeld()).toBe(true);
+    await lease.release();
+  });
+
+  it('does not start a node with bad files, and lets a member with a new disk in', async () => {
+    const { follower: node } = await roles();
+    await cluster.kill(node);
+    cluster.start(node, '--client-key-file', join(home, 'none.pem'), '--peer-cert-file', filesOf('bob').certFile);
+    expect(await node.exited).toBe(2);
+    await logged(node, /5 faults.*clientKeyFile .*none.pem\) cannot be read.*is not that of node/s);
+    await cluster.wipe(node);
+    cluster.start(node);
+    await logged(node, 'fencepost member replace');
+    expect(await cli(`member replace ${node.name} ${flags()}`)).toMatchObject({ code: 0 });
+    await logged(node, '"serving"');
+  });
+});
