@@ -1,0 +1,30 @@
+# The image `fencepost`. `npm run image` builds it; by hand, in the root of the repository:
+#
+#     npm run build && docker build --file cluster/Dockerfile --tag fencepost .
+#
+# The base needs `node` (20.19 or newer) on its PATH and nothing else: no step uses a shell, npm or the network.
+ARG BASE_IMAGE=node:22-slim
+
+FROM ${BASE_IMAGE} AS assembly
+COPY . /source
+RUN ["node", "/source/scripts/image/assemble.js", "/assembled"]
+
+FROM ${BASE_IMAGE}
+LABEL org.opencontainers.image.title="Fencepost" org.opencontainers.image.licenses="Apache-2.0"
+COPY --from=assembly /assembled/program /opt/fencepost
+COPY --from=assembly /assembled/bin /usr/local/bin
+# A new volume takes its owner from this directory.
+COPY --from=assembly --chown=65532:65532 /assembled/data /var/lib/fencepost
+
+# Others can connect to these addresses, so a node starts only with certificates or with FENCEPOST_INSECURE=true.
+ENV FENCEPOST_DATA_DIR=/var/lib/fencepost \
+    FENCEPOST_CLIENT_ADDRESS=0.0.0.0:7101 \
+    FENCEPOST_PEER_ADDRESS=0.0.0.0:7201 \
+    FENCEPOST_HTTP_ADDRESS=0.0.0.0:7301
+USER 65532:65532
+VOLUME /var/lib/fencepost
+EXPOSE 7101 7201 7301
+# Not /readyz: whoever restarts unhealthy containers must not restart the survivors of a lost majority.
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["fencepost-probe", "/livez"]
+ENTRYPOINT ["fencepost"]
+CMD ["start"]

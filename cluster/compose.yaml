@@ -1,0 +1,68 @@
+# Three nodes on one machine, without TLS, published on its loopback only. See "Containers" in README.md.
+#
+#     npm run image
+#     docker compose -f cluster/compose.yaml up -d
+
+x-settings: &settings
+  FENCEPOST_CLUSTER: compose
+  FENCEPOST_MEMBERS: n1=n1:7201,n2=n2:7201,n3=n3:7201
+  # Does nothing once the cluster exists.
+  FENCEPOST_FORM: 'true'
+  FENCEPOST_INSECURE: 'true'
+  # For commands in a container: docker compose exec n1 fencepost status
+  FENCEPOST_ENDPOINTS: n1:7101,n2:7101,n3:7101
+
+x-node: &node
+  image: ${FENCEPOST_IMAGE:-fencepost}
+  restart: unless-stopped
+  # Time to hand leadership over and to answer what was taken.
+  stop_grace_period: 30s
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ['no-new-privileges:true']
+  logging:
+    driver: json-file
+    options: { max-size: 10m, max-file: '5' }
+  # Compose restarts nothing for its health, so here healthy can mean "serves", for `depends_on` and `up --wait`.
+  healthcheck:
+    test: [CMD, fencepost-probe, /readyz]
+    interval: 3s
+    timeout: 5s
+    start_period: 60s
+
+services:
+  n1:
+    <<: *node
+    environment:
+      <<: *settings
+      FENCEPOST_NODE_ID: n1
+    ports:
+      - 127.0.0.1:${N1_CLIENT_PORT:-7101}:7101
+      - 127.0.0.1:${N1_HTTP_PORT:-7301}:7301
+    volumes:
+      - n1:/var/lib/fencepost
+  n2:
+    <<: *node
+    environment:
+      <<: *settings
+      FENCEPOST_NODE_ID: n2
+    ports:
+      - 127.0.0.1:${N2_CLIENT_PORT:-7102}:7101
+      - 127.0.0.1:${N2_HTTP_PORT:-7302}:7301
+    volumes:
+      - n2:/var/lib/fencepost
+  n3:
+    <<: *node
+    environment:
+      <<: *settings
+      FENCEPOST_NODE_ID: n3
+    ports:
+      - 127.0.0.1:${N3_CLIENT_PORT:-7103}:7101
+      - 127.0.0.1:${N3_HTTP_PORT:-7303}:7301
+    volumes:
+      - n3:/var/lib/fencepost
+
+volumes:
+  n1:
+  n2:
+  n3:

@@ -1,0 +1,32 @@
+/** A base image that needs no registry: the Node that runs this file and its shared libraries, on `scratch`. Linux only. */
+import { chmodSync, cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+/** A glibc before 2.34 loads these at the first look-up of a name. */
+const RESOLVERS = ['libnss_files.so.2', 'libnss_dns.so.2', 'libresolv.so.2'];
+
+/**
+ * Writes its build context.
+ * @param {string} context an empty folder
+ */
+export async function writeBaseContext(context) {
+  const files = join(context, 'files');
+  cpSync(process.execPath, join(files, 'usr/local/bin/node'));
+  chmodSync(join(files, 'usr/local/bin/node'), 0o755);
+  for (const library of await sharedLibraries()) cpSync(library, join(files, library), { dereference: true });
+  mkdirSync(join(files, 'etc'));
+  writeFileSync(join(files, 'etc/nsswitch.conf'), 'hosts: files dns\n');
+  writeFileSync(join(context, 'Dockerfile'), 'FROM scratch\nCOPY files /\n');
+}
+
+/**
+ * What the dynamic linker has loaded for Node and LevelDB, itself included.
+ * @returns {Promise<string[]>} paths
+ */
+async function sharedLibraries() {
+  await import('classic-level');
+  const { sharedObjects } = /** @type {{ sharedObjects: string[] }} */ (process.report.getReport());
+  const loaded = sharedObjects.filter((path) => path.startsWith('/') && !path.endsWith('.node'));
+  const resolvers = loaded.flatMap((path) => RESOLVERS.map((name) => join(dirname(path), name)));
+  return [...new Set([...loaded, ...resolvers.filter((path) => existsSync(path))])];
+}
