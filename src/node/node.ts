@@ -6,31 +6,14 @@ import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { AssertionFailed } from '../base/assert.js';
 import type { BootId, DirectoryId, Incarnation } from '../base/ids.js';
-import {
-  CUT_BYTES,
-  CUT_MS,
-  LOG_KEEP_BYTES,
-  LOG_KEEP_TRANSFER_BYTES,
-  MAX_APPEND_BYTES,
-  MAX_HELD_CALLS,
-  MAX_INFLIGHT_APPENDS,
-  MAX_INFLIGHT_BYTES,
-  MAX_TTL_MS,
-  MAX_UNAPPLIED_ENTRIES,
-  MAX_UNCOMMITTED_BYTES,
-  STATE_LIMITS,
-  TIMED_PER_TICK,
-  WAITER_GRACE_MS,
-  WATCH_LIMITS,
-} from '../base/limits.js';
+import { MAX_TTL_MS } from '../base/limits.js';
 import { findRequest } from '../lease/lookup.js';
-import type { StateLimits } from '../lease/types.js';
 import { createForming, FORMAT } from '../replica/forming.js';
 import { limitsAlarm } from '../replica/limits.js';
 import type { Store } from '../replica/ports.js';
 import { createReplica } from '../replica/replica.js';
 import type { Replica } from '../replica/replica.js';
-import type { Event, Genesis, Hello, ListedMember, ReplicaOptions } from '../replica/types.js';
+import type { Event, Genesis, Hello, ListedMember } from '../replica/types.js';
 import { CallTable } from '../server/call-table.js';
 import { createClientServer } from '../server/client-server.js';
 import type { ClientServer } from '../server/client-server.js';
@@ -46,6 +29,7 @@ import type { Log } from './log.js';
 import { Monitor } from './monitor.js';
 import { systemPorts } from './ports.js';
 import type { NodePorts } from './ports.js';
+import { addressesOf, limitsOf, replicaOptions } from './replica-options.js';
 import { startTicker } from './ticker.js';
 import { loadTls } from './tls/node-tls.js';
 import { UsageFaults } from './usage-faults.js';
@@ -135,7 +119,6 @@ export class Node {
       tls.client,
     );
     this.#monitor = new Monitor(config.httpAddress, log, () => ({
-      context: this.#replica?.context,
       waitingFor: this.#waitingFor,
       stopping: this.#stopping,
     }));
@@ -266,7 +249,13 @@ export class Node {
     this.#waitingFor = [];
     const otherLimits = limitsAlarm(limitsOf(this.#config), store.loaded.summary.limits);
     if (otherLimits !== undefined) this.#log.warn(otherLimits);
-    const replica = createReplica(this.#replicaOptions(directory), entryCodec, store.loaded);
+    const replica = createReplica(
+      replicaOptions(this.#config, directory),
+      entryCodec,
+      store.loaded,
+      this.#monitor.meter,
+    );
+    this.#monitor.runs(replica.context);
     const executor = createExecutor(replica, {
       store,
       peers: this.#transport,
@@ -376,37 +365,6 @@ export class Node {
       this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(textOf(error)) });
     });
   }
-
-  #replicaOptions(directory: DirectoryId): ReplicaOptions {
-    const { nodeId: node, heartbeatMs, electionMinMs, electionMaxMs, tickMs, diskFloorBytes } = this.#config;
-    const { auditGrants, auditReleases } = this.#config;
-    return {
-      self: { node, directory },
-      addresses: addressesOf(this.#config),
-      heartbeatMs,
-      electionMinMs,
-      electionMaxMs,
-      tickMs,
-      diskFloorBytes,
-      maxAppendBytes: MAX_APPEND_BYTES,
-      maxInflightAppends: MAX_INFLIGHT_APPENDS,
-      maxInflightBytes: MAX_INFLIGHT_BYTES,
-      maxUncommittedBytes: MAX_UNCOMMITTED_BYTES,
-      maxUnappliedEntries: MAX_UNAPPLIED_ENTRIES,
-      timedPerTick: TIMED_PER_TICK,
-      cutBytes: CUT_BYTES,
-      cutMs: CUT_MS,
-      logKeepBytes: LOG_KEEP_BYTES,
-      logKeepTransferBytes: LOG_KEEP_TRANSFER_BYTES,
-      maxHeldCalls: MAX_HELD_CALLS,
-      waiterGraceMs: WAITER_GRACE_MS,
-      limits: limitsOf(this.#config),
-      auditGrants,
-      auditReleases,
-      watch: WATCH_LIMITS,
-      seed: randomBytes(4).readUInt32LE(),
-    };
-  }
 }
 
 function namesOf(nodes: readonly string[]): string {
@@ -415,15 +373,6 @@ function namesOf(nodes: readonly string[]): string {
 
 function hexId(): string {
   return randomBytes(16).toString('hex');
-}
-
-function addressesOf({ members }: NodeConfig): ReplicaOptions['addresses'] {
-  return members.map(({ nodeId, peerAddress }) => ({ node: nodeId, peerAddress }));
-}
-
-/** The limits with which a new history of this configuration begins. */
-function limitsOf({ queueLimit, leasesPerPrincipal, waitersPerPrincipal, prefixQuotas }: NodeConfig): StateLimits {
-  return { ...STATE_LIMITS, queue: queueLimit, leasesPerPrincipal, waitersPerPrincipal, prefixes: prefixQuotas };
 }
 
 function textOf(error: unknown): string {

@@ -7,7 +7,7 @@ import type { Applied } from '../lease/types.js';
 import { entriesBetween, step } from '../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../raft/types.js';
 import { audit } from './audit.js';
-import { leaderTtl, startTiming, stopTiming } from './clock.js';
+import { deadlineOf, leaderTtl, startTiming, stopTiming } from './clock.js';
 import { entryApplied, resetCuts } from './cuts.js';
 import { settleCoolDowns } from './cooling.js';
 import { becomeReady } from './leading.js';
@@ -89,6 +89,7 @@ function settle(
   pending: PendingEntry | undefined,
   index: number,
 ): void {
+  if (pending !== undefined) measure(context, leadership, applied, pending);
   countFreeing(leadership, pending?.frees ?? [], -1);
   const released = applied.ended.flatMap(({ lease }) => stopTiming(leadership.clock, lease.domain, lease.token));
   // A waiter's time begins when it is granted; its call may have come long before.
@@ -106,6 +107,16 @@ function settle(
     watchSeen(context, pending);
   }
   for (const resume of released) resume();
+}
+
+/** Only who appended an entry counts it, so that none is counted twice in a cluster; before the clock forgets the ended. */
+function measure({ meter, time }: Context, { clock }: Leadership, applied: Applied, pending: PendingEntry): void {
+  if (meter === undefined) return;
+  meter.committed(time.nowMs - pending.at, applied);
+  for (const { lease, reason } of applied.ended) {
+    const deadline = reason === 'expired' ? deadlineOf(clock, lease) : undefined;
+    if (deadline !== undefined) meter.expired(time.nowMs - deadline);
+  }
 }
 
 /** A client that has seen more than this leader ever applied: history was lost, or it speaks of another one (S7). */

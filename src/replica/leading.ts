@@ -155,6 +155,11 @@ function proposeCheckpoints(context: Context, leadership: Leadership, due: reado
   }
 }
 
+/** Microseconds by which the wall clock is ahead of the last revision; negative when it is behind. */
+export function revisionHeadroomUs({ genesis, raft, time }: Readonly<Context>): number {
+  return time.unixMs * 1_000 - revisionAt(genesis.history, lastIndex(raft));
+}
+
 /**
  * Warns when a history formed again now might begin below the next revision (F2). A young history is close to the clock
  * by nature: what counts is that it used up more than half of the time since its base, or that its base is ahead.
@@ -162,7 +167,7 @@ function proposeCheckpoints(context: Context, leadership: Leadership, due: reado
 function watchHeadroom(context: Context): void {
   const { history } = context.genesis;
   const nowUs = context.time.unixMs * 1_000;
-  const headroomUs = nowUs - revisionAt(history, lastIndex(context.raft));
+  const headroomUs = revisionHeadroomUs(context);
   if (headroomUs >= MIN_REVISION_HEADROOM_US || headroomUs >= (nowUs - history.base) / 2) {
     context.alarms.delete('headroom');
     return;

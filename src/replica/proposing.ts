@@ -24,7 +24,9 @@ export function tryPropose(context: Context, leadership: Leadership, command: Co
   if (effect.type === 'proposed') {
     served.proposed = true;
     const frees = freedBy(command);
-    leadership.pending.set(effect.index, { term: effect.term, command, served, resume: undefined, frees });
+    const at = context.time.nowMs;
+    leadership.pending.set(effect.index, { term: effect.term, command, at, served, resume: undefined, frees });
+    context.meter?.proposed();
     countFreeing(leadership, frees, 1);
   }
   return effect;
@@ -83,8 +85,9 @@ export function proposeInternal(
   const payload = context.codec.encode(command);
   const [effect] = step(context.raft, { type: 'propose', payload, onlyInTerm: leadership.term, exempt });
   if (effect?.type !== 'proposed') return undefined;
-  const entry: PendingEntry = { term: effect.term, command, served: undefined, resume, frees };
+  const entry: PendingEntry = { term: effect.term, command, at: context.time.nowMs, served: undefined, resume, frees };
   leadership.pending.set(effect.index, entry);
+  context.meter?.proposed();
   countFreeing(leadership, frees, 1);
   return effect.index;
 }

@@ -16,6 +16,7 @@ import { createDueList } from './due.js';
 import { followRole, leaderTick } from './leading.js';
 import { listedMembers, showMembers } from './listed.js';
 import { advanceMemberWork, takeIdentified } from './members.js';
+import type { Meter } from './meter.js';
 import { heardFrom, probeAgain, probed, streamEnded, takeHello } from './peers.js';
 import type { EntryCodec } from './ports.js';
 import { proposeVoids, roundConfirmed } from './renewal.js';
@@ -28,7 +29,7 @@ import type { Context, Served } from './state.js';
 import { scanTransfers, transferAborted, transferBeforeStop } from './transfer.js';
 import type { Effect, Event, Loaded, ReplicaOptions, Time } from './types.js';
 import { deliverChanges } from './watch-delivery.js';
-import { createWatchdog, watchDisk, watchLoop, writeBegun, writeEnded } from './watchdog.js';
+import { createWatchdog, watchDisk, watchLoop, writeAge, writeBegun, writeEnded } from './watchdog.js';
 import { createWatching } from './watchers.js';
 import { endWatchers, openWatch, scanWatchers, stoppingWatch, watchClosed, watchReady } from './watching.js';
 
@@ -48,9 +49,9 @@ export interface Replica {
   readonly context: Readonly<Context>;
 }
 
-/** A member with the state that its disk held. */
-export function createReplica(options: ReplicaOptions, codec: EntryCodec, loaded: Loaded): Replica {
-  const context = createContext(options, codec, loaded);
+/** A member with the state that its disk held. `meter` is told what it does. */
+export function createReplica(options: ReplicaOptions, codec: EntryCodec, loaded: Loaded, meter?: Meter): Replica {
+  const context = createContext(options, codec, loaded, meter);
   return {
     context,
     step(time, events) {
@@ -68,7 +69,7 @@ export function createReplica(options: ReplicaOptions, codec: EntryCodec, loaded
   };
 }
 
-function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loaded): Context {
+function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loaded, meter: Meter | undefined): Context {
   const { genesis, snapshot, anchor, entries, hard } = loaded;
   const last = entries.at(-1)?.index ?? anchor.index;
   assert(
@@ -84,6 +85,7 @@ function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loade
   const context: Context = {
     options,
     codec,
+    meter,
     genesis,
     raft,
     lease: createState(loaded.summary, genesis.history, revisionAt(genesis.history, snapshot.index), loaded.records),
@@ -190,6 +192,7 @@ function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
       handle(context, takeHello(context, event.node, event.directory, event.boot));
       return;
     case 'written':
+      context.meter?.written(writeAge(context, `log ${event.seq}`));
       writeEnded(context, `log ${event.seq}`);
       handle(context, step(context.raft, { type: 'written', seq: event.seq }));
       return;
@@ -281,6 +284,7 @@ function handleOne(context: Context, effect: RaftEffect): void {
       applyUpTo(context, effect.index);
       return;
     case 'confirmed':
+      context.meter?.confirmed();
       if (context.leadership !== undefined) roundConfirmed(context.leadership, effect.round);
       return;
     case 'roleChanged':

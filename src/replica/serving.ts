@@ -195,6 +195,7 @@ function rejected(context: Context, leadership: Leadership, served: Served, effe
   assert(effect.type === 'rejected', () => `a proposal was answered by ${effect.type}`);
   switch (effect.reason) {
     case 'uncommittedLimit': {
+      context.meter?.refused();
       const most = context.options.maxUncommittedBytes;
       const limit =
         served.call.type === 'acquire'
@@ -204,6 +205,7 @@ function rejected(context: Context, leadership: Leadership, served: Served, effe
       return;
     }
     case 'unappliedLimit':
+      context.meter?.refused();
       refuse(
         context,
         served,

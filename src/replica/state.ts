@@ -14,6 +14,7 @@ import type { Raft } from '../raft/raft.js';
 import type { Configuration, Member, SnapshotMeta } from '../raft/types.js';
 import type { ExpiryClock, Timed } from './clock.js';
 import type { Due, DueList } from './due.js';
+import type { Meter } from './meter.js';
 import type { EntryCodec } from './ports.js';
 import type {
   CallId,
@@ -81,6 +82,8 @@ export interface RoundWaiter {
 export interface PendingEntry {
   readonly term: number;
   readonly command: Command;
+  /** When it was appended. */
+  readonly at: number;
   /** The call that it answers. */
   readonly served: Served | undefined;
   /** Run after it is applied; for internal commands. */
@@ -225,6 +228,7 @@ export interface PeerView {
 export interface Context {
   readonly options: ReplicaOptions;
   readonly codec: EntryCodec;
+  readonly meter: Meter | undefined;
   readonly genesis: Genesis;
   readonly raft: Raft;
   /** Replaced as a whole when a snapshot is installed. */

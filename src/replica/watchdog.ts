@@ -17,6 +17,11 @@ export function writeBegun(context: Context, name: string): void {
   context.watchdog.writes.set(name, context.time.nowMs);
 }
 
+/** For how many milliseconds a write has been under way. */
+export function writeAge({ watchdog, time }: Context, name: string): number {
+  return time.nowMs - (watchdog.writes.get(name) ?? time.nowMs);
+}
+
 /** A write is durable. */
 export function writeEnded(context: Context, name: string): void {
   context.watchdog.writes.delete(name);

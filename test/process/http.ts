@@ -3,7 +3,7 @@ import { until } from './cluster.js';
 import type { ProcessNode } from './cluster.js';
 
 /** Status and body of a page, as `503 quorum: …`; the error when nobody answers. */
-export async function probe({ httpAddress }: ProcessNode, path: string): Promise<string> {
+export async function probe({ httpAddress }: Pick<ProcessNode, 'httpAddress'>, path: string): Promise<string> {
   try {
     const response = await fetch(`http://${httpAddress}${path}`, { headers: { connection: 'close' } });
     return `${response.status} ${await response.text()}`.trim();

@@ -2,6 +2,7 @@ import type { BootId, NodeId } from '../../src/base/ids.js';
 import type { StateLimits } from '../../src/lease/types.js';
 import type { Executor } from '../../src/node/executor.js';
 import type { Member } from '../../src/raft/types.js';
+import type { Meter } from '../../src/replica/meter.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { CallResult, Event, ReplicaOptions } from '../../src/replica/types.js';
 import type { MemoryDisk, MemoryStore } from '../../src/testing/memory-store.js';
@@ -32,6 +33,8 @@ export interface ClusterSettings {
   readonly limits?: Partial<StateLimits>;
   /** Writes are reported before they are synced: a crash loses what was acknowledged. Only for the deliberate break. */
   readonly sync?: boolean;
+  /** Asked at each start of a node. */
+  readonly meter?: (name: string) => Meter;
 }
 
 /** A client's call and what became of it. */

@@ -129,6 +129,7 @@ export class MemoryCluster {
       { ...defaultOptions(node.member, this.genesis), ...this.#settings.options, seed: nextUint32(this.#random) },
       entryCodec,
       store.loaded,
+      this.#settings.meter?.(name),
     );
     const boot = hex(this.#random) as BootId;
     const executor = createExecutor(replica, {

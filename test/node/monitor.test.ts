@@ -1,0 +1,97 @@
+/** The HTTP port on a real socket, showing a replica that runs in virtual time. */
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { NodeId } from '../../src/base/ids.js';
+import { createHttpServer } from '../../src/node/http-server.js';
+import { createLog } from '../../src/node/log.js';
+import { Monitor } from '../../src/node/monitor.js';
+import { freePorts } from '../process/cluster.js';
+import { probe } from '../process/http.js';
+import { acquireOf } from '../replica/helpers.js';
+import { scene } from '../replica/queue-kit.js';
+import type { MemoryCluster } from '../support/memory-cluster.js';
+import { samplesOf } from '../support/samples.js';
+
+const freeAddress = async () => `127.0.0.1:${(await freePorts(1)).join()}`;
+
+/** Gives a node of `cluster` an HTTP port; returns what gets a page of it. */
+async function monitored(cluster: MemoryCluster, name: string) {
+  const httpAddress = await freeAddress();
+  const monitor = new Monitor(httpAddress, createLog('error', {}), () => ({ waitingFor: [], stopping: false }));
+  monitor.runs(cluster.replica(name).context);
+  const dispatchTo = cluster.dispatchTo.bind(cluster);
+  cluster.dispatchTo = (node, event) => {
+    if (node.member.node === name) monitor.heard(event);
+    dispatchTo(node, event);
+  };
+  await monitor.listen();
+  onTestFinished(() => monitor.close());
+  return (path: string) => probe({ httpAddress }, path);
+}
+
+describe('/readyz', () => {
+  it('says 503 while a follower that knows its leader is far behind, and 200 once it has caught up', async () => {
+    const { cluster, leader, followers } = await scene({ options: { maxAppendBytes: 1_000 } });
+    const page = await monitored(cluster, followers[0]);
+    const { context } = cluster.replica(followers[0]);
+    await cluster.run(100);
+    cluster.cut(leader, followers[0]);
+    for (let at = 0; at < 1_500; at++) cluster.call(leader, acquireOf(`d/${at}`, { ttlMs: 60_000 }));
+    await cluster.run(2_000);
+    expect(await page('/readyz')).toMatch(/^503 quorum: /);
+    cluster.heal();
+    await cluster.until('the first entries', () => context.lease.leases.size > 0);
+    const lag = 1_500 - context.lease.leases.size;
+    expect(await page('/readyz')).toBe(
+      `503 applied: ${lag} committed entries are not applied here yet, more than 1000`,
+    );
+    expect(samplesOf(await page('/metrics'))).toMatchObject({ apply_lag_entries: lag });
+    await cluster.run(2_000);
+    expect(await page('/readyz')).toBe('200 ok');
+    expect(samplesOf(await page('/metrics'))).toMatchObject({ apply_lag_entries: 0 });
+  });
+
+  it('says 503 at a new leader until it has applied an entry of its term', async () => {
+    const { cluster, leader, followers } = await scene();
+    const page = await monitored(cluster, followers[0]);
+    cluster.call(leader, { type: 'transferLeadership', to: followers[0] as NodeId });
+    await cluster.until('its election', () => cluster.replica(followers[0]).context.leadership !== undefined);
+    expect(await page('/readyz')).toMatch(/^503 applied: no entry of the leader's term/);
+    await cluster.untilLeader();
+    expect(await page('/readyz')).toBe('200 ok');
+  });
+
+  it('names a disk that stalls, which /livez does not mind', async () => {
+    const { cluster, leader } = await scene();
+    const page = await monitored(cluster, leader);
+    cluster.diskMs = [5_000, 5_000];
+    cluster.call(leader, acquireOf('d'));
+    await cluster.run(2_000);
+    expect(await page('/readyz')).toMatch(/^503 .*disk: /s);
+    expect(await page('/livez')).toBe('200 ok');
+  });
+
+  it('says of a node that the cluster does not list that it is no member', async () => {
+    const { cluster } = await scene();
+    cluster.join('n4');
+    const page = await monitored(cluster, 'n4');
+    expect(await page('/readyz')).toMatch(/^503 .*member: /s);
+  });
+});
+
+it('the HTTP port refuses other paths and methods, and outlives a page that fails', async () => {
+  const httpAddress = await freeAddress();
+  const reported: unknown[] = [];
+  const pages = new Map([
+    ['/good', () => Promise.resolve({ status: 200, body: 'ok' })],
+    ['/bad', () => Promise.reject(new Error('broken'))],
+  ]);
+  const server = createHttpServer(httpAddress, pages, (error) => reported.push(error));
+  await server.listen();
+  onTestFinished(() => server.close());
+  expect(await probe({ httpAddress }, '/bad')).toMatch(/^500 /);
+  expect(reported).toEqual([new Error('broken')]);
+  expect(await probe({ httpAddress }, '/%')).toBe('404 not found; there are /good, /bad');
+  expect(await probe({ httpAddress }, '/good?verbose')).toBe('200 ok');
+  expect((await fetch(`http://${httpAddress}/good`, { method: 'POST' })).status).toBe(405);
+  expect((await fetch(`http://${httpAddress}/good`, { method: 'HEAD' })).status).toBe(200);
+});

@@ -1,0 +1,5 @@
+/** The samples of a text in Prometheus's format, by name with labels and without `fencepost_`: `role{role="leader"}`. */
+export function samplesOf(text: string): Record<string, number> {
+  const lines = [...text.matchAll(/^fencepost_(.+) (\S+)$/gm)];
+  return Object.fromEntries(lines.map(([, name = '', value]) => [name, Number(value)]));
+}
