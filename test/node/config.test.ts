@@ -248,6 +248,24 @@ describe('faults', () => {
     ['two listeners', { clientAddress: '127.0.0.1:7201' }, ['clientAddress and peerAddress are both']],
     ['a reachable peer listener', { peerAddress: '10.0.0.1:7201' }, ['peerAddress (10.0.0.1:7201) can be reached']],
     ['a reachable client listener', { clientAddress: '[::]:7101' }, ['clientAddress ([::]:7101) can be reached']],
+    ['a certificate without its key', { clientCertFile: 'c' }, ['clientCertFile needs clientKeyFile']],
+    ['a part of the peer files', { peerKeyFile: 'k' }, ['peerKeyFile needs peerCertFile and peerCaFile']],
+    [
+      'authenticated clients beside an open peer port, even if insecure',
+      { clientCaFile: 'a', insecure: true },
+      ['needs clientCertFile and clientKeyFile', 'can act as any client'],
+    ],
+    [
+      'TLS on one of two reachable listeners',
+      { clientAddress: '[::]:7101', peerAddress: '[::]:7201', clientCertFile: 'c', clientKeyFile: 'k' },
+      ['peerAddress ([::]:7201) can be reached'],
+    ],
+    [
+      'TLS on a reachable peer listener',
+      { peerAddress: '[::]:7201', peerCertFile: 'c', peerKeyFile: 'k', peerCaFile: 'a' },
+      [],
+    ],
+    ['an empty path', { clientCertFile: '', clientKeyFile: 'k' }, ['clientCertFile must not be empty']],
   ])('compare settings: %s', (_, change, texts) => {
     const faults = faultsOf({ file: file({ ...GOOD, ...change }) });
     expect(faults).toEqual(texts.map((text) => expect.stringContaining(text) as string));

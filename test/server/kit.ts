@@ -11,7 +11,7 @@ import type { Event } from '../../src/replica/types.js';
 import { CallTable } from '../../src/server/call-table.js';
 import { WatchTable } from '../../src/server/watch-table.js';
 import { createClientServer } from '../../src/server/client-server.js';
-import type { ClientServer } from '../../src/server/client-server.js';
+import type { ClientServer, ClientTls } from '../../src/server/client-server.js';
 import type { HandlerContext } from '../../src/server/handler.js';
 import type { PublicResponse } from '../../src/wire/public-answer.js';
 import { pathOf } from '../../src/wire/public-messages.js';
@@ -231,14 +231,20 @@ export async function serve(
   script?: Script,
   bind = '127.0.0.1:0',
   isWaiting?: HandlerContext['isWaiting'],
+  tls?: ClientTls,
 ): Promise<Served> {
   const calls = new CallTable();
   const watches = new WatchTable();
   const events: Event[] = [];
   const reported: unknown[] = [];
-  const server = createClientServer(bind, contextOf(calls, watches, isWaiting), (error) => {
-    reported.push(error);
-  });
+  const server = createClientServer(
+    bind,
+    contextOf(calls, watches, isWaiting),
+    (error) => {
+      reported.push(error);
+    },
+    tls,
+  );
   if (script !== undefined) {
     calls.attach((event) => {
       events.push(event);

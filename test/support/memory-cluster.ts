@@ -28,6 +28,8 @@ export const START_UNIX_MS = Date.UTC(2026, 11, 1, 12);
 
 /** See the head of the file. */
 export class MemoryCluster {
+  /** Whose calls the next ones are. */
+  principal = { name: 'addr:test', authenticated: false };
   readonly nodes = new Map<NodeId, ClusterNode>();
   readonly genesis: Genesis;
   /** Directed links that are cut, as `from>to`. */
@@ -245,7 +247,7 @@ export class MemoryCluster {
     this.dispatchTo(node, {
       type: 'call',
       id: pending.id,
-      principal: { name: 'addr:test', authenticated: false },
+      principal: this.principal,
       timeoutMs,
       call,
     });

@@ -5,6 +5,7 @@ import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/id
 import type { Heartbeat, Member, MemberAddress, Message } from '../../src/raft/types.js';
 import type { SnapshotReader } from '../../src/replica/ports.js';
 import type { Event, FormRequest, FormResponse, Hello } from '../../src/replica/types.js';
+import type { PeerTls } from '../../src/transport/peer-tls.js';
 import type { Transport } from '../../src/transport/transport.js';
 import { createTransport } from '../../src/transport/transport.js';
 
@@ -53,6 +54,7 @@ export interface TestNodeOptions {
   readonly incarnation?: Incarnation;
   readonly directory?: number;
   readonly boot?: number;
+  readonly tls?: PeerTls | undefined;
   readonly onForm?: (request: FormRequest) => Promise<FormResponse>;
   readonly openSnapshot?: () => SnapshotReader;
   readonly onEvent?: (event: Event) => void;
@@ -87,6 +89,7 @@ export class TestNode {
     this.transport = createTransport({
       node: this.self.node,
       bind,
+      tls: options.tls,
       listener: (event) => {
         this.events.push(event);
         options.onEvent?.(event);

@@ -1,0 +1,119 @@
+/** Certificate files: which are refused, and what a running node makes of every way in which they change. */
+import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { issue } from '../../src/cli/cert/authority.js';
+import {
+  asClient,
+  asMember,
+  AUTHORITY,
+  filesIn,
+  FOREIGN,
+  issuedIn,
+  SERVER,
+  temporaryFolder,
+  tlsOf,
+  written,
+} from '../support/certificates.js';
+
+const GOOD = await issue(AUTHORITY, asMember('n1'));
+const NEXT = await issue(AUTHORITY, asMember('n1'));
+const EARLY = await issuedIn(1, asMember('n1'));
+const CA = AUTHORITY.cert;
+
+describe.each([
+  ['an empty certificate', { ...GOOD, cert: '' }, CA, /peerCertFile \(.*cert.pem\) holds no certificate/],
+  ['half a certificate', { ...GOOD, cert: GOOD.cert.slice(0, 200) }, CA, /peerCertFile .* is cut off/],
+  ['a damaged certificate', { ...GOOD, cert: GOOD.cert.replace('MII', 'AAA') }, CA, /damaged certificate/],
+  ['half a key', { ...GOOD, key: GOOD.key.slice(0, 100) }, CA, /peerKeyFile .* holds no private key/],
+  ['the key of another certificate', { ...GOOD, key: NEXT.key }, CA, /peerKeyFile .* is not the key/],
+  ['half a bundle', GOOD, CA + FOREIGN.cert.slice(0, 200), /peerCaFile .* is cut off/],
+  ['an empty bundle', GOOD, '', /peerCaFile .* holds no certificate/],
+  ['a bundle without a root', GOOD, NEXT.cert, /holds no root/],
+  ['a bundle without the own authority', GOOD, FOREIGN.cert, /is of no authority in peerCaFile/],
+  ['an expired certificate', await issuedIn(-400, asMember('n1')), CA, /expired on/],
+  ['a certificate of tomorrow', EARLY, CA, /is not valid before/],
+  ['the certificate of another node', await issue(AUTHORITY, asMember('n10')), CA, /URI:fencepost:\/\/node\/n1$/],
+  [
+    'a certificate that cannot dial',
+    await issue(AUTHORITY, { ...asMember('n1'), usages: ['serverAuth'] }),
+    CA,
+    /usage clientAuth/,
+  ],
+])('%s', (_, pair, ca, fault) => {
+  it('is refused at the start; later it is logged once, and the old files stay in force', async () => {
+    expect(() => tlsOf('peer', written(pair, ca))).toThrow(fault);
+    const files = written(GOOD);
+    const { certificates, lines, reload } = tlsOf('peer', files);
+    const { material } = certificates;
+    written(pair, ca, files);
+    await reload();
+    await reload();
+    expect(certificates.material).toBe(material);
+    expect(lines).toMatchObject([{ level: 'error', port: 'peer', faults: expect.stringMatching(fault) as string }]);
+  });
+});
+
+describe('certificate files', () => {
+  it('that are missing are all named', () => {
+    expect(() => tlsOf('client', filesIn(temporaryFolder()))).toThrow(
+      /3 faults.*clientCertFile.*clientKeyFile.*clientCaFile.*ENOENT/s,
+    );
+  });
+
+  it('that are deleted and come back are told of both times, and not while nothing changes', async () => {
+    const files = written(GOOD);
+    const { certificates, lines, reload } = tlsOf('peer', files);
+    await reload();
+    rmSync(files.keyFile);
+    await reload();
+    expect(certificates.refused).toBe(true);
+    written(GOOD, CA, files);
+    await reload();
+    await reload();
+    expect(certificates.refused).toBe(false);
+    expect(lines).toMatchObject([{ level: 'error' }, { message: 'certificates reloaded' }]);
+  });
+
+  it('are followed through the swap of a link, as Kubernetes updates a secret', async () => {
+    const mount = temporaryFolder();
+    symlinkSync(dirname(written(GOOD).certFile), join(mount, '..data'));
+    for (const name of ['cert.pem', 'key.pem', 'ca.pem']) symlinkSync(join('..data', name), join(mount, name));
+    const { certificates, reload } = tlsOf('peer', filesIn(mount));
+    symlinkSync(dirname(written(NEXT).certFile), join(mount, '..data_tmp'));
+    renameSync(join(mount, '..data_tmp'), join(mount, '..data'));
+    await reload();
+    expect(certificates.material.own.toString()).toBe(NEXT.cert);
+  });
+
+  it('are not taken while they are being written, though they look whole', async () => {
+    const files = written(await issue(AUTHORITY, SERVER));
+    const { certificates, lines, reload } = tlsOf('client', files);
+    writeFileSync(files.caFile, FOREIGN.cert);
+    await certificates.look();
+    writeFileSync(files.caFile, `${FOREIGN.cert}# the old one\n${CA}`);
+    await reload();
+    expect(lines).toMatchObject([{ authorities: 2 }]);
+  });
+
+  it('that came too early are taken when their time has come', async () => {
+    const files = written(GOOD);
+    const { certificates, reload } = tlsOf('peer', files);
+    written(EARLY, CA, files);
+    await reload();
+    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 86_400_000);
+    onTestFinished(() => {
+      now.mockRestore();
+    });
+    await certificates.look();
+    expect(certificates.material.own.toString()).toBe(EARLY.cert);
+  });
+
+  it('that drop a name by which clients may call are taken with a warning', async () => {
+    const files = written(await issue(AUTHORITY, SERVER));
+    const { lines, reload } = tlsOf('client', files);
+    written(await issue(AUTHORITY, asClient('n1')), CA, files);
+    await reload();
+    expect(lines).toMatchObject([{ level: 'info' }, { level: 'warn', names: 'IP Address:127.0.0.1' }]);
+  });
+});

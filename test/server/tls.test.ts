@@ -1,0 +1,187 @@
+/** TLS between the package's client and the client port. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, rmSync } from 'node:fs';
+import { connect as connectTcp, createServer } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
+import { join } from 'node:path';
+import { connect as connectTls } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { issue } from '../../src/cli/cert/authority.js';
+import type { Pair } from '../../src/cli/cert/authority.js';
+import type { Reply } from '../../src/client/channel.js';
+import { openGrpcChannel } from '../../src/client/grpc-channel.js';
+import { connect } from '../../src/client/index.js';
+import type { TlsOptions } from '../../src/client/index.js';
+import { securityOf } from '../../src/client/tls.js';
+import type { Security } from '../../src/client/tls.js';
+import {
+  asClient,
+  AUTHORITY,
+  FOREIGN,
+  issuedIn,
+  SERVER,
+  temporaryFolder,
+  tlsOf,
+  written,
+} from '../support/certificates.js';
+import { ANSWERING, atEnd, CALLS, clientOf, endAll, sendCall, serve, until } from './kit.js';
+
+afterEach(endAll);
+
+const NODE = await issue(AUTHORITY, SERVER);
+const ALICE = await issue(AUTHORITY, asClient('alice'));
+
+async function secured(files = written(NODE)) {
+  const { client, lines, reload } = tlsOf('client', files);
+  const served = await serve(ANSWERING, undefined, undefined, client);
+  const principals = () => served.events.flatMap((event) => (event.type === 'call' ? [event.principal] : []));
+  return { ...served, lines, reload, principals };
+}
+
+/** `answer`, or why there was none, over a new connection. */
+async function ask(address: string, security: Security): Promise<string> {
+  const channel = openGrpcChannel(address, security);
+  const reply = await new Promise<Reply>((done) => channel.send(CALLS.get, 20_000, done));
+  channel.close();
+  return 'why' in reply ? reply.why : reply.type;
+}
+
+describe('the client port', () => {
+  it('without authorities serves everybody, as an address, whatever certificate they have', async () => {
+    const { address, principals } = await secured({ ...written(NODE), caFile: '' });
+    await ask(address, securityOf({ caFile: written(ALICE).caFile }));
+    await ask(address, securityOf(written(ALICE)));
+    expect(principals()).toEqual(Array(2).fill({ name: 'addr:127.0.0.1', authenticated: false }));
+  });
+
+  it("takes OpenSSL's RSA certificates below an intermediate, and tells their subjects apart", async (context) => {
+    if (spawnSync('openssl', ['version']).status !== 0) context.skip('no openssl');
+    const cwd = temporaryFolder();
+    const openssl = (line: string) => execFileSync('openssl', line.split(' '), { cwd, stdio: 'pipe' });
+    const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
+    openssl('genrsa -out key 2048');
+    openssl('req -x509 -newkey rsa:2048 -nodes -keyout root-key -subj /CN=root -out root');
+    openssl(
+      'req -x509 -newkey rsa:2048 -nodes -keyout middle-key -subj /CN=middle -CA root -CAkey root-key -out middle',
+    );
+    const filesOf = (subject: string) => {
+      const names = 'subjectAltName=IP:127.0.0.1,URI:fencepost://node/n1';
+      openssl(`req -x509 -key key -subj ${subject} -CA middle -CAkey middle-key -addext ${names} -out leaf`);
+      return written({ cert: read('leaf') + read('middle'), key: read('key') }, read('root'));
+    };
+    expect(tlsOf('peer', filesOf('/CN=n1')).certificates.material.intermediates).toHaveLength(1);
+    const { address, principals, lines } = await secured(filesOf('/CN=n1'));
+    for (const subject of ['/O=a/CN=b', '/O=a,CN=b', '/O=a\nCN=b', '/', `/OU=${'x'.repeat(60)}`.repeat(9)])
+      await ask(address, securityOf(filesOf(subject)));
+    expect(principals()).toEqual(
+      ['O=a,CN=b', 'O=a\\,CN=b', 'O=a\\0ACN=b'].map((name) => ({ name, authenticated: true })),
+    );
+    expect(JSON.stringify(lines)).toMatch(/has 0 bytes.*has 575 bytes/);
+  });
+
+  it('speaks TLS 1.2, nothing older, and resumes no session', async () => {
+    const { port } = await secured();
+    const dial = async (more: ConnectionOptions) => {
+      const socket = connectTls({
+        host: '127.0.0.1',
+        port,
+        ...ALICE,
+        ca: AUTHORITY.cert,
+        ALPNProtocols: ['h2'],
+        ...more,
+      });
+      atEnd(() => void socket.destroy());
+      await once(socket, 'data');
+      return socket;
+    };
+    const session = (await dial({ maxVersion: 'TLSv1.2' })).getSession();
+    expect((await dial({ maxVersion: 'TLSv1.2', session })).isSessionReused()).toBe(false);
+    await expect(dial({ minVersion: 'TLSv1', maxVersion: 'TLSv1.1', ciphers: 'DEFAULT@SECLEVEL=0' })).rejects.toThrow(
+      'alert protocol version',
+    );
+  });
+
+  it('keeps open connections through a reload, and judges new ones by the new authorities', async () => {
+    const files = written(NODE);
+    const { address, reload } = await secured(files);
+    const channel = openGrpcChannel(address, securityOf(written(ALICE)));
+    const send = () => new Promise<Reply>((done) => channel.send(CALLS.get, 20_000, done));
+    await send();
+    written(NODE, FOREIGN.cert, files);
+    await reload();
+    expect(await ask(address, securityOf(written(ALICE)))).toContain('refuses this certificate');
+    expect(await ask(address, securityOf(written(await issue(FOREIGN, asClient('bob')))))).toBe('answer');
+    expect(await send()).toMatchObject({ type: 'answer' });
+    channel.close();
+  });
+
+  it('that authenticates serves no call whose certificate is not to be had', async () => {
+    const { address, events } = await serve(ANSWERING, undefined, undefined, {
+      authenticates: true,
+      acceptor: (on) => on,
+    });
+    expect(await sendCall(clientOf(address), CALLS.get, { deadline: Date.now() + 300 })).toHaveProperty('error');
+    expect(events).toEqual([]);
+  });
+
+  it('closes although a handshake never ends', async () => {
+    const { address, port, close } = await secured();
+    const socket = connectTcp(port, '127.0.0.1').resume();
+    await ask(address, securityOf(written(ALICE)));
+    await close(0);
+    await until('the connection is closed', () => socket.closed);
+  });
+});
+
+describe('a client with TLS', () => {
+  it.each<[string, Promise<Pair> | undefined, RegExp]>([
+    ['of another authority', issue(FOREIGN, SERVER), /^TLS handshake failed: .*of no authority/],
+    [
+      'of another host',
+      issue(AUTHORITY, asClient('n1')),
+      /^TLS handshake failed: .*127.0.0.1 is not in the cert's list/,
+    ],
+    ['without TLS', undefined, /^TLS handshake failed: .*speaks no TLS/],
+  ])('sends nothing to a node %s, whatever the environment says', async (_, pair, why) => {
+    vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
+    atEnd(() => void vi.unstubAllEnvs());
+    const { address, events } = pair === undefined ? await serve(ANSWERING) : await secured(written(await pair));
+    expect(await ask(address, securityOf(written(ALICE)))).toMatch(why);
+    expect(events).toEqual([]);
+  });
+
+  it('reads its files for each connection, and keeps the last good ones', async () => {
+    const { address, principals } = await secured();
+    const files = written(ALICE);
+    const security = securityOf(files);
+    await ask(address, security);
+    written(await issue(AUTHORITY, asClient('bob')), AUTHORITY.cert, files);
+    await ask(address, security);
+    rmSync(files.keyFile);
+    await ask(address, security);
+    expect(principals().map(({ name }) => name)).toEqual(['CN=alice', 'CN=bob', 'CN=bob']);
+  });
+
+  it('leaves no socket behind at a node that stands still', async () => {
+    const sockets: Socket[] = [];
+    const silent = createServer((socket) => sockets.push(socket.resume())).listen(0, '127.0.0.1');
+    atEnd(() => void silent.close());
+    await once(silent, 'listening');
+    await ask(`127.0.0.1:${(silent.address() as AddressInfo).port}`, securityOf({}));
+    await until('the connection is closed', () => sockets.length > 0 && sockets.every(({ closed }) => closed));
+  });
+
+  it('is told every fault of the option, and never a key', async () => {
+    const using = (tls: unknown) => () => connect({ endpoints: ['127.0.0.1:1'], tls: tls as TlsOptions });
+    const files = written({ ...(await issuedIn(-400, asClient('old'))), key: ALICE.key }, 'text');
+    expect(using({ ...files, ca: '' })).toThrow(
+      /no option ca;.*tls.caFile .* holds no certificate.*is not the key.*expired on/,
+    );
+    expect(using({ keyFile: ALICE.key })).toThrow(
+      /^connect: tls.keyFile must be the path of a file; .* give both or neither/,
+    );
+    for (const tls of [true, null]) expect(using(tls)).toThrow('tls must be an object');
+  });
+});

@@ -1,0 +1,90 @@
+/** Who gets in at a peer port with TLS, and whom a member believes that it has dialled. One authority signs clients, too. */
+import { createSecureContext } from 'node:tls';
+import { afterEach, expect, test } from 'vitest';
+import { nodeUri } from '../../src/base/ids.js';
+import { issue } from '../../src/cli/cert/authority.js';
+import type { Pair } from '../../src/cli/cert/authority.js';
+import { identityRequest } from '../../src/transport/forming.js';
+import type { PeerTls } from '../../src/transport/peer-tls.js';
+import { asClient, asMember, AUTHORITY, FOREIGN, issuedIn, tlsOf, written } from '../support/certificates.js';
+import { closeAll, cluster, until } from './harness.js';
+import type { TestNode } from './harness.js';
+
+afterEach(closeAll);
+
+const memberTls = async (node: string) => tlsOf('peer', written(await issue(AUTHORITY, asMember(node))), node);
+
+/** Dials with what no node would start with, and takes no connection. */
+const showing = (pair: Partial<Pair>): PeerTls => ({
+  context: createSecureContext({ ...pair, ca: AUTHORITY.cert }),
+  acceptor: () => (socket) => socket.destroy(),
+});
+
+/** A proper n1, and something that calls itself n2. */
+async function meeting(other: PeerTls | undefined) {
+  const { peer, lines } = await memberTls('n1');
+  const [n1, n2] = (await cluster(['n1', 'n2'], { n1: { tls: peer }, n2: { tls: other } })) as [TestNode, TestNode];
+  const ask = () =>
+    n2.transport.ask({ node: n1.self.node, peerAddress: n1.bind }, identityRequest(n2.hello, 1), 20_000);
+  return { n1, n2, refusals: lines, ask };
+}
+
+const said = (node: TestNode, message: string, reason: string) =>
+  until(`${node.self.node} says ${reason}`, () =>
+    node.lines.some((line) => line.message === message && String(line.fields['reason']).includes(reason)),
+  );
+
+test('members reach each other, and a probe is no line in the log', async () => {
+  const { n1, n2, refusals, ask } = await meeting((await memberTls('n2')).peer);
+  n2.transport.perform({ type: 'probe', node: n1.self.node });
+  await until('the probe', () => n2.all('probed').length > 0);
+  await n1.reach(n2);
+  await n2.reach(n1);
+  await expect(ask()).rejects.toThrow('does not form');
+  expect(refusals).toEqual([]);
+});
+
+const SMUGGLED = { ...asClient('n2'), altNames: [{ type: 'dns', value: `a, URI:${nodeUri('n2')}, DNS:b` }] } as const;
+
+test.each([
+  [
+    "a client's certificate with a member's name as its subject",
+    showing(await issue(AUTHORITY, asClient('n2'))),
+    "is no member's",
+  ],
+  ["a member's URI within another name", showing(await issue(AUTHORITY, SMUGGLED)), "is no member's"],
+  ['another authority', showing(await issue(FOREIGN, asMember('n2'))), 'of no authority'],
+  ['an expired certificate', showing(await issuedIn(-400, asMember('n2'))), 'has expired'],
+  ['no certificate', showing({}), 'showed no certificate'],
+  ['no TLS', undefined, 'speaks no TLS'],
+])('nobody gets in with %s, and the log says so once', async (_, tls, reason) => {
+  const { n1, n2, refusals, ask } = await meeting(tls);
+  await expect(ask()).rejects.toMatchObject({ kind: 'handshake' });
+  await said(n2, 'no connection to a peer', 'certificate');
+  await until('the refusal', () => refusals.length > 0);
+  expect(refusals).toMatchObject([
+    { port: 'peer', remote: '127.0.0.1', reason: expect.stringContaining(reason) as string },
+  ]);
+  expect(n1.all('hello')).toEqual([]);
+});
+
+test('a member cannot be another: not when it dials, asks to form, or is dialled', async () => {
+  const { n1, n2, ask } = await meeting((await memberTls('n3')).peer);
+  const fault = 'its certificate is that of node n3, not of node n2';
+  await expect(ask()).rejects.toThrow(fault);
+  await said(n1, 'refused a peer', fault);
+  await said(n1, 'no connection to a peer', `TLS handshake failed: ${fault}`);
+  expect([...n1.all('hello'), ...n2.all('hello')]).toEqual([]);
+});
+
+test('a node that asks to form says once why it does not trust the other', async () => {
+  const { n2, ask } = await meeting(
+    tlsOf('peer', written(await issue(FOREIGN, asMember('n2')), FOREIGN.cert), 'n2').peer,
+  );
+  n2.dial([]);
+  await expect(ask()).rejects.toThrow('of no authority');
+  await expect(ask()).rejects.toThrow('of no authority');
+  expect(n2.lines).toMatchObject([
+    { fields: { peer: 'n1', reason: expect.stringMatching(/^TLS.*its issuer$/) as string } },
+  ]);
+});
