@@ -1,4 +1,5 @@
 /** Certificate files: which are refused, and what a running node makes of every way in which they change. */
+import { X509Certificate } from 'node:crypto';
 import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -20,6 +21,10 @@ const GOOD = await issue(AUTHORITY, asMember('n1'));
 const NEXT = await issue(AUTHORITY, asMember('n1'));
 const EARLY = await issuedIn(1, asMember('n1'));
 const CA = AUTHORITY.cert;
+/** Parses, but its key is of an algorithm that nobody knows. */
+const ODD = new X509Certificate(
+  Buffer.from(new X509Certificate(CA).raw.toString('hex').replace('2a8648ce3d0201', '2a8648ce3d027f'), 'hex'),
+).toString();
 
 describe.each([
   ['an empty certificate', { ...GOOD, cert: '' }, CA, /peerCertFile \(.*cert.pem\) holds no certificate/],
@@ -28,6 +33,7 @@ describe.each([
   ['half a key', { ...GOOD, key: GOOD.key.slice(0, 100) }, CA, /peerKeyFile .* holds no private key/],
   ['the key of another certificate', { ...GOOD, key: NEXT.key }, CA, /peerKeyFile .* is not the key/],
   ['half a bundle', GOOD, CA + FOREIGN.cert.slice(0, 200), /peerCaFile .* is cut off/],
+  ['an authority whose key cannot be read', GOOD, ODD, /holds no root/],
   ['an empty bundle', GOOD, '', /peerCaFile .* holds no certificate/],
   ['a bundle without a root', GOOD, NEXT.cert, /holds no root/],
   ['a bundle without the own authority', GOOD, FOREIGN.cert, /is of no authority in peerCaFile/],

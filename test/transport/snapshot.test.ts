@@ -4,6 +4,8 @@ import type { Revision } from '../../src/base/revision.js';
 import type { SnapshotMeta } from '../../src/raft/types.js';
 import type { SnapshotReader } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
+import { issue } from '../../src/cli/cert/authority.js';
+import { asMember, AUTHORITY, tlsOf, written } from '../support/certificates.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import {
   addresses,
@@ -84,11 +86,15 @@ class Snapshot implements SnapshotReader {
 async function transfer(
   snapshot: SnapshotReader | (() => SnapshotReader),
   staging: (node: TestNode, chunk: SnapshotChunk) => void,
+  secure = false,
 ): Promise<{ readonly n1: TestNode; readonly n2: TestNode; readonly chunks: () => SnapshotChunk[] }> {
   const nodes: TestNode[] = [];
+  const tls = async (node: string) =>
+    secure ? tlsOf('peer', written(await issue(AUTHORITY, asMember(node))), node).peer : undefined;
   const [n1, n2] = (await cluster(['n1', 'n2'], {
-    n1: { openSnapshot: () => (typeof snapshot === 'function' ? snapshot() : snapshot) },
+    n1: { tls: await tls('n1'), openSnapshot: () => (typeof snapshot === 'function' ? snapshot() : snapshot) },
     n2: {
+      tls: await tls('n2'),
       onEvent: (event) => {
         const n2 = nodes[1];
         if (event.type === 'chunk' && n2 !== undefined) staging(n2, event.chunk);
@@ -109,26 +115,29 @@ const send = (n1: TestNode, request: number, to = member('n2')): void => {
 };
 const sent = (n1: TestNode) => until('the end is told', () => n1.all('snapshotSent')[0]);
 
-test('several megabytes arrive whole, in order, and end when the receiver has decided', async () => {
-  const snapshot = new Snapshot(20);
-  const { n1, n2, chunks } = await transfer(snapshot, staged);
-  send(n1, 1);
-  await until('the last chunk has come', () => chunks().at(-1)?.total !== undefined);
-  expect(chunks().map(({ sequence, term, request }) => [sequence, term, request])).toEqual(
-    Array.from({ length: 20 }, (_, at) => [at, 3, 1]),
-  );
-  for (const [at, { records, meta: each }] of chunks().entries()) {
-    expect(each).toEqual(meta);
-    expect(records).toHaveLength(64);
-    expect(records[0]?.type === 'domain' ? records[0].domain : '').toBe(`chunk-${at + 1}-0`);
-  }
-  expect(n2.all('chunk').every(({ from }) => from.node === 'n1' && from.directory === n1.self.directory)).toBe(true);
-  expect(n1.all('snapshotSent')).toEqual([]);
-  n2.transport.perform({ type: 'chunksDone', from: n1.self, request: 1 });
-  expect(await sent(n1)).toEqual({ type: 'snapshotSent', to: member('n2'), index: 4_711, ok: true });
-  await until('the reader is closed', () => snapshot.closed === 1);
-  expect(n2.all('chunksEnded')).toEqual([]);
-});
+test.each(['TCP', 'TLS'])(
+  'several megabytes arrive over %s whole, in order, and end as the receiver says',
+  async (by) => {
+    const snapshot = new Snapshot(20);
+    const { n1, n2, chunks } = await transfer(snapshot, staged, by === 'TLS');
+    send(n1, 1);
+    await until('the last chunk has come', () => chunks().at(-1)?.total !== undefined);
+    expect(chunks().map(({ sequence, term, request }) => [sequence, term, request])).toEqual(
+      Array.from({ length: 20 }, (_, at) => [at, 3, 1]),
+    );
+    for (const [at, { records, meta: each }] of chunks().entries()) {
+      expect(each).toEqual(meta);
+      expect(records).toHaveLength(64);
+      expect(records[0]?.type === 'domain' ? records[0].domain : '').toBe(`chunk-${at + 1}-0`);
+    }
+    expect(n2.all('chunk').every(({ from }) => from.node === 'n1' && from.directory === n1.self.directory)).toBe(true);
+    expect(n1.all('snapshotSent')).toEqual([]);
+    n2.transport.perform({ type: 'chunksDone', from: n1.self, request: 1 });
+    expect(await sent(n1)).toEqual({ type: 'snapshotSent', to: member('n2'), index: 4_711, ok: true });
+    await until('the reader is closed', () => snapshot.closed === 1);
+    expect(n2.all('chunksEnded')).toEqual([]);
+  },
+);
 
 test('the sender does not run ahead of a receiver that stages slowly', async () => {
   const snapshot = new Snapshot(200);

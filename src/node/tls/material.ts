@@ -118,5 +118,10 @@ function leadsTo(from: X509Certificate, via: readonly X509Certificate[], trusted
 }
 
 function signs(issuer: X509Certificate, certificate: X509Certificate): boolean {
-  return certificate.issuer === issuer.subject && certificate.verify(issuer.publicKey);
+  try {
+    return certificate.issuer === issuer.subject && certificate.verify(issuer.publicKey);
+  } catch {
+    // A key that is damaged, or of an unknown algorithm, signs nothing; it must not end a running node.
+    return false;
+  }
 }
