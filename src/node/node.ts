@@ -26,6 +26,7 @@ import { createExecutor } from './executor.js';
 import type { Executor } from './executor.js';
 import { FormingDriver } from './forming.js';
 import type { Log } from './log.js';
+import { addCertificateGauges } from './metrics/certificates.js';
 import { Monitor } from './monitor.js';
 import { systemPorts } from './ports.js';
 import type { NodePorts } from './ports.js';
@@ -122,6 +123,7 @@ export class Node {
       waitingFor: this.#waitingFor,
       stopping: this.#stopping,
     }));
+    addCertificateGauges(this.#monitor.registry, tls.certificates);
     this.#transport = ports.createTransport({
       node,
       bind: config.peerAddress,

@@ -2,8 +2,10 @@
 import { X509Certificate } from 'node:crypto';
 import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { Registry } from 'prom-client';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { issue } from '../../src/cli/cert/authority.js';
+import { addCertificateGauges } from '../../src/node/metrics/certificates.js';
 import {
   asClient,
   asMember,
@@ -100,6 +102,24 @@ describe('certificate files', () => {
     writeFileSync(files.caFile, `${FOREIGN.cert}# the old one\n${CA}`);
     await reload();
     expect(lines).toMatchObject([{ authorities: 2 }]);
+  });
+
+  it('show in the metrics by the first expiry of what is in force', async () => {
+    const files = written(GOOD);
+    const { certificates, reload } = tlsOf('peer', files);
+    const registry = new Registry();
+    addCertificateGauges(registry, [certificates]);
+    const older = await issuedIn(-100, asMember('n1'));
+    written(older, CA + EARLY.cert, files);
+    await reload();
+    writeFileSync(files.certFile, NEXT.cert);
+    await reload();
+    const end = (pem: string): number => Date.parse(new X509Certificate(pem).validTo) / 1_000;
+    expect((await registry.metrics()).match(/^fencepost.*/gm)).toEqual([
+      `fencepost_certificate_expiry_timestamp_seconds{port="peer",file="cert"} ${end(older.cert)}`,
+      `fencepost_certificate_expiry_timestamp_seconds{port="peer",file="ca"} ${end(EARLY.cert)}`,
+      'fencepost_certificate_reload_failing{port="peer"} 1',
+    ]);
   });
 
   it('that came too early are taken when their time has come', async () => {

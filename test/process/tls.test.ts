@@ -162,6 +162,19 @@ describe('a cluster with mutual TLS', () => {
     await logged(follower, `"port":"client","remote":"127.0.0.1","reason":"[^"]*${line}`);
   });
 
+  it('serves on when a key is deleted, and says so in log and metrics', async () => {
+    const { follower } = await roles();
+    const key = (set: string): string => join(home, set, follower.name, 'server-key.pem');
+    await rm(key('live'));
+    await logged(follower, 'clientKeyFile .* cannot be read.*the old certificates stay in force');
+    expect(await send(follower.clientAddress, filesOf('bob'), { type: 'getStatus' })).toHaveProperty('answer');
+    const metrics = await (await fetch(`http://${follower.httpAddress}/metrics`)).text();
+    expect(metrics).toContain('fencepost_certificate_reload_failing{port="client"} 1');
+    expect(metrics.match(/^fencepost_certificate_expiry_timestamp_seconds\S+ \d{10}$/gm)).toHaveLength(4);
+    await cp(key('old'), key('live'));
+    await logged(follower, 'certificates reloaded');
+  });
+
   it('changes its authorities and every certificate under a holder, who keeps its lease', async () => {
     const client = clientOf({ tls: filesOf('alice') });
     const lease = await client.acquire('rotation', { ttlMs: 60_000 });

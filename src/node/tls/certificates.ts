@@ -77,7 +77,7 @@ export class Certificates {
     return this.#refusal !== undefined;
   }
 
-  /** Looks at the files once, and takes them if they are new, at rest and good. Never rejects. */
+  /** Looks at the files once, and takes them if they are new, at rest and good. */
   async look(): Promise<void> {
     const { port, places, member } = this.#source;
     const { cert, key, ca } = places;

@@ -46,7 +46,14 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
     watch() {
       // The next look is timed by the end of the last: they neither pile up nor follow each other at once.
       const timers = certificates.map((each) => {
-        const timer = setTimeout(() => void each.look().then(() => timer.refresh()), LOOK_MS);
+        const timer = setTimeout(() => {
+          each
+            .look()
+            .finally(() => timer.refresh())
+            .catch((error: unknown) => {
+              log.error('the certificate files could not be looked at', { port: each.port, error: String(error) });
+            });
+        }, LOOK_MS);
         return timer.unref();
       });
       return () => {
