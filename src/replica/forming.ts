@@ -197,10 +197,9 @@ function tick(machine: Machine): void {
     const request = ownRequest(machine, peer.address.node, peer.answer?.hello.directory);
     machine.out.push({ type: 'ask', peer: peer.address, request });
   }
-  if (state.type === 'seeking') {
-    consider(machine);
-    sayWhatIsMissing(machine);
-  }
+  if (state.type === 'seeking') consider(machine);
+  // Not `state`: who has just accepted a record misses nothing.
+  if (machine.state.type === 'seeking') sayWhatIsMissing(machine);
 }
 
 /** Another member asks, and perhaps offers a record. */

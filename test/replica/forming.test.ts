@@ -102,6 +102,20 @@ describe('forming', () => {
     expect(records(town)).toEqual([first, first, first]);
   });
 
+  it('a member that takes the record while another is out of reach does not ask to be replaced', () => {
+    const town = new Town();
+    town.storing = (name) => name === 'n1';
+    town.run(1_000);
+    town.storing = () => true;
+    town.stop('n2');
+    // It learns of the record by asking, not by an offer.
+    town.down.add('n1>n3');
+    town.start('n3');
+    town.run(1_000);
+    expect(town.member('n3').formed).toEqual(town.member('n1').genesis);
+    expect(town.member('n3').logs.join()).not.toContain('member replace');
+  });
+
   it('a former that crashed after storing goes on with the record that it has', () => {
     const town = new Town();
     // The others accept its record and crash before theirs is stored.
