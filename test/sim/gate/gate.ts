@@ -8,6 +8,7 @@ import { catchOf, patchedFunctions } from './catch.js';
 import { patchesOf } from './switch.js';
 import type { Switch } from './switch.js';
 import { SWITCHES } from './switches.js';
+import { readWitnesses, recordWitness } from './witnesses.js';
 
 /** The relation alone has to reject runs of so many switches. */
 const RELATION_CATCHES = 15;
@@ -48,6 +49,8 @@ export async function main(args: readonly string[], say: (line: string) => void)
     await inParallel(chosen, options.jobs, async (each) => {
       const verdict = await judge(each, options);
       verdicts.push(verdict);
+      const [witness] = verdict.seeds;
+      if (options.record && witness !== undefined) recordWitness(each.name, witness);
       say(`${verdicts.length}/${chosen.length} ${line(verdict)}`);
       return true;
     });
@@ -77,18 +80,20 @@ async function findDirty({ cleanSeeds, jobs, judges }: GateOptions): Promise<str
 /** Runs seeds with the rule taken out until one notices. */
 export async function judge(
   each: Switch,
-  options: Pick<GateOptions, 'judges' | 'maxSeeds' | 'quick'>,
+  options: Pick<GateOptions, 'judges' | 'maxSeeds' | 'quick' | 'witnesses'>,
 ): Promise<Verdict> {
-  const { judges, maxSeeds, quick } = options;
+  const { judges, maxSeeds, quick, witnesses } = options;
   const worker = new Worker(await bundle(ENTRY, patchesOf(each)));
   const patched = patchedFunctions(each);
   const beside = new Map<string, number>();
   const seeds: number[] = [];
+  const witness = witnesses ? readWitnesses().get(each.name) : undefined;
+  const hints = witness !== undefined && witness <= maxSeeds ? [witness] : [];
   let by: string | undefined;
   try {
     for (const first of SERIES) {
       const budget = first === SERIES[0] ? maxSeeds : REPEAT_WITHIN;
-      for (let tried = 1; tried <= budget; tried++) {
+      for (const tried of [...hints, ...numbers(1, budget)]) {
         const result = await worker.run(first + tried - 1, { judges });
         const caught = catchOf(result, patched, judges);
         if (caught !== undefined) {
@@ -99,7 +104,7 @@ export async function judge(
         const { failure } = result;
         if (failure !== undefined) beside.set(failure.code, (beside.get(failure.code) ?? 0) + 1);
       }
-      if (quick || (seeds[0] ?? Infinity) > REPEAT_WITHIN) break;
+      if (quick || witnesses || (seeds[0] ?? Infinity) > REPEAT_WITHIN) break;
     }
   } finally {
     worker.close();
@@ -113,9 +118,11 @@ function line({ switch: { name, area, rule }, by, seeds, beside }: Verdict): str
   return `${area.padEnd(7)} ${name.padEnd(38)} ${outcome}${besides}`;
 }
 
-function report(verdicts: readonly Verdict[], { judges }: GateOptions, say: (line: string) => void): number {
+function report(verdicts: readonly Verdict[], { judges, witnesses }: GateOptions, say: (line: string) => void): number {
   say('');
-  say('area    switch                                 caught by, after the median of how many seeds');
+  say(
+    `area    switch                                 caught by, after ${witnesses ? 'which seed' : 'the median of how many seeds'}`,
+  );
   const order = SWITCHES.map(({ name }) => name);
   const sorted = [...verdicts].sort((a, b) => order.indexOf(a.switch.name) - order.indexOf(b.switch.name));
   for (const verdict of sorted) say(line(verdict));

@@ -24,6 +24,10 @@ export interface SimOptions {
 /** `npm run sim:gate -- …` */
 export interface GateOptions {
   readonly quick: boolean;
+  /** Each switch is first run with the seed that caught it last, and no median is measured. */
+  readonly witnesses: boolean;
+  /** The seeds that catch are kept for that. */
+  readonly record: boolean;
   readonly only: string | undefined;
   readonly maxSeeds: number;
   readonly cleanSeeds: number;
@@ -73,6 +77,8 @@ export function gateOptions(args: readonly string[]): GateOptions {
       args: [...args],
       options: {
         quick: { type: 'boolean', default: false },
+        witnesses: { type: 'boolean', default: false },
+        record: { type: 'boolean', default: false },
         only: { type: 'string' },
         'max-seeds': { type: 'string', default: '5000' },
         'clean-seeds': { type: 'string', default: '300' },
@@ -83,6 +89,8 @@ export function gateOptions(args: readonly string[]): GateOptions {
   );
   return {
     quick: values.quick,
+    witnesses: values.witnesses,
+    record: values.record,
     only: values.only,
     maxSeeds: whole('max-seeds', values['max-seeds']),
     cleanSeeds: whole('clean-seeds', values['clean-seeds']),
