@@ -12,7 +12,7 @@ const eagerMessage = {
 };
 
 export default defineConfig(
-  globalIgnores(['dist/', 'coverage/', '.fencepost/', '.cache/']),
+  globalIgnores(['dist/', 'coverage/', '.fencepost/', '.cache/', 'cluster/examples/*/build/']),
   js.configs.recommended,
   {
     files: ['**/*.ts'],

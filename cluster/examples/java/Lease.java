@@ -1,0 +1,175 @@
+import dev.fencepost.v1.AcquireRequest;
+import dev.fencepost.v1.AcquireResponse;
+import dev.fencepost.v1.LeaseRef;
+import dev.fencepost.v1.ReleaseRequest;
+import dev.fencepost.v1.RenewRequest;
+import dev.fencepost.v1.RenewResult;
+import dev.fencepost.v1.WithdrawRequest;
+import io.grpc.Metadata;
+import io.grpc.StatusRuntimeException;
+import java.lang.management.ManagementFactory;
+import java.util.List;
+import java.util.UUID;
+
+/** A lease of Fencepost, held by the five rules on top of lease.proto: a thread renews it until it is closed. */
+final class Lease implements AutoCloseable {
+  /** The domain did not become ours within the wait, or the request is wrong; the message says which. */
+  static final class NotGrantedException extends Exception {
+    NotGrantedException(String why) {
+      super(why);
+    }
+  }
+
+  private static final long PAUSE_MS = 100;
+  /** How much longer than its wait an acquire is repeated when nobody answers. */
+  private static final long PATIENCE_MS = 10_000;
+
+  // Show these four to the resource (rule 5); they never change (rule 4).
+  final String domain;
+  final long token;
+  final String issuer;
+  final String incarnation;
+
+  private final Nodes nodes;
+  private final LeaseRef ref;
+  private final Thread renewer = new Thread(this::renew, "lease-renewer");
+  /** Read before the last call that the cluster confirmed was sent. */
+  private Moment confirmed;
+  private int ttlMs;
+  private boolean over;
+
+  private Lease(Nodes nodes, AcquireResponse answer, Moment sent) {
+    this.nodes = nodes;
+    domain = answer.getGranted().getDomain();
+    token = answer.getGranted().getToken();
+    issuer = "fencepost:" + answer.getHeader().getCluster();
+    incarnation = answer.getHeader().getIncarnation();
+    ref = LeaseRef.newBuilder().setDomain(domain).setToken(token).build();
+    confirmed = sent;
+    ttlMs = answer.getGranted().getTtlMs();
+  }
+
+  /**
+   * Waits for the domain.
+   *
+   * @param endpoints host:port of every node
+   * @param ttlMs 3 000 or more
+   * @param waitMs how long to stay in the domain's queue
+   */
+  static Lease acquire(List<String> endpoints, String domain, int ttlMs, int waitMs)
+      throws NotGrantedException, InterruptedException {
+    var request = AcquireRequest.newBuilder()
+        .setDomain(domain)
+        .setRequestId(UUID.randomUUID().toString())
+        .setHolder(ManagementFactory.getRuntimeMXBean().getName())
+        .setTtlMs(ttlMs)
+        .setWaitMs(waitMs);
+    var nodes = new Nodes(endpoints, ttlMs);
+    try {
+      var lease = awaitGrant(nodes, request);
+      lease.renewer.setDaemon(true);
+      lease.renewer.start();
+      return lease;
+    } catch (Exception error) {
+      // A call without an answer may have been granted. If this fails too, that lease expires.
+      var withdraw = WithdrawRequest.newBuilder().setDomain(domain).setRequestId(request.getRequestId()).build();
+      try (nodes) {
+        nodes.call(stub -> stub.withdraw(withdraw));
+      } catch (StatusRuntimeException another) {
+        error.addSuppressed(another);
+      }
+      throw error;
+    }
+  }
+
+  private static Lease awaitGrant(Nodes nodes, AcquireRequest.Builder request)
+      throws NotGrantedException, InterruptedException {
+    var began = Moment.now();
+    var lastError = "none";
+    while (began.elapsedMs() < request.getWaitMs() + PATIENCE_MS) {
+      var sent = Moment.now(); // rule 1: the clock first, then the call
+      try {
+        var answer = nodes.call(stub -> stub.acquire(request.build()));
+        switch (answer.getOutcomeCase()) {
+          case GRANTED -> {
+            // A grant that is due for renewal already is asked for again, which confirms it anew.
+            if (sent.elapsedMs() < answer.getGranted().getTtlMs() / 3) return new Lease(nodes, answer, sent);
+          }
+          case QUEUED -> {}
+          // That request is over, and no work was begun under it.
+          case ENDED -> request.setRequestId(UUID.randomUUID().toString());
+          default -> throw new NotGrantedException(answer.getNotGranted().getReason().name());
+        }
+      } catch (StatusRuntimeException error) {
+        lastError = error.getMessage();
+        var delayMs = trailer(error, "retry-delay-ms");
+        if (delayMs == null && trailer(error, "fencepost-reason") != null) throw new NotGrantedException(lastError);
+        Thread.sleep(delayMs == null ? PAUSE_MS : Long.parseLong(delayMs)); // rule 3: then the same request_id
+      }
+    }
+    throw new NotGrantedException("the time is over; last error: " + lastError);
+  }
+
+  private static String trailer(StatusRuntimeException error, String name) {
+    var trailers = error.getTrailers();
+    return trailers == null ? null : trailers.get(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER));
+  }
+
+  /** Whether work may go on. Reads the clocks now; once false, it stays false. */
+  synchronized boolean isHeld() {
+    over |= !beforeDeadline();
+    return !over;
+  }
+
+  private boolean beforeDeadline() {
+    return confirmed.elapsedMs() < ttlMs * 0.99 - 50; // rule 1
+  }
+
+  private void renew() {
+    var request = RenewRequest.newBuilder().addLeases(ref).build();
+    try {
+      // Short sleeps, because a long one would not count a suspend.
+      for (; isHeld(); Thread.sleep(PAUSE_MS)) {
+        if (confirmed.elapsedMs() < ttlMs / 3) continue;
+        var sent = Moment.now();
+        try {
+          accept(nodes.call(stub -> stub.renew(request)).getResults(0), sent);
+        } catch (StatusRuntimeException error) {
+          // Rule 2: an error is not a loss. The next round asks the next node.
+        }
+      }
+    } catch (InterruptedException stopped) {
+      // Without renewals the deadline ends the lease.
+    }
+  }
+
+  private synchronized void accept(RenewResult result, Moment sent) {
+    if (result.hasLive() && isHeld()) { // rule 1: a late answer revives nothing
+      confirmed = sent;
+      ttlMs = result.getLive().getTtlMs();
+    } else {
+      over = true;
+    }
+  }
+
+  /** Releases. Takes until the deadline when no node answers; after that the lease ends by itself. */
+  @Override
+  public void close() {
+    synchronized (this) {
+      over = true;
+    }
+    try (nodes) {
+      renewer.join();
+      while (beforeDeadline()) {
+        try {
+          nodes.call(stub -> stub.release(ReleaseRequest.newBuilder().setLease(ref).build()));
+          return;
+        } catch (StatusRuntimeException error) {
+          Thread.sleep(PAUSE_MS);
+        }
+      }
+    } catch (InterruptedException stopped) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

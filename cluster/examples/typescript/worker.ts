@@ -1,0 +1,63 @@
+/** Takes the lease of DOMAIN and writes STEPS rows to the ledger under it, one a second. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect, FencepostError } from 'fencepost';
+import type { Lease } from 'fencepost';
+import { postgresFence } from 'fencepost/guard/postgres';
+import type { Outcome } from 'fencepost/guard/postgres';
+import pg from 'pg';
+
+const ENDPOINTS = (process.env['FENCEPOST_ENDPOINTS'] ?? '127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103').split(',');
+const TTL_MS = 6_000;
+const WAIT_MS = 600_000;
+const INSERT = "insert into ledger (domain, token, worker, step) values ($1, $2, 'typescript', $3)";
+
+const [domain, steps = '', ...rest] = process.argv.slice(2);
+if (domain === undefined || !/^\d+$/.test(steps) || rest.length > 0) {
+  console.error('usage: worker.js DOMAIN STEPS');
+  process.exit(2);
+}
+
+const client = connect({ endpoints: ENDPOINTS });
+const pool = new pg.Pool();
+const fence = postgresFence(pool, { limitMs: TTL_MS });
+
+console.log(`waiting for ${domain}`);
+try {
+  await client.withLease(domain, { ttlMs: TTL_MS, waitMs: WAIT_MS }, async (lease) => {
+    process.exitCode = (await work(lease)) ? 0 : 3;
+    console.log((await stillHeld(lease)) ? 'releasing' : 'lost', domain);
+  });
+} catch (error) {
+  if (!(error instanceof FencepostError)) throw error;
+  console.error(`not granted: ${error.message}`);
+  process.exitCode = 1;
+} finally {
+  await Promise.all([client.close(), pool.end()]);
+}
+
+/** Whether every step was written. */
+async function work(lease: Lease): Promise<boolean> {
+  if (!applied(lease, await fence.open(lease))) return false; // shuts predecessors out before anything is read
+  for (let step = 1; step <= Number(steps); step++) {
+    if (!(await stillHeld(lease))) return false;
+    console.log(`step ${step} under token ${String(lease.token)}`);
+    await sleep(1_000); // your work; a pause can come after any look at the lease, so the database decides
+    const outcome = await fence.run(lease, (tx) => tx.query(INSERT, [lease.domain, lease.token, step]));
+    if (!applied(lease, outcome)) return false;
+  }
+  return true;
+}
+
+/** After a short stall a lease is neither held nor lost, until the next renewal or its deadline decides. */
+async function stillHeld(lease: Lease): Promise<boolean> {
+  while (lease.state === 'jeopardy') await sleep(50);
+  return lease.isHeld();
+}
+
+/** False when the database has seen a greater token. Throws when it wrote nothing for another reason. */
+function applied(lease: Lease, outcome: Outcome<unknown>): boolean {
+  if (outcome.status === 'applied') return true;
+  if (outcome.status !== 'stale') throw new Error(`nothing was written: ${outcome.status}`, { cause: outcome });
+  console.log(`refused by the database: token ${String(lease.token)} is stale`);
+  return false;
+}

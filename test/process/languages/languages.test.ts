@@ -1,0 +1,275 @@
+/** The workers of `cluster/examples` on three real nodes and a real PostgreSQL, all languages side by side. */
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import type { TestContext } from 'vitest';
+import { connect } from '../../../src/client/index.js';
+import type { Client } from '../../../src/client/index.js';
+import { postgresFence } from '../../../src/guard/postgres.js';
+import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import type { Pool } from '../../servers/postgres.js';
+import { TcpProxy } from '../../support/tcp-proxy.js';
+import { ProcessCluster, until } from '../cluster.js';
+import { buildExamples, commandsIn, EXAMPLES, installed, JAVA, PYTHON, shell, SHELL, TYPESCRIPT } from './examples.js';
+import type { Example } from './examples.js';
+import { answer, noLeader, scriptedNodes, silence } from './scripted-nodes.js';
+import type { Heard } from './scripted-nodes.js';
+import { Worker } from './worker.js';
+
+/** A second each. Two more than the time to hold, so that the short run, too, outlasts the workers' TTL of 6 s. */
+const STEPS = Number(process.env['FENCEPOST_HOLD_SECONDS'] ?? 5) + 2;
+const SET_UP = 'psql -qf ledger.sql';
+const postgres = installed('psql') ? POSTGRES.find(({ bin }) => bin !== undefined) : undefined;
+
+// Most of the time goes into waiting for a TTL to pass.
+vi.setConfig({ maxConcurrency: 9 });
+
+let cluster: ProcessCluster;
+let client: Client;
+let pool: Pool;
+let database: Record<string, string>;
+const started: AsyncDisposable[] = [];
+
+beforeAll(async () => {
+  if (postgres === undefined) return;
+  const built = buildExamples();
+  // Awaited last, when all that has to be ended is known.
+  built.catch(() => undefined);
+  const server = await PostgresServer.start(postgres);
+  started.push(server);
+  const { host, port, user, database: name } = server.connection;
+  database = { PGHOST: host, PGPORT: String(port), PGUSER: user, PGDATABASE: name };
+  pool = server.pool();
+  await shell(SET_UP, database);
+  started.push((cluster = await ProcessCluster.started()));
+  started.push((client = connect({ endpoints: addresses() })));
+  await built;
+});
+
+afterAll(async () => {
+  for (const each of started.reverse()) await each[Symbol.asyncDispose]();
+});
+
+function need(context: TestContext, { runs, language }: Example): void {
+  if (postgres === undefined) context.skip('no PostgreSQL with psql: apt-get install postgresql');
+  if (!runs) context.skip(`needs the packages that cluster/examples/${language}/README.md names`);
+}
+
+function addresses(nodes = cluster.nodes): string[] {
+  return nodes.map(({ clientAddress }) => clientAddress);
+}
+
+function start(
+  { command }: Example,
+  domain: string,
+  steps: number,
+  endpoints: readonly string[] = addresses(),
+): Worker {
+  return new Worker(`${command} ${domain} ${steps}`, { ...database, FENCEPOST_ENDPOINTS: endpoints.join(',') });
+}
+
+async function ledger(domain: string): Promise<object[]> {
+  return (await pool.query<object>('select worker, token, step from ledger where domain = $1 order by id', [domain]))
+    .rows;
+}
+
+function rowsOf({ language }: Example, token: string, steps: number): object[] {
+  return Array.from({ length: steps }, (_, at) => ({ worker: language, token, step: at + 1 }));
+}
+
+/** For a worker that was woken when its domain had a new holder; how many steps it had finished before. */
+async function expectRefused(worker: Worker, domain: string, token: string): Promise<number> {
+  const { code, lines, errors } = await worker.ended();
+  expect({ code, last: lines.slice(-2), errors }).toEqual({
+    code: 3,
+    last: [`refused by the database: token ${token} is stale`, `lost ${domain}`],
+    errors: '',
+  });
+  return lines.filter((line) => line.startsWith('step ')).length - 1;
+}
+
+describe('when the leader is killed', () => {
+  const workers = new Map<Example, Worker>();
+
+  beforeAll(async () => {
+    if (postgres === undefined) return;
+    const leader = await cluster.untilLeader();
+    // All wait in a queue first, so that they begin together however long each takes to start.
+    const gates = await Promise.all(
+      EXAMPLES.filter(({ runs }) => runs).map(async (example) => {
+        const gate = await client.acquire(`held/${example.name}`);
+        const worker = start(example, gate.domain, STEPS, addresses([leader, ...cluster.others(leader)]));
+        workers.set(example, worker);
+        started.push(worker);
+        await until(
+          `${example.name} to queue`,
+          async () => !worker.running || (await client.get(gate.domain)).queueLength > 0,
+        );
+        return gate;
+      }),
+    );
+    await Promise.all(gates.map((gate) => gate.release()));
+    await Promise.all([...workers.values()].map((worker) => worker.atStep(1)));
+    const killed = await cluster.untilLeader();
+    await cluster.kill(killed);
+    return async () => {
+      cluster.start(killed);
+      await cluster.untilAllServe();
+    };
+  });
+
+  it.for(EXAMPLES)(
+    '$name keeps its lease, writes every step, shows no error and releases',
+    async (example, context) => {
+      need(context, example);
+      const domain = `held/${example.name}`;
+      const worker = workers.get(example) ?? expect.unreachable();
+      const token = await worker.atStep(1);
+      const steps = Array.from({ length: STEPS }, (_, at) => `step ${at + 1} under token ${token}`);
+      expect(await worker.ended()).toEqual({
+        code: 0,
+        lines: [`waiting for ${domain}`, ...steps, `releasing ${domain}`],
+        errors: '',
+      });
+      expect(await ledger(domain)).toEqual(rowsOf(example, token, STEPS));
+      expect(await client.verify(domain, BigInt(token))).toMatchObject({ ended: { reason: 'released' } });
+    },
+  );
+});
+
+describe.concurrent('stopped past its TTL', () => {
+  it.for(EXAMPLES)(
+    '$name is refused by the database, and knows by its own clock that it has lost',
+    async (example, context) => {
+      need(context, example);
+      const domain = `stopped/${example.name}`;
+      const proxies = await Promise.all(addresses().map((address) => TcpProxy.start(Number(address.split(':')[1]))));
+      context.onTestFinished(async () => {
+        await Promise.all(proxies.map((proxy) => proxy.close()));
+      });
+      await using worker = start(
+        example,
+        domain,
+        100,
+        proxies.map(({ address }) => address),
+      );
+      const token = await worker.atStep(1);
+      worker.signal('SIGSTOP');
+      // No node can tell it.
+      for (const proxy of proxies) proxy.cut();
+
+      await using successor = await client.acquire(domain, { waitMs: 90_000 });
+      expect(await postgresFence(pool).open(successor)).toMatchObject({ status: 'applied' });
+      worker.signal('SIGCONT');
+      await worker.says(/^(lost|releasing) /m);
+      for (const proxy of proxies) proxy.heal();
+      const steps = await expectRefused(worker, domain, token);
+      expect(await ledger(domain)).toEqual(rowsOf(example, token, steps));
+    },
+  );
+
+  it('Python gives way to TypeScript under a new leader, as in the walk of the README', async (context) => {
+    need(context, PYTHON);
+    for (const command of [SET_UP, PYTHON.build, TYPESCRIPT.build, PYTHON.command, TYPESCRIPT.command]) {
+      expect(commandsIn('.')[0]).toContain(command);
+    }
+    await using python = start(PYTHON, 'orders', 600);
+    const old = await python.atStep(2);
+    python.signal('SIGSTOP');
+    await cluster.kill(await cluster.untilLeader());
+
+    await using typescript = start(TYPESCRIPT, 'orders', 1);
+    const token = await typescript.atStep(1);
+    expect(BigInt(token)).toBeGreaterThan(BigInt(old));
+    python.signal('SIGCONT');
+    const steps = await expectRefused(python, 'orders', old);
+    expect(await typescript.ended()).toMatchObject({ code: 0, errors: '' });
+    expect(await ledger('orders')).toEqual([...rowsOf(PYTHON, old, steps), ...rowsOf(TYPESCRIPT, token, 1)]);
+  });
+});
+
+// The package's own client has its tests of these in test/client.
+describe.concurrent('the five rules', () => {
+  const BY_HAND = [PYTHON, JAVA, SHELL];
+  const live = (ttlMs: number): object => ({ results: [{ live: { ttlMs } }] });
+  /** A worker asks the same node again only when it had an answer there and holds on. */
+  const heldOn = (renewals: readonly Heard[]): boolean =>
+    renewals.some(({ node }, at) => node === renewals[at - 1]?.node);
+
+  it.for(BY_HAND)(
+    '$name repeats an acquire under one id, uses no late grant, and takes "ended" as final',
+    async (example, context) => {
+      need(context, example);
+      const domain = `acquire/${example.name}`;
+      using nodes = await scriptedNodes({
+        Acquire: [
+          silence,
+          noLeader,
+          answer({ queued: {} }),
+          answer({ granted: { domain, token: 1, ttlMs: 300 } }, 300),
+          answer({ ended: {} }),
+          answer({ granted: { domain, token: 2, ttlMs: 3_000 } }),
+        ],
+        Renew: [answer({ results: [{ ended: {} }] })],
+      });
+      await using worker = start(example, domain, 10, nodes.endpoints);
+      expect(await worker.atStep(1)).toBe('2');
+      expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
+      const ids = nodes.heard.Acquire.map(({ requestId }) => requestId);
+      expect(ids.slice(0, 6).map((id) => ids.indexOf(id))).toEqual([0, 0, 0, 0, 0, 5]);
+      expect(heldOn(nodes.heard.Renew)).toBe(false);
+    },
+  );
+
+  it.for(BY_HAND)(
+    '$name renews at the next node after silence and errors, and counts from before the call',
+    async (example, context) => {
+      need(context, example);
+      const domain = `renew/${example.name}`;
+      using nodes = await scriptedNodes({
+        Acquire: [answer({ granted: { domain, token: 1, ttlMs: 6_000 } })],
+        // The third is used up when it arrives.
+        Renew: [silence, noLeader, answer(live(500), 450)],
+      });
+      await using worker = start(example, domain, 10, nodes.endpoints);
+      expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
+      expect(nodes.heard.Renew.length).toBeGreaterThanOrEqual(3);
+      expect(heldOn(nodes.heard.Renew)).toBe(false);
+    },
+  );
+
+  it.for(BY_HAND)('$name ignores a renewal that is answered after the deadline', async (example, context) => {
+    need(context, example);
+    const domain = `late/${example.name}`;
+    using nodes = await scriptedNodes({
+      Acquire: [answer({ granted: { domain, token: 1, ttlMs: 3_000 } })],
+      Renew: [answer(live(600)), answer(live(60_000), 400)],
+    });
+    await using worker = start(example, domain, 10, nodes.endpoints);
+    expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
+  });
+
+  it.for(BY_HAND)('$name reads an unknown outcome as not granted, and withdraws', async (example, context) => {
+    need(context, example);
+    using nodes = await scriptedNodes({});
+    await using worker = start(example, 'unknown', 1, nodes.endpoints);
+    const { code, errors } = await worker.ended();
+    expect(errors).toMatch(/^not granted: /);
+    expect(code).toBe(1);
+    expect(nodes.heard.Withdraw).toMatchObject([{ requestId: nodes.heard.Acquire[0]?.requestId }]);
+  });
+
+  it.for(BY_HAND)('$name does not repeat a wrong request, and says what is wrong', async (example, context) => {
+    need(context, example);
+    await using worker = start(example, 'a//b', 1);
+    const { code, errors } = await worker.ended();
+    expect(errors).toMatch(/^not granted: .*domain must be segments/s);
+    expect(code).toBe(1);
+  });
+
+  it('the renewer of a shell script ends when the script is killed', async (context) => {
+    need(context, SHELL);
+    await using worker = start(SHELL, 'orphan', 600);
+    await worker.atStep(1);
+    worker.killAlone();
+    expect(await worker.ended()).toMatchObject({ code: null });
+  });
+});

@@ -1,0 +1,66 @@
+/** Three endpoints that answer by one script, for what a real cluster does too rarely. They serve no reflection. */
+import { resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { Metadata, Server, ServerCredentials, status } from '@grpc/grpc-js';
+import type { handleUnaryCall, sendUnaryData, ServiceDefinition } from '@grpc/grpc-js';
+import { loadSync } from '@grpc/proto-loader';
+
+const PROTO = resolve(import.meta.dirname, '../../../proto/fencepost/v1/lease.proto');
+const SERVICE = loadSync(PROTO, { longs: String })['fencepost.v1.LeaseService'] as ServiceDefinition;
+const METHODS = ['Acquire', 'Renew', 'Release', 'Withdraw'] as const;
+type Method = (typeof METHODS)[number];
+
+/** What is done with one call. */
+export type Reply = (send: sendUnaryData<object>) => void;
+
+/** Takes the call and says nothing. */
+export const silence: Reply = () => undefined;
+
+/** The error of a node without a leader. */
+export const noLeader: Reply = (send) => {
+  const metadata = Metadata.fromHttp2Headers({ 'fencepost-reason': 'NO_LEADER', 'retry-delay-ms': '50' });
+  send({ code: status.UNAVAILABLE, metadata });
+};
+
+/** This message, after at least so many milliseconds. */
+export function answer(message: object, afterMs = 0): Reply {
+  return (send) => setTimeout(send, afterMs, null, { header: { cluster: 'test', incarnation: '1' }, ...message });
+}
+
+/** A call that arrived. */
+export interface Heard {
+  readonly node: number;
+  readonly requestId: string | undefined;
+}
+
+/** See the head of the file. Use with `using`. */
+export interface ScriptedNodes extends Disposable {
+  readonly endpoints: readonly string[];
+  readonly heard: Readonly<Record<Method, readonly Heard[]>>;
+}
+
+/** The replies of each method in their order; the last one is repeated, and without any the answer is empty. */
+export async function scriptedNodes(script: Partial<Record<Method, readonly Reply[]>>): Promise<ScriptedNodes> {
+  const heard: Record<Method, Heard[]> = { Acquire: [], Renew: [], Release: [], Withdraw: [] };
+  const handler =
+    (node: number, method: Method): handleUnaryCall<{ requestId?: string }, object> =>
+    ({ request }, send) => {
+      const reply = script[method]?.[heard[method].length] ?? script[method]?.at(-1) ?? answer({});
+      heard[method].push({ node, requestId: request.requestId });
+      reply(send);
+    };
+  const servers = [new Server(), new Server(), new Server()];
+  const endpoints = await Promise.all(
+    servers.map(async (server, node) => {
+      server.addService(SERVICE, Object.fromEntries(METHODS.map((method) => [method, handler(node, method)])));
+      return `127.0.0.1:${await promisify(server.bindAsync.bind(server))('127.0.0.1:0', ServerCredentials.createInsecure())}`;
+    }),
+  );
+  return {
+    endpoints,
+    heard,
+    [Symbol.dispose]() {
+      for (const server of servers) server.forceShutdown();
+    },
+  };
+}
