@@ -1,6 +1,6 @@
 /** The code in a Markdown file: found, checked as TypeScript, and run as JavaScript, by a program that has the package installed. */
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -8,6 +8,9 @@ import ts from 'typescript';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const run = promisify(execFile);
+
+/** The package in the folder of {@link UserProject.installed}. */
+export const TARBALL = 'fencepost.tgz';
 
 /** One fenced block of code. */
 export interface Snippet {
@@ -36,6 +39,21 @@ export class UserProject implements AsyncDisposable {
     this.home = home;
   }
 
+  /** With what `npm pack` gives, kept as {@link TARBALL} and installed as the README says. Needs the registry or npm's cache. */
+  static async installed(): Promise<UserProject> {
+    const home = await mkdtemp(join(tmpdir(), 'fencepost-user-'));
+    await writeFile(join(home, 'package.json'), JSON.stringify({ type: 'module' }));
+    // Without the build of `prepack`: other tests are using `dist`, which is up to date.
+    const packed = await run('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', home], {
+      cwd: ROOT,
+    });
+    await rename(join(home, packed.stdout.trim()), join(home, TARBALL));
+    const quietly = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
+    await run('npm', ['install', ...quietly, `./${TARBALL}`, 'level@10', '@types/node@20'], { cwd: home });
+    return new UserProject(home);
+  }
+
+  /** With a link to this repository, which takes no time. */
   static async create(): Promise<UserProject> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-user-'));
     await mkdir(join(home, 'node_modules'));

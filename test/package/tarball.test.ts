@@ -1,9 +1,16 @@
-/** The code in the README: right as TypeScript, and as JavaScript it runs as it stands. */
-import { readFileSync } from 'node:fs';
+/**
+ * What `npm pack` gives, installed into an empty project: its command, its exports, and the code in the README, which is
+ * right as TypeScript, and as JavaScript runs as it stands.
+ */
+import { execFile } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
 import { startTestServer } from 'fencepost/testing';
 import type { TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { snippetsIn, UserProject } from '../support/snippets.js';
+import { snippetsIn, TARBALL, UserProject } from '../support/snippets.js';
+import { ProcessCluster } from '../process/cluster.js';
 
 /** The addresses of `npm start`. */
 const ADDRESSES = /\['127\.0\.0\.1:7101', [^\]]*\]/g;
@@ -30,6 +37,10 @@ const MISTAKES = [
 ];
 const TYPED = RIGHT.replace('const client', `const wrong: number = 'text';\nconsole.log(wrong);\nconst client`);
 
+const EXPORTS = Object.entries((JSON.parse(readFileSync('package.json', 'utf8')) as { exports: object }).exports);
+const MODULES = EXPORTS.filter(([, target]) => typeof target === 'object').map(([path]) => path);
+const FILES = EXPORTS.map(([path]) => path.replace('*', 'lease.proto')).filter((path) => !MODULES.includes(path));
+
 const snippets = snippetsIn(readFileSync('README.md', 'utf8'));
 let server: TestServer;
 let project: UserProject;
@@ -37,14 +48,53 @@ const faults = new Map<string, readonly string[]>();
 
 beforeAll(async () => {
   server = await startTestServer();
-  project = await UserProject.create();
+  project = await UserProject.installed();
   const all = [...snippets, ...MISTAKES].map(({ code }) => code).concat(RIGHT, TYPED);
   for (const [at, found] of (await project.faults(all)).entries()) faults.set(all[at] ?? '', found);
-}, 120_000);
+}, 300_000);
 
 afterAll(async () => {
   await server.stop();
   await project[Symbol.asyncDispose]();
+});
+
+/** What a program prints in the user's folder; rejects with that when it fails. */
+async function output(program: string, ...args: string[]): Promise<string> {
+  return (await promisify(execFile)(program, args, { cwd: project.home })).stdout;
+}
+
+describe('the package', () => {
+  it.for([
+    { tool: 'publint', args: ['run', TARBALL, '--strict'], says: 'All good' },
+    {
+      tool: 'attw',
+      // SQL and protos have no types, and there is no CommonJS build: Node can `require` these modules.
+      args: [TARBALL, '--no-definitely-typed', '--profile', 'esm-only', '--entrypoints', ...MODULES],
+      says: 'fencepost/testing',
+    },
+  ])('is clean by $tool', async ({ tool, args, says }, context) => {
+    const program = resolve('test/servers/node_modules/.bin', tool);
+    context.skip(!existsSync(program), `no ${tool}: npm ci --prefix test/servers`);
+    expect(await output(program, ...args)).toContain(says);
+  });
+
+  it('has all that it exports, for `import` and `require`, without any driver of a database', async () => {
+    const names = (paths: string[]): string => JSON.stringify(paths.map((path) => join('fencepost', path)));
+    const code = `import { createRequire } from 'node:module';
+      const require = createRequire(import.meta.url);
+      for (const name of ${names(MODULES)}) console.log(require(name) === (await import(name)));
+      for (const name of ${names(FILES)}) require.resolve(name);`;
+    expect(await project.run({ language: 'js', code })).toBe('true\n'.repeat(MODULES.length));
+  });
+
+  it('has a command that runs a node, asks it for a lease, and makes certificates', async () => {
+    const modules = join(project.home, 'node_modules');
+    await using cluster = await ProcessCluster.started({ nodes: 1, package: join(modules, 'fencepost') });
+    const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress).join();
+    const fencepost = join(modules, '.bin/fencepost');
+    expect(await output(fencepost, 'acquire', 'orders', '--endpoints', endpoints)).toMatch(/\d{16}/);
+    expect(await output(fencepost, 'cert', '--dir', 'certs', '--client', 'billing')).toContain('client billing');
+  });
 });
 
 describe('README', () => {
