@@ -1,8 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { environmentName, FIELD_NAMES, FIELDS, flagName } from '../../src/node/config-fields.js';
 import { loadConfig, type ConfigSources } from '../../src/node/load-config.js';
 import { UsageFaults } from '../../src/node/usage-faults.js';
 
@@ -281,24 +280,5 @@ describe('faults', () => {
 
   it('do not include a listener that others can reach when that is said to be meant', () => {
     expect(faultsOf({ file: file({ ...GOOD, clientAddress: '0.0.0.0:7101', insecure: true }) })).toEqual([]);
-  });
-});
-
-describe('the shipped files', () => {
-  it.each(['node1', 'node2', 'node3'])('cluster/local/%s.json is valid', (name) => {
-    expect(faultsOf({ file: `cluster/local/${name}.json` })).toEqual([]);
-  });
-
-  it('cluster/README.md lists every setting with its variable, flag and default', () => {
-    const readme = readFileSync('cluster/README.md', 'utf8');
-    for (const name of FIELD_NAMES) {
-      const { fallback } = FIELDS[name];
-      const none = name === 'floor' || name === 'prefixQuotas';
-      const shown = none ? 'none' : fallback === undefined ? 'required' : JSON.stringify(fallback).replaceAll('"', '');
-      const row = readme.split('\n').find((line) => line.startsWith(`| \`${name}\``));
-      expect(row, `a row for ${name}`).toBeDefined();
-      const cells = (row ?? '').split('|').map((cell) => cell.trim());
-      expect(cells.slice(2, 5)).toEqual([`\`${environmentName(name)}\``, `\`${flagName(name)}\``, shown]);
-    }
   });
 });

@@ -1,0 +1,114 @@
+/** `cluster/kubernetes`: by the schemas of Kubernetes, against each other, and as a node in each pod would read it. */
+import { readdirSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { fillFolder } from '../../src/cli/cert/folder.js';
+import { environmentName, FIELD_NAMES } from '../../src/node/config-fields.js';
+import { loadConfig } from '../../src/node/load-config.js';
+import { createLog } from '../../src/node/log.js';
+import { loadTls } from '../../src/node/tls/node-tls.js';
+import { checkSchema, NO_SCHEMAS, readManifest } from '../servers/kubernetes.js';
+import type { IPodDisruptionBudget, IService, IStatefulSet } from '../servers/kubernetes.js';
+
+const PODS = ['fencepost-0', 'fencepost-1', 'fencepost-2'];
+
+function statefulSet() {
+  const { metadata, spec } = readManifest('stateful-set.yaml') as IStatefulSet;
+  const pod = spec?.template.spec;
+  const container = pod?.containers[0];
+  if (spec === undefined || pod === undefined || container === undefined) throw new Error('no container');
+  return { name: metadata?.name, spec, pod, container };
+}
+
+/** As the kubelet makes it, but with certificates in `secrets`. */
+function environmentOf(pod: string, secrets = '/etc/fencepost'): Record<string, string> {
+  const environment: Record<string, string> = {};
+  for (const { name, value = '', valueFrom } of statefulSet().container.env ?? []) {
+    const expanded = value.replace(/\$\((\w+)\)/g, (whole, other: string) => environment[other] ?? whole);
+    const isName = valueFrom?.fieldRef?.fieldPath === 'metadata.name';
+    environment[name] = isName ? pod : expanded.replace('/etc/fencepost', secrets);
+  }
+  return environment;
+}
+
+beforeEach((context) => {
+  context.skip(NO_SCHEMAS !== undefined, NO_SCHEMAS);
+});
+
+describe('the schemas', () => {
+  it.each(readdirSync('cluster/kubernetes'))('accept %s', (file) => {
+    expect(() => {
+      checkSchema(readManifest(file));
+    }).not.toThrow();
+  });
+
+  it.each([
+    ['replicas: 3', 'replicas: three', /replicas must be integer/],
+    ["value: 'true'", 'value: true', /value must be string/],
+    ['readinessProbe:', 'readynessProbe:', /unknown fields: .*readynessProbe/],
+  ])('refuse a mistake in "%s"', (right, wrong, says) => {
+    const manifest = readManifest('stateful-set.yaml', (text) => text.replace(right, wrong));
+    expect(() => {
+      checkSchema(manifest);
+    }).toThrow(says);
+  });
+});
+
+describe('the manifests', () => {
+  it('all select the same pods', () => {
+    const { spec, pod } = statefulSet();
+    const selectors = [
+      spec.selector.matchLabels,
+      pod.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.[0]?.labelSelector?.matchLabels,
+      (readManifest('service.yaml') as IService).spec?.selector,
+      (readManifest('disruption-budget.yaml') as IPodDisruptionBudget).spec?.selector?.matchLabels,
+    ];
+    for (const selector of selectors) expect(selector).toEqual(spec.template.metadata?.labels ?? 'some');
+  });
+
+  it('let members start and find each other before any is ready, and restart none for want of a quorum', () => {
+    const { name, spec, container } = statefulSet();
+    expect(Array.from({ length: spec.replicas ?? 0 }, (_, at) => `${name ?? ''}-${at}`)).toEqual(PODS);
+    expect(spec.podManagementPolicy).toBe('Parallel');
+    expect(readManifest('service.yaml')).toMatchObject({
+      metadata: { name: spec.serviceName },
+      spec: { clusterIP: 'None', publishNotReadyAddresses: true },
+    });
+    const probes = [container.startupProbe, container.livenessProbe, container.readinessProbe];
+    expect(probes.map((probe) => probe?.httpGet?.path)).toEqual(['/livez', '/livez', '/readyz']);
+  });
+});
+
+describe.each(PODS)('the node of %s', (name) => {
+  it('takes its settings, which fit the ports, names and volumes of the pod', () => {
+    const { spec, pod, container } = statefulSet();
+    const environment = environmentOf(name);
+    expect(FIELD_NAMES.map(environmentName)).toEqual(expect.arrayContaining(Object.keys(environment)));
+    const config = loadConfig({ file: undefined, environment, flags: {} });
+    expect(
+      Object.fromEntries(container.ports?.map((port) => [port.name, `0.0.0.0:${port.containerPort}`]) ?? []),
+    ).toEqual({ client: config.clientAddress, peer: config.peerAddress, http: config.httpAddress });
+    expect(config.members).toEqual(
+      PODS.map((nodeId) => ({
+        nodeId,
+        peerAddress: config.peerAddress.replace('0.0.0.0', [nodeId, spec.serviceName].join('.')),
+      })),
+    );
+    const volumeOf = (path: string) =>
+      container.volumeMounts?.find(({ mountPath }) => mountPath === dirname(path))?.name;
+    expect(spec.volumeClaimTemplates?.map(({ metadata }) => metadata?.name)).toEqual([volumeOf(config.dataDir)]);
+    expect(pod.volumes).toContainEqual({ name: volumeOf(config.peerKeyFile), secret: { secretName: name } });
+  });
+
+  it('takes the certificates of a secret that was made from its folder of `fencepost cert`', async () => {
+    const secrets = await mkdtemp(join(tmpdir(), 'fencepost-secrets-'));
+    onTestFinished(() => rm(secrets, { recursive: true }));
+    await fillFolder(secrets, [{ name, hosts: [`${name}.fencepost`] }], []);
+    const config = loadConfig({ file: undefined, environment: environmentOf(name, secrets), flags: {} });
+    const { client, peer } = loadTls(config, createLog('error', { node: name }));
+    expect(client).toBeDefined();
+    expect(peer).toBeDefined();
+  });
+});
