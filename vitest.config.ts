@@ -18,7 +18,7 @@ const project = (name: string, include: string[], more: More) => ({
 const pure = ['test/{base,raft,lease,replica,wire,scenario,sim}/**/*.test.ts'];
 const storage = ['test/storage/**/*.test.ts'];
 const transport = ['test/transport/**/*.test.ts'];
-const packages = ['test/package/**/*.test.ts'];
+const packages = ['test/{package,cluster}/**/*.test.ts'];
 const processes = ['test/process/**/*.test.ts'];
 
 export default defineConfig({

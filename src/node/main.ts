@@ -6,6 +6,8 @@ import type { NodeConfig } from './config.js';
 import { createLog } from './log.js';
 import { Node } from './node.js';
 import type { Ending } from './node.js';
+import { onStopSignals } from './signals.js';
+import { notifyStarted } from './systemd.js';
 
 /** Exit codes of `fencepost start`. */
 export const EXIT = {
@@ -56,19 +58,18 @@ export async function runNode(config: NodeConfig): Promise<number> {
     members: config.members.map(({ nodeId, peerAddress }) => `${nodeId}=${peerAddress}`).join(','),
     prefixQuotas: config.prefixQuotas.map((each) => `${each.prefix}=${each.leases}/${each.waiters}`).join(','),
   });
-  const stop = (): void => {
+  const offSignals = onStopSignals(() => {
     node.stop();
-  };
+  });
   const defect = (error: unknown): void => {
     end({ type: 'defect', error: error instanceof Error ? error : new Error(String(error)) });
   };
-  process.once('SIGTERM', stop);
-  process.once('SIGINT', stop);
   // Thrown where no caller could catch it: inside a socket's callback, say.
   process.on('uncaughtException', defect);
   process.on('unhandledRejection', defect);
   try {
     await node.start();
+    notifyStarted(log);
     const ending = await ended;
     if (ending.type === 'refused') log.error(ending.message);
     else log.info('stopped');
@@ -81,8 +82,7 @@ export async function runNode(config: NodeConfig): Promise<number> {
     log.error(error.message);
     process.exit(EXIT.refused);
   } finally {
-    process.off('SIGTERM', stop);
-    process.off('SIGINT', stop);
+    offSignals();
     process.off('uncaughtException', defect);
     process.off('unhandledRejection', defect);
   }

@@ -5,14 +5,17 @@
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { AssertionFailed } from '../base/assert.js';
+import { failure } from '../base/errors.js';
 import type { BootId, DirectoryId, Incarnation } from '../base/ids.js';
 import { MAX_TTL_MS } from '../base/limits.js';
 import { findRequest } from '../lease/lookup.js';
 import { createForming, FORMAT } from '../replica/forming.js';
+import { headerOf } from '../replica/header.js';
 import { limitsAlarm } from '../replica/limits.js';
 import type { Store } from '../replica/ports.js';
 import { createReplica } from '../replica/replica.js';
 import type { Replica } from '../replica/replica.js';
+import { failed } from '../replica/state.js';
 import type { Event, Genesis, Hello, ListedMember } from '../replica/types.js';
 import { CallTable } from '../server/call-table.js';
 import { createClientServer } from '../server/client-server.js';
@@ -281,6 +284,9 @@ export class Node {
           this.#compareMembers(members);
         },
         stopped: () => {
+          // Waiters, and calls that found no leader in time: an answer tells them more than a broken connection.
+          const result = failed(failure('SHUTTING_DOWN', `node ${node} is stopping; repeat the call at another node`));
+          this.#calls.endAll(headerOf(replica.context, result), result);
           this.#close();
         },
         failed: (cause, error) => {

@@ -49,6 +49,16 @@ export class CallTable implements ClientPort {
     if (this.#open.delete(id)) this.#dispatch?.({ type: 'cancel', id });
   }
 
+  /** Ends every open call with `result`; the replica is told as if their clients had gone. */
+  endAll(header: Header, result: CallResult): void {
+    for (const [id, answered] of [...this.#open]) {
+      // An answer may make its stream give up other calls.
+      if (!this.#open.has(id)) continue;
+      this.cancel(id);
+      answered(header, result);
+    }
+  }
+
   answer(id: CallId, header: Header, result: CallResult): void {
     const answered = this.#open.get(id);
     if (answered === undefined) return;

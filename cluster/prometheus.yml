@@ -1,0 +1,7 @@
+# Scrapes the three nodes of `npm start` or of compose.yaml: prometheus --config.file=cluster/prometheus.yml
+# Elsewhere list the httpAddress of every member, never a load balancer: each node shows only itself.
+scrape_configs:
+  - job_name: fencepost
+    scrape_interval: 10s
+    static_configs:
+      - targets: ['127.0.0.1:7301', '127.0.0.1:7302', '127.0.0.1:7303']

@@ -1,0 +1,83 @@
+import { spawn } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import type { TestContext } from 'vitest';
+import { EXIT } from '../../src/node/main.js';
+import { ProcessCluster, until } from '../process/cluster.js';
+import { probe, untilReadyz } from '../process/http.js';
+import { tool } from './tool.js';
+
+const FILE = 'cluster/systemd/fencepost.service';
+const UNIT = readFileSync(FILE, 'utf8');
+/** Prints the datagrams that come to a Unix socket, which Node cannot open. */
+const RECEIVER = `use IO::Socket::UNIX; $| = 1;
+my $socket = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => $ARGV[0]) or die $!;
+print "$_\\n" while sysread $socket, $_, 4096;`;
+
+const folder = mkdtempSync(join(tmpdir(), 'fencepost-'));
+afterAll(() => {
+  rmSync(folder, { recursive: true });
+});
+
+/** The check wants the command to be installed, so another one stands in for it. */
+function verify(context: TestContext, unit: string) {
+  const copy = join(folder, 'fencepost.service');
+  writeFileSync(copy, unit.replace('ExecStart=fencepost ', 'ExecStart=true '));
+  return tool(context, 'systemd-analyze', 'systemd')(['verify', '--recursive-errors=no', copy]);
+}
+
+describe(FILE, () => {
+  it('passes systemd-analyze verify without a warning, which a misspelt key does not', (context) => {
+    expect(verify(context, UNIT)).toEqual({ status: 0, said: '' });
+    expect(verify(context, UNIT.replace('ProtectHome', 'ProtectHouse')).said).toContain('ProtectHouse');
+  });
+
+  it('has an exposure of at most 2 of 10 by systemd-analyze security', (context) => {
+    const analyze = tool(context, 'systemd-analyze', 'systemd');
+    const { status, said } = analyze(['security', '--offline=true', '--threshold=20', FILE]);
+    expect(status, said).toBe(0);
+  });
+
+  it('hears a child of the node, and does not restart after the exit codes that need a person', () => {
+    const lines = ['Type=notify', 'NotifyAccess=all', `RestartPreventExitStatus=${EXIT.refused} ${EXIT.usage}`];
+    expect(UNIT.split('\n')).toEqual(expect.arrayContaining(lines));
+  });
+});
+
+describe('a node with NOTIFY_SOCKET', () => {
+  it('says READY=1 there once it listens, without waiting for a quorum', async (context) => {
+    tool(context, 'systemd-notify', 'systemd');
+    tool(context, 'perl', 'perl-base');
+    const socket = join(folder, 'notify');
+    const receiver = spawn('perl', ['-e', RECEIVER, socket], { stdio: ['ignore', 'pipe', 'inherit'] });
+    context.onTestFinished(() => {
+      receiver.kill();
+    });
+    let heard = '';
+    receiver.stdout.setEncoding('utf8').on('data', (text: string) => {
+      heard += text;
+    });
+    await until('the socket', () => existsSync(socket));
+    await using cluster = await ProcessCluster.create({ environment: { n1: { NOTIFY_SOCKET: socket } } });
+    const [node] = cluster.nodes;
+    if (node === undefined) throw new Error('a node expected');
+    cluster.start(node);
+    await until(
+      'READY=1',
+      () => heard.includes('READY=1\n'),
+      50_000,
+      () => node.log,
+    );
+    expect(await probe(node, '/readyz')).toMatch(/^503 starting: /);
+  });
+
+  it('says what to do when systemd-notify is missing, and serves', async () => {
+    const environment = { n1: { NOTIFY_SOCKET: join(folder, 'unused'), PATH: folder } };
+    await using cluster = await ProcessCluster.started({ nodes: 1, environment });
+    const node = await cluster.untilLeader();
+    await until('the advice', () => node.log.includes('put systemd-notify on the PATH'), 50_000);
+    await untilReadyz(node);
+  });
+});

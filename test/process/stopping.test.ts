@@ -1,0 +1,141 @@
+/** SIGTERM: a node drains, hands over, answers what it took and exits. Times are reported, not asserted. */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { resolve } from 'node:path';
+import type { ServiceError } from '@grpc/grpc-js';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { acquireOf } from '../replica/helpers.js';
+import { ProcessCluster, until } from './cluster.js';
+import type { ProcessNode } from './cluster.js';
+import { probe, untilReadyz } from './http.js';
+import { Work } from './member-work.js';
+
+const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');
+/** Longer than any test. */
+const ENDLESS_DRAIN = ['--drain-ms', '600000'];
+
+let cluster: ProcessCluster;
+
+beforeAll(async () => {
+  cluster = await ProcessCluster.create();
+});
+beforeEach(async () => {
+  for (const node of cluster.nodes) if (node.child === undefined) cluster.start(node);
+  for (const node of cluster.nodes) await untilReadyz(node);
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+/** Stops a node in order, reports how long that took, and returns it in milliseconds. */
+async function stop(node: ProcessNode, what: string): Promise<number> {
+  const from = performance.now();
+  cluster.signal(node, 'SIGTERM');
+  expect(await node.exited, node.log).toBe(0);
+  const ms = performance.now() - from;
+  console.log(`SIGTERM to exit, ${what}: ${Math.round(ms)} ms`);
+  return ms;
+}
+
+/** A follower whose process is gone. */
+async function killedFollower(): Promise<ProcessNode> {
+  const [node] = cluster.others(await cluster.untilLeader());
+  if (node === undefined) throw new Error('three nodes expected');
+  await cluster.kill(node);
+  return node;
+}
+
+/** Puts a request into the queue of `domain` through `node`. `told` is the reason with which its call fails. */
+async function waiterAt(node: ProcessNode, domain: string) {
+  await cluster.answered(node, acquireOf(domain, { ttlMs: 600_000 }));
+  const acquire = acquireOf(domain, { ttlMs: 600_000, waitMs: 600_000 });
+  const told = cluster.call(node, acquire, 120_000).then(
+    ({ answer }) => answer.outcome.type,
+    (error: unknown) => (error as ServiceError).metadata.get('fencepost-reason')[0] ?? String(error),
+  );
+  const get = { type: 'get', domain: acquire.domain, freshness: 'local' } as const;
+  await until('a waiter', async () => (await cluster.call(node, get)).answer.queueLength === 1);
+  return { told };
+}
+
+describe('a node that is told to stop', () => {
+  it('costs clients of all three no error and no lease in a rolling restart under load', async () => {
+    await using work = await Work.on(cluster.nodes);
+    const first = await cluster.untilLeader();
+    for (const node of [first, ...cluster.others(first)]) {
+      await work.expectWell();
+      await stop(node, `${(await cluster.status(node)).role} under load`);
+      cluster.start(node);
+      await untilReadyz(node);
+    }
+    await work.expectWell();
+  });
+
+  it('hands over, and tells a call that still waits to go to another node', async () => {
+    const leader = await cluster.untilLeader();
+    const { told } = await waiterAt(leader, 'handed-over');
+    await stop(leader, 'leader with a waiter');
+    expect(await told).toBe('SHUTTING_DOWN');
+    expect(leader.log).toMatch(new RegExp(`"leader":"(?!${leader.name})n\\d","message":"not serving"`));
+  });
+
+  it('answers and ends without a quorum, too, and with silent connections on all its ports', async () => {
+    const leader = await cluster.untilLeader();
+    const { told } = await waiterAt(leader, 'no-quorum');
+    const silent = [leader.clientAddress, leader.peerAddress, leader.httpAddress].map((address) =>
+      connect({ host: '127.0.0.1', port: Number(address.split(':')[1]), allowHalfOpen: true }).on(
+        'error',
+        () => undefined,
+      ),
+    );
+    await Promise.all(silent.map((socket) => once(socket, 'connect')));
+    for (const node of cluster.others(leader)) cluster.signal(node, 'SIGSTOP');
+    try {
+      await stop(leader, 'leader without a quorum');
+    } finally {
+      for (const node of cluster.others(leader)) cluster.signal(node, 'SIGCONT');
+      for (const socket of silent) socket.destroy();
+    }
+    expect(await told).toMatch(/^(SHUTTING_DOWN|NO_LEADER)$/);
+  });
+
+  it('ends in order when drainMs is over, not before', async () => {
+    const node = await killedFollower();
+    cluster.start(node, '--drain-ms', '1000');
+    await untilReadyz(node);
+    expect(await stop(node, 'follower with drainMs 1000')).toBeGreaterThan(950);
+  });
+
+  it('is live, serves and is not ready while it drains; a second signal of either kind ends it at once', async () => {
+    const node = await killedFollower();
+    cluster.start(node, ...ENDLESS_DRAIN);
+    await untilReadyz(node);
+    cluster.signal(node, 'SIGTERM');
+    await untilReadyz(node, '503 draining: ');
+    expect(await probe(node, '/livez')).toBe('200 ok');
+    expect((await cluster.answered(node, acquireOf('draining'))).answer.outcome.type).toBe('granted');
+    cluster.signal(node, 'SIGINT');
+    expect(await node.exited).toBe('SIGINT');
+  });
+
+  it('ends at the second signal as process 1 of a container, which the kernel does not end for it', async (context) => {
+    const asProcess1 = ['--pid', '--kill-child'];
+    if (spawnSync('unshare', [...asProcess1, 'true']).status !== 0)
+      context.skip('no PID namespace: needs unshare and root');
+    const node = await killedFollower();
+    const command = [process.execPath, MAIN, 'start', '--config', `${node.dataDir}.json`, ...ENDLESS_DRAIN];
+    const parent = spawn('unshare', [...asProcess1, ...command], { stdio: 'ignore' });
+    context.onTestFinished(() => {
+      parent.kill('SIGKILL');
+    });
+    const exited = once(parent, 'exit');
+    await untilReadyz(node);
+    const pid = Number.parseInt(
+      readFileSync(`/proc/${String(parent.pid)}/task/${String(parent.pid)}/children`, 'utf8'),
+    );
+    process.kill(pid, 'SIGTERM');
+    await untilReadyz(node, '503 draining: ');
+    process.kill(pid, 'SIGTERM');
+    expect(await exited).toEqual([143, null]);
+  });
+});
