@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { loadConfig } from '../../src/node/load-config.js';
@@ -27,8 +28,18 @@ describe('/metrics of a node that has granted a lease', () => {
   let text: string;
 
   beforeAll(async () => {
-    await using cluster = await ProcessCluster.started({ nodes: 1 });
-    const node = await cluster.untilLeader();
+    await using cluster = await ProcessCluster.create({ nodes: 1 });
+    const [node] = cluster.nodes;
+    if (node === undefined) throw new Error('a node expected');
+    // With certificates, so that their gauges are among the metrics.
+    const certs = `${node.dataDir}-certs`;
+    execFileSync(process.execPath, ['dist/cli/main.js', 'cert', '--dir', certs, '--node', 'n1=127.0.0.1']);
+    await cluster.configure(node, {
+      peerCertFile: `${certs}/n1/peer.pem`,
+      peerKeyFile: `${certs}/n1/peer-key.pem`,
+      peerCaFile: `${certs}/n1/peer-ca.pem`,
+    });
+    cluster.start(node);
     await cluster.answered(node, acquireOf('secret-name', { ttlMs: 600_000 }));
     await until('the event loop to be measured', async () => {
       const response = await fetch(`http://${node.httpAddress}/metrics`);
