@@ -20,6 +20,7 @@ const storage = ['test/storage/**/*.test.ts'];
 const transport = ['test/transport/**/*.test.ts'];
 const packages = ['test/{package,cluster}/**/*.test.ts'];
 const processes = ['test/process/**/*.test.ts'];
+const containers = ['test/container/**/*.test.ts'];
 
 export default defineConfig({
   test: {
@@ -36,7 +37,7 @@ export default defineConfig({
       // Whatever is in no other project, so that no file is ever left out.
       project('edge', ['test/**/*.test.ts'], {
         testTimeout: 30_000,
-        exclude: [...pure, ...storage, ...transport, ...packages, ...processes, '**/node_modules/**'],
+        exclude: [...pure, ...storage, ...transport, ...packages, ...processes, ...containers, '**/node_modules/**'],
       }),
       // What a program that has installed the package sees: `dist`, by its exports.
       project('package', packages, { testTimeout: 60_000, globalSetup: ['test/support/built.setup.ts'] }),
@@ -47,6 +48,14 @@ export default defineConfig({
         fileParallelism: false,
         sequence: { groupOrder: 1 },
         globalSetup: ['test/support/built.setup.ts'],
+      }),
+      // The image in a Docker engine, last of all and alone for the same reason.
+      project('container', containers, {
+        testTimeout: 300_000,
+        hookTimeout: 300_000,
+        fileParallelism: false,
+        sequence: { groupOrder: 2 },
+        globalSetup: ['test/support/containers.setup.ts'],
       }),
     ],
   },

@@ -38,7 +38,7 @@ export interface Asked {
 /** Reads the domain, `--ttl-ms` and {@link ACQUIRE_OPTIONS}. */
 export function readAsked(input: Input): Asked {
   const domain = input.domain();
-  const holder = input.text('holder') ?? `${userInfo().username}@${hostname()}`;
+  const holder = input.text('holder') ?? `${userName()}@${hostname()}`;
   const bytes = Buffer.byteLength(holder);
   if (bytes === 0 || bytes > MAX_HOLDER_BYTES)
     input.fault(`--holder must have 1 to ${MAX_HOLDER_BYTES} bytes; this one has ${bytes}`);
@@ -58,4 +58,13 @@ export function readAsked(input: Input): Asked {
     slots: input.integer('slots', 1, MAX_SLOTS) ?? 1,
     coolDownMs: input.integer('cool-down-ms', 0, MAX_COOL_DOWN_MS) ?? 0,
   };
+}
+
+/** In a container a user often has a number and no name. */
+function userName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    return String(process.getuid?.() ?? 'unknown');
+  }
 }

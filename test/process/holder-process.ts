@@ -64,7 +64,13 @@ export class HolderStage implements AsyncDisposable {
     this.#programs = programs;
     this.resource = `http://127.0.0.1:${port}`;
     const file = join(home, 'applied.jsonl');
-    const order: ResourceOrder = { port, directory: join(home, 'resource'), notebook: file, package: ROOT };
+    const order: ResourceOrder = {
+      host: '127.0.0.1',
+      port,
+      directory: join(home, 'resource'),
+      notebook: file,
+      package: ROOT,
+    };
     this.#resource = new Program('resource', join(programs, 'resource.mjs'), () => order, join(home, 'resource.log'));
   }
 

@@ -1,9 +1,12 @@
 /** A TCP proxy that stands for a bad network between two processes on one machine. Its faults never close a socket by themselves. */
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { AddressInfo, Server, Socket, TcpNetConnectOpts } from 'node:net';
 import { connect, createServer } from 'node:net';
 
 /** The way of the bytes: from who connected to the target, or back. */
 export type Direction = 'toTarget' | 'toClient';
+
+/** A port on loopback, or what says for each connection where it goes. */
+export type Target = number | (() => TcpNetConnectOpts);
 
 interface Way {
   blocked: boolean;
@@ -12,7 +15,7 @@ interface Way {
 
 /** Forwards connections to one target until told otherwise. */
 export class TcpProxy {
-  readonly #target: { readonly host: string; readonly port: number };
+  readonly #target: () => TcpNetConnectOpts;
   readonly #ways: Record<Direction, Way> = {
     toTarget: { blocked: false, delayMs: 0 },
     toClient: { blocked: false, delayMs: 0 },
@@ -26,13 +29,13 @@ export class TcpProxy {
   /** Connections accepted so far. */
   accepted = 0;
 
-  private constructor(targetPort: number) {
-    this.#target = { host: '127.0.0.1', port: targetPort };
+  private constructor(target: Target) {
+    this.#target = typeof target === 'number' ? () => ({ host: '127.0.0.1', port: target }) : target;
   }
 
-  /** Starts a proxy to `targetPort` on loopback, on a free port or `port`. */
-  static async start(targetPort: number, port = 0): Promise<TcpProxy> {
-    const proxy = new TcpProxy(targetPort);
+  /** Starts a proxy to `target`; it listens on loopback, on a free port or `port`. */
+  static async start(target: Target, port = 0): Promise<TcpProxy> {
+    const proxy = new TcpProxy(target);
     proxy.#port = port;
     await proxy.listen();
     return proxy;
@@ -142,7 +145,7 @@ export class TcpProxy {
       client.resume();
       return;
     }
-    const target = connect(this.#target);
+    const target = connect(this.#target());
     this.#keep(target);
     this.#pipe(client, target, this.#ways.toTarget);
     this.#pipe(target, client, this.#ways.toClient);

@@ -19,6 +19,8 @@ export interface WorkerOrder {
 
 /** For `resource.ts`. */
 export interface ResourceOrder {
+  /** Where it listens. */
+  readonly host: string;
   readonly port: number;
   readonly directory: string;
   readonly notebook: string;

@@ -45,6 +45,6 @@ const server = createServer((request, response) => {
     response.writeHead(500).end(String(error));
   });
 });
-server.listen(order.port, '127.0.0.1', () => process.send?.('ready'));
+server.listen(order.port, order.host, () => process.send?.('ready'));
 // An orphan must not outlive its run.
 process.on('disconnect', () => process.exit());

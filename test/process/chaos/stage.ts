@@ -93,6 +93,7 @@ export class Stage {
     const store = join(home, 'resource');
     await mkdir(store);
     const again = (): ResourceOrder => ({
+      host: '127.0.0.1',
       port,
       directory: store,
       notebook: tail.open('resource'),

@@ -1,13 +1,12 @@
 /** Calls as a stock gRPC client makes them, to each node through its proxy. Retries nothing. */
 import { Client, connectivityState, credentials, Metadata, status } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
-import type { Answer } from '../../../src/base/api.js';
+import type { Answer, Call } from '../../../src/base/api.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { PublicResponse } from '../../../src/wire/public-answer.js';
 import { requestOf } from '../../../src/wire/public-request.js';
 import { METHOD_OF } from '../../../src/wire/public.js';
-import type { ClientCall } from './events.js';
 
 /** How a call ended. */
 export type StockReply =
@@ -38,7 +37,7 @@ export class StockChannels {
   }
 
   /** One call to the node at this place of the list. */
-  send(at: number, call: ClientCall, timeoutMs: number): Promise<StockReply> {
+  send(at: number, call: Call, timeoutMs: number): Promise<StockReply> {
     const endpoint = this.#endpoints[at % this.#endpoints.length] ?? '';
     const client = this.#clients.get(endpoint) ?? new Client(endpoint, credentials.createInsecure(), OPTIONS);
     this.#clients.set(endpoint, client);

@@ -20,9 +20,12 @@ const random = createRandom(order.seed);
 
 const end = new AbortController();
 const stopped = (): boolean => end.signal.aborted;
-process.on('message', () => {
-  end.abort();
-});
+// In a container it has no parent to hear from.
+for (const event of ['message', 'SIGTERM']) {
+  process.on(event, () => {
+    end.abort();
+  });
+}
 // An orphan must not outlive its run.
 process.on('disconnect', () => process.exit());
 process.send?.('ready');

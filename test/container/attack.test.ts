@@ -1,0 +1,259 @@
+/**
+ * One cluster in containers suffers one fault after the other, under load. Each test shows that its fault took effect;
+ * after each all three serve again, clients inside and outside get on, and the judge has found nothing.
+ */
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, afterEach } from 'vitest';
+import type { GetStatusAnswer } from '../../src/base/api.js';
+import type { NodeId } from '../../src/base/ids.js';
+import { now } from '../process/chaos/clock.js';
+import { until } from '../process/cluster.js';
+import { ContainerCluster, FLOOR_BYTES, NODES, others, SMALL } from './cluster.js';
+import { buildImage, docker } from './engine.js';
+import { Load } from './load.js';
+import { Network, NETWORK_MISSING } from './network.js';
+import { delay, drop, PACKETS_MISSING } from './packets.js';
+
+const KILLS = Number(process.env['FENCEPOST_LEADER_KILLS'] ?? 5);
+/** The exit code after SIGKILL. */
+const KILLED = 137;
+
+const network = new Network();
+const cluster = new ContainerCluster(network);
+const load = new Load(network);
+let failed = false;
+
+beforeAll(async () => {
+  if (NETWORK_MISSING !== undefined) return;
+  await buildImage();
+  await network.create();
+  await cluster.start();
+  await load.start(cluster);
+  await load.untilWritten();
+});
+
+beforeEach((context) => {
+  if (NETWORK_MISSING !== undefined) context.skip(NETWORK_MISSING);
+  if (failed) context.skip('the cluster is as the failed test left it');
+  context.onTestFailed(() => {
+    failed = true;
+  });
+});
+
+afterAll(async () => {
+  try {
+    cluster.close();
+    await load.close();
+    if (failed) for (const node of NODES) await writeFile(join(load.home, `${node}.log`), cluster.log(node));
+  } finally {
+    await network[Symbol.asyncDispose]();
+  }
+  if (failed) console.log(`notebooks and logs are kept in ${load.home}`);
+  else await rm(load.home, { recursive: true, force: true });
+});
+
+/** The two others elect one of them, and it grants to both workers. */
+async function untilSucceeded(old: GetStatusAnswer): Promise<void> {
+  const next = await cluster.untilLeader(others(old.node));
+  expect(next.term).toBeGreaterThan(old.term);
+  await load.untilGrantedAbove(next.lastRevision);
+}
+
+/** All three follow one leader, and apply what it grants to both workers from now on. */
+async function untilWhole(): Promise<void> {
+  const { lastRevision } = await cluster.untilLeader();
+  await load.untilGrantedAbove(lastRevision);
+  for (const node of NODES)
+    await cluster.untilStatus(node, 'to catch up', (status) => status.appliedRevision > lastRevision);
+}
+
+/** Makes `node` the leader, unless it is. */
+async function lead(node: string): Promise<void> {
+  await until(`${node} to lead`, async () => {
+    const leader = await cluster.untilLeader();
+    if (leader.node !== node) await cluster.ask(leader.node, { type: 'transferLeadership', to: node as NodeId });
+    return leader.node === node;
+  });
+}
+
+/** A lease by the command line in a container; nobody renews it. */
+async function acquire(words: string): Promise<{ readonly token: string }> {
+  const line = `fencepost acquire ${words} --json --endpoints ${cluster.inside.join(',')}`;
+  return (JSON.parse(await cluster.exec('inside', line)) as { lease: { token: string } }).lease;
+}
+
+/** What the fenced resource says to a write under a lease. */
+async function write(lease: object, incarnation: string | undefined): Promise<unknown> {
+  const body = JSON.stringify({ ...lease, cluster: 'attacked', incarnation });
+  return (await fetch(`${load.resource}/write`, { method: 'POST', body })).json();
+}
+
+describe('under load', () => {
+  afterEach(async ({ task }) => {
+    if (task.result?.state !== 'pass') return;
+    await Promise.all([untilWhole(), load.untilWritten()]);
+    expect(load.violations()).toEqual([]);
+  });
+
+  it(`the leader is killed, ${KILLS} times`, { timeout: 180_000 + KILLS * 20_000 }, async () => {
+    expect(KILLS, 'FENCEPOST_LEADER_KILLS').toBeGreaterThan(0);
+    const gaps: number[] = [];
+    while (gaps.length < KILLS) {
+      const leader = await cluster.untilLeader();
+      const from = now();
+      await cluster.order('kill', leader.node);
+      expect(await cluster.exitCode(leader.node)).toBe(KILLED);
+      await untilSucceeded(leader);
+      gaps.push(Math.round(now() - from));
+      await cluster.order('start', leader.node);
+    }
+    gaps.sort((a, b) => a - b);
+    console.log(
+      `from docker kill to new grants for both workers: median ${gaps[KILLS >> 1] ?? 0} ms, most ${Math.max(...gaps)} ms`,
+    );
+  });
+
+  it('the leader is paused until a lease of its time has passed on; the resource refuses the old holder', async () => {
+    const [, incarnation] = /incarnation +(\w+)/.exec(await cluster.exec('n1', 'fencepost status')) ?? [];
+    const old = await acquire('paused --ttl-ms 3000');
+    expect(await write(old, incarnation)).toEqual({ status: 'applied' });
+    const leader = await cluster.untilLeader();
+    await cluster.order('pause', leader.node);
+    const [next] = await Promise.all([acquire('paused --wait-ms 90000'), untilSucceeded(leader)]);
+    await cluster.order('unpause', leader.node);
+    expect(Number(next.token)).toBeGreaterThan(Number(old.token));
+    expect(await write(next, incarnation)).toEqual({ status: 'applied' });
+    expect(await write(old, incarnation)).toEqual({ status: 'stale' });
+    const askWoken = cluster.exec(leader.node, `fencepost verify paused ${old.token} --endpoints 127.0.0.1:7101`);
+    await expect(askWoken).rejects.toMatchObject({ code: 1, stderr: '' });
+  });
+
+  it('the leader is disconnected from the network: it is live and not ready', async () => {
+    const leader = await cluster.untilLeader();
+    const probe = (path: string) =>
+      cluster.exec(leader.node, `fencepost-probe ${path}`).then(
+        () => true,
+        () => false,
+      );
+    await until('the leader to be ready', () => probe('/readyz'));
+    await docker('network', 'disconnect', network.name, network.full(leader.node));
+    await untilSucceeded(leader);
+    await until('the old leader not to be ready', async () => !(await probe('/readyz')));
+    expect(await probe('/livez')).toBe(true);
+    await docker('network', 'connect', network.name, network.full(leader.node));
+    await network.locate(leader.node);
+  });
+
+  it.for([
+    ['from its peers', 'input', 'saddr'],
+    ['to its peers', 'output', 'daddr'],
+  ] as const)(
+    'the leader loses all packets %s, while clients reach it: it steps down',
+    async ([, hook, field], context) => {
+      if (PACKETS_MISSING !== undefined) context.skip(PACKETS_MISSING);
+      const leader = await cluster.untilLeader();
+      const peers = await Promise.all(others(leader.node).map((node) => network.locate(node)));
+      await using cut = await drop(network.full(leader.node), hook, `ip ${field} { ${peers.join(', ')} }`);
+      await cluster.untilStatus(leader.node, 'to step down', ({ role }) => role !== 'leader');
+      await untilSucceeded(leader);
+      expect(await cut.count()).toBeGreaterThan(0);
+    },
+  );
+
+  it("the leader's packets take 40 ± 10 ms each way, then one in ten is lost too", async (context) => {
+    if (PACKETS_MISSING !== undefined) context.skip(PACKETS_MISSING);
+    const { node } = await cluster.untilLeader();
+    const delayed = await delay(network.full(node), 40, 10);
+    context.onTestFinished(async () => {
+      await delayed[Symbol.asyncDispose]();
+    });
+    for (let call = 0; call < 10; call++) {
+      const from = now();
+      await cluster.untilStatus(node, 'to answer', () => true);
+      expect(now() - from).toBeGreaterThan(55);
+    }
+    await using loss = await drop(network.full(node), 'input', 'iifname != lo numgen random mod 10 == 0');
+    await until('100 lost packets', async () => {
+      await untilWhole();
+      return (await loss.count()) >= 100;
+    });
+  });
+
+  it("the leader's volume fills: below the floor it refuses new leases, at the end it exits with 74", async () => {
+    await cluster.fillVolume(FLOOR_BYTES / 2);
+    await cluster.untilStatus(SMALL, 'to raise the alarm', ({ alarms }) =>
+      alarms.join().includes('less than the floor'),
+    );
+    let asked = 0;
+    // On a busy machine another may take over at any time, and that one has room.
+    await until('DISK_FULL', async () => {
+      await lead(SMALL);
+      return acquire(`full/${asked++}`).then(
+        () => false,
+        (error: unknown) => JSON.stringify(error).includes('DISK_FULL'),
+      );
+    });
+    await cluster.freeVolume();
+    await untilWhole();
+    await cluster.fillVolume(0);
+    expect(await cluster.exitCode(SMALL)).toBe(74);
+    expect(cluster.log(SMALL)).toMatch(/no space left/i);
+    await load.untilGrantedAbove((await cluster.untilLeader(others(SMALL))).lastRevision);
+    await cluster.freeVolume();
+    await cluster.order('start', SMALL);
+  });
+
+  it.for([
+    ['stop', 0],
+    ['kill', KILLED],
+  ] as const)(
+    'after docker %s of all they come back at other addresses, and a lease lives on',
+    async ([command, code]) => {
+      const { token } = await acquire(`${command} --ttl-ms 300000`);
+      const addresses = () => Promise.all(NODES.map(async (node) => ({ node, address: await network.locate(node) })));
+      const before = await addresses();
+      await cluster.order(command, ...NODES);
+      for (const node of NODES) expect(await cluster.exitCode(node)).toBe(code);
+      // The engine gives out the lowest address that is free.
+      for (const { node } of [...before].sort((a, b) => b.address.localeCompare(a.address)))
+        await cluster.order('start', node);
+      expect(await addresses()).not.toEqual(before);
+      await cluster.untilLeader();
+      await cluster.exec('n1', `fencepost verify ${command} ${token}`);
+    },
+  );
+
+  it('the leader comes back with an empty volume, and is let in by the command that it prints', async () => {
+    await lead('n2');
+    const seat = ({ members }: GetStatusAnswer) => members.find(({ node, voter }) => node === 'n2' && voter)?.directory;
+    const lost = seat(await cluster.untilLeader());
+    await cluster.recreateEmpty('n2');
+    const printed = (): string => /run \\"(fencepost member replace [^\\]+)/.exec(cluster.log('n2'))?.[1] ?? '';
+    await cluster.untilStatus('n2', 'to print a command', ({ alarms }) => alarms.length > 0 && printed() !== '');
+    expect(seat(await cluster.untilLeader(others('n2')))).toBe(lost);
+    await cluster.exec('n1', printed());
+    expect([lost, undefined]).not.toContain(seat(await cluster.untilLeader()));
+    // Without n1 nothing is granted unless the new one counts.
+    await cluster.order('kill', 'n1');
+    await load.untilGrantedAbove((await cluster.untilLeader(others('n1'))).lastRevision);
+    await cluster.order('start', 'n1');
+  });
+});
+
+it('in the end the whole history is sound, and all states are equal', async () => {
+  await load.finish();
+  console.log(load.counts);
+  expect(load.violations()).toEqual([]);
+  const { grants, claims, writes, observed, searched, undecided } = load.counts;
+  for (const count of [grants, claims, writes, observed]) expect(count).toBeGreaterThan(0);
+  expect(searched).toBeGreaterThan(undecided);
+  await until('all to be at one revision', async () => {
+    const states = await Promise.all(NODES.map((node) => cluster.ask(node, { type: 'getStateHash' })));
+    if (states.some((state) => state === undefined || state.revision !== states[0]?.revision)) return false;
+    expect(new Set(states.map((state) => state?.hash)).size).toBe(1);
+    return true;
+  });
+  // No volume was set back, so what was acknowledged and is gone was never durable.
+  for (const node of NODES) expect(cluster.log(node)).not.toContain('although it acknowledged');
+});

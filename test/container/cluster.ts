@@ -1,0 +1,162 @@
+/** Three nodes in containers, each with a volume, which find each other by name. */
+import { spawnSync } from 'node:child_process';
+import type { Answer, Call, GetStatusAnswer } from '../../src/base/api.js';
+import { StockChannels } from '../process/chaos/stock-channel.js';
+import { until } from '../process/cluster.js';
+import { docker, inspect } from './engine.js';
+import type { Network } from './network.js';
+
+/** The members. */
+export const NODES: readonly string[] = ['n1', 'n2', 'n3'];
+/** The one whose volume is a small tmpfs; the others write to the engine's disk. */
+export const SMALL = 'n3';
+/** `diskFloorBytes` of all. */
+export const FLOOR_BYTES = 32 * 2 ** 20;
+const DATA = '/var/lib/fencepost';
+
+/** The members but one. */
+export function others(node: string): string[] {
+  return NODES.filter((each) => each !== node);
+}
+
+/** See the head of the file. It ends with its network. */
+export class ContainerCluster {
+  /** Client addresses for programs in containers. */
+  readonly inside: readonly string[];
+  /** Client addresses for programs of the machine, from {@link start} on. */
+  readonly outside: string[] = [];
+  readonly #network: Network;
+  readonly #channels = new StockChannels(this.outside);
+
+  constructor(network: Network) {
+    this.#network = network;
+    this.inside = NODES.map((node) => `${network.full(node)}:7101`);
+  }
+
+  /** Forms the cluster. */
+  async start(): Promise<void> {
+    const volume = this.#network.full(SMALL);
+    const tmpfs = ['type=tmpfs', 'device=tmpfs', 'o=size=128m,uid=65532,gid=65532'];
+    await docker('volume', 'create', ...tmpfs.flatMap((option) => ['--opt', option]), volume);
+    // A tmpfs is emptied when the last container that has it stops.
+    const neighbour = await this.#network.container('neighbour');
+    await neighbour
+      .withEntrypoint(['node', '--eval', 'setTimeout(() => {}, 3_600_000)'])
+      .withBindMounts([{ source: volume, target: DATA }])
+      .start();
+    await Promise.all(NODES.map((node) => this.#create(node)));
+    for (const node of NODES) this.outside.push(await this.#network.entrance(node, 7101));
+    await this.untilLeader();
+  }
+
+  /** A command of `docker` that takes containers. */
+  async order(command: 'kill' | 'stop' | 'start' | 'pause' | 'unpause', ...nodes: string[]): Promise<void> {
+    await docker(command, ...nodes.map((node) => this.#network.full(node)));
+    if (command === 'start') await Promise.all(nodes.map((node) => this.#network.locate(node)));
+  }
+
+  /** Waits for a node's container to end; its exit code. */
+  async exitCode(node: string): Promise<number> {
+    const container = this.#network.full(node);
+    await until(`${node} to end`, async () => (await inspect(container, '.State.Status')) === 'exited');
+    return Number(await inspect(container, '.State.ExitCode'));
+  }
+
+  /** Deletes a node's container and volume, and starts a new one with the same settings. */
+  async recreateEmpty(node: string): Promise<void> {
+    await docker('rm', '--force', this.#network.full(node));
+    await docker('volume', 'rm', this.#network.full(node));
+    await this.#create(node);
+    await this.#network.locate(node);
+  }
+
+  /** Another program takes all of the volume of {@link SMALL} but so many bytes. */
+  async fillVolume(leftBytes: number): Promise<void> {
+    await this.#asNeighbour(`
+      const { bavail, bsize } = fs.statfsSync('.');
+      try { fs.appendFileSync('ballast', Buffer.alloc(bavail * bsize - ${leftBytes})); }
+      catch (error) { if (error.code !== 'ENOSPC') throw error; }`);
+  }
+
+  /** It gives the room back. */
+  async freeVolume(): Promise<void> {
+    await this.#asNeighbour(`fs.rmSync('ballast')`);
+  }
+
+  /** Runs a command line in a container of the network; what it prints. */
+  exec(node: string, line: string): Promise<string> {
+    return docker('exec', this.#network.full(node), ...line.split(' '));
+  }
+
+  /** What a node's container has written since it was created. */
+  log(node: string): string {
+    return spawnSync('docker', ['logs', this.#network.full(node)], { encoding: 'utf8', maxBuffer: 2 ** 28 }).stderr;
+  }
+
+  /** A node's own answer; undefined when it gives none within two seconds. */
+  async ask<T extends Call>(node: string, call: T): Promise<Extract<Answer, { type: T['type'] }> | undefined> {
+    const reply = await this.#channels.send(NODES.indexOf(node), call, 2_000);
+    return reply.type === 'answer' ? (reply.answer as Extract<Answer, { type: T['type'] }>) : undefined;
+  }
+
+  /** Waits until a node's status is as `wanted`, and returns it. */
+  async untilStatus(
+    node: string,
+    what: string,
+    wanted: (status: GetStatusAnswer) => boolean,
+  ): Promise<GetStatusAnswer> {
+    return this.#untilSeen([node], `${node}: ${what}`, (seen) => seen.find(wanted));
+  }
+
+  /** Waits until one of `among` leads and the rest of them follow it; the leader's status. */
+  untilLeader(among = NODES): Promise<GetStatusAnswer> {
+    return this.#untilSeen(among, `a leader among ${among.join(', ')}`, (seen) =>
+      seen.find(({ role, node }) => role === 'leader' && seen.every(({ leader }) => leader === node)),
+    );
+  }
+
+  close(): void {
+    this.#channels.close();
+  }
+
+  async #untilSeen(
+    nodes: readonly string[],
+    what: string,
+    pick: (seen: GetStatusAnswer[]) => GetStatusAnswer | undefined,
+  ): Promise<GetStatusAnswer> {
+    let found: GetStatusAnswer | undefined;
+    let seen: GetStatusAnswer[] = [];
+    const look = async (): Promise<boolean> => {
+      const answers = await Promise.all(nodes.map((node) => this.ask(node, { type: 'getStatus' })));
+      seen = answers.filter((status) => status !== undefined);
+      if (seen.length === nodes.length) found = pick(seen);
+      return found !== undefined;
+    };
+    const story = (): string =>
+      [JSON.stringify(seen), ...NODES.map((node) => this.log(node).slice(-2_000))].join('\n---\n');
+    await until(what, look, undefined, story);
+    if (found === undefined) throw new Error(what);
+    return found;
+  }
+
+  async #create(node: string): Promise<void> {
+    const container = await this.#network.container(node);
+    await container
+      .withEnvironment({
+        FENCEPOST_CLUSTER: 'attacked',
+        FENCEPOST_NODE_ID: node,
+        FENCEPOST_MEMBERS: NODES.map((each) => `${each}=${this.#network.full(each)}:7201`).join(','),
+        FENCEPOST_FORM: 'true',
+        FENCEPOST_INSECURE: 'true',
+        FENCEPOST_DISK_FLOOR_BYTES: String(FLOOR_BYTES),
+        FENCEPOST_ENDPOINTS: this.inside.join(','),
+      })
+      .withBindMounts([{ source: this.#network.full(node), target: DATA }])
+      .withDroppedCapabilities('ALL')
+      .start();
+  }
+
+  async #asNeighbour(script: string): Promise<void> {
+    await docker('exec', '--workdir', DATA, this.#network.full('neighbour'), 'node', '--eval', script);
+  }
+}
