@@ -21,6 +21,9 @@ ENV FENCEPOST_DATA_DIR=/var/lib/fencepost \
     FENCEPOST_CLIENT_ADDRESS=0.0.0.0:7101 \
     FENCEPOST_PEER_ADDRESS=0.0.0.0:7201 \
     FENCEPOST_HTTP_ADDRESS=0.0.0.0:7301
+# An engine may give no answer for the name of a container that is down. Node makes two look-ups at a time, and each would
+# hold up those of living members for 10 s.
+ENV RES_OPTIONS="timeout:1 attempts:1"
 USER 65532:65532
 VOLUME /var/lib/fencepost
 EXPOSE 7101 7201 7301

@@ -23,12 +23,12 @@ export const EXIT = {
 } as const;
 
 /**
- * Runs a node to its end and returns the exit code, {@link EXIT}. After a failed write or assertion the process ends
+ * Runs a node to its end and exits with a code of {@link EXIT}. After a failed write or assertion the process ends
  * here and at once: nothing of it may be answered any more.
  *
  * @throws `UsageFaults` when an address cannot be listened on, or the certificate files cannot be used.
  */
-export async function runNode(config: NodeConfig): Promise<number> {
+export async function runNode(config: NodeConfig): Promise<never> {
   // What it would write to standard error beside our log is reported to us as well, by its callbacks.
   setLogVerbosity(logVerbosity.NONE);
   const log = createLog(config.logLevel, { node: config.nodeId });
@@ -74,9 +74,8 @@ export async function runNode(config: NodeConfig): Promise<number> {
     if (ending.type === 'refused') log.error(ending.message);
     else log.info('stopped');
     await log.flush();
-    // Open sockets of a refused node must not keep the process.
-    if (ending.type === 'refused') process.exit(EXIT.refused);
-    return EXIT.stopped;
+    // Neither the sockets of a refused node must keep the process, nor look-ups that queue for a silent resolver.
+    return process.exit(ending.type === 'refused' ? EXIT.refused : EXIT.stopped);
   } catch (error) {
     if (!(error instanceof DirectoryRefused)) throw error;
     log.error(error.message);
