@@ -1,6 +1,7 @@
 /** Why a connection failed between TCP and its first answer, in words for people; for clients and members alike. */
 
-const FAILED = 'TLS handshake failed: ';
+/** How the text of every failed handshake begins. */
+export const HANDSHAKE_FAILED = 'TLS handshake failed: ';
 const UNTRUSTED = 'its certificate is of no authority that is trusted here; compare the CA file with its issuer';
 const NO_TLS = 'the other end speaks no TLS; give certificates to both ends, or to neither';
 
@@ -31,20 +32,22 @@ export interface TlsError {
 
 /** What the error of a handshake means, and the next step where one is known. */
 export function handshakeReason({ code, reason, message }: TlsError): string {
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return `its certificate is not for the host that was dialled (${reason ?? message}); issue one that names it`;
   return REASONS[code ?? ''] ?? reason ?? message;
 }
 
 /** The error to hand to grpc-js, which keeps nothing but its text: {@link handshakeFaultIn} finds it again. */
 export function handshakeError(error: TlsError): Error {
-  return new Error(`${FAILED}${handshakeReason(error)}`);
+  return new Error(`${HANDSHAKE_FAILED}${handshakeReason(error)}`);
 }
 
 /** The fault of a handshake in the details of a gRPC status; undefined when they tell of something else. */
 export function handshakeFaultIn(details: string): string | undefined {
   const last = /^No connection established\. Last error: (.*?)(?:\. Resolution note:.*)?$/s.exec(details)?.[1] ?? '';
-  if (last.includes(FAILED)) return last.slice(last.indexOf(FAILED));
+  if (last.includes(HANDSHAKE_FAILED)) return last.slice(last.indexOf(HANDSHAKE_FAILED));
   // In TLS 1.3 the caller's certificate is judged after the caller has finished: it hears an alert, or just the end.
-  if (last.includes('alert certificate required')) return `${FAILED}the node demands a client certificate`;
+  if (last.includes('alert certificate required')) return `${HANDSHAKE_FAILED}the node demands a client certificate`;
   return /Failed to connect|closed before|Protocol error|ECONNRESET|EPIPE/.test(last)
     ? 'the connection broke before any answer; a node that demands TLS, or refuses this certificate, says so in its log'
     : undefined;

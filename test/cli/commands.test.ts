@@ -243,6 +243,12 @@ describe('status', () => {
     });
   };
 
+  it('does not advise to start a node that failed the handshake: it runs', async () => {
+    const why = 'TLS handshake failed: renew it';
+    const { out } = await run('status --endpoints a:1', () => errorWith('UNREACHABLE', `a:1: ${why}`));
+    expect(out).toContain(`a:1 does not answer: ${why}\n`);
+  });
+
   it('asks every endpoint and believes the highest term', async () => {
     const result = await run('status --endpoints a:1,b:2,c:3', replies);
     expect(result.code).toBe(0);

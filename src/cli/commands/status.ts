@@ -1,4 +1,5 @@
 import type { GetStatusAnswer, GetStatusCall, MemberView } from '../../base/api.js';
+import { HANDSHAKE_FAILED } from '../../base/handshake.js';
 import type { NodeId } from '../../base/ids.js';
 import type { Answered, Cluster } from '../cluster.js';
 import type { CommandSpec } from '../command.js';
@@ -49,6 +50,11 @@ export async function ask(cluster: Cluster, endpoint: string): Promise<NodeStatu
     // The endpoint stands beside it.
     return { endpoint, error: text.startsWith(`${endpoint}: `) ? text.slice(endpoint.length + 2) : text };
   }
+}
+
+/** A node that fails the handshake runs, and the reason says what is wrong. */
+function withNextStep(why: string): string {
+  return why.startsWith(HANDSHAKE_FAILED) ? why : `${why}; start its node, see its log, or correct the address`;
 }
 
 function answersOf(nodes: readonly NodeStatus[]): Answered<GetStatusCall>[] {
@@ -108,7 +114,7 @@ function show(nodes: readonly NodeStatus[], leader: NodeId | undefined, io: Io):
   for (const node of nodes) {
     const lines =
       'error' in node
-        ? [`${node.endpoint} does not answer: ${node.error}; start its node, see its log, or correct the address`]
+        ? [`${node.endpoint} does not answer: ${withNextStep(node.error)}`]
         : node.answered.answer.alarms.map((alarm) => `${node.answered.answer.node}: ${alarm}`);
     for (const line of lines) io.out(toned(line, 'bad', io.colour));
   }
