@@ -50,39 +50,39 @@ class TlsCredentials extends ChannelCredentials {
   }
 
   override _createSecureConnector(): experimental.SecureConnector {
-    const shaking = new Set<Socket>();
+    const sockets = new Set<Socket>();
     return {
-      connect: (socket) => {
-        shaking.add(socket);
-        return this.#shakeHands(socket).finally(() => shaking.delete(socket));
-      },
+      connect: (socket) =>
+        new Promise((resolve, reject) => {
+          const secure = this.#shakeHands(socket);
+          sockets.add(secure);
+          secure.once('close', () => sockets.delete(secure));
+          secure.once('secureConnect', () => {
+            resolve({ socket: secure, secure: true });
+          });
+          secure.on('error', (error: Error) => {
+            reject(handshakeError(error));
+          });
+        }),
       waitForReady: () => Promise.resolve(),
       getCallCredentials: () => CallCredentials.createEmpty(),
-      // A handshake with a node that stands still would keep the program from ending.
+      // grpc-js closes only connections on which the node has greeted (grpc-node #2785); those may still carry calls.
       destroy: () => {
-        for (const socket of shaking) socket.destroy();
+        for (const socket of sockets) if (socket.bytesRead === 0) socket.destroy();
       },
     };
   }
 
-  #shakeHands(socket: Socket): Promise<experimental.SecureConnectResult> {
+  #shakeHands(socket: Socket): Socket {
     const host = this.#host;
-    return new Promise((resolve, reject) => {
-      const secure = connect({
-        socket,
-        host,
-        ...(isIP(host) === 0 && { servername: host }),
-        secureContext: this.#context(),
-        ALPNProtocols: ['h2'],
-        // Said, so that NODE_TLS_REJECT_UNAUTHORIZED cannot unsay it.
-        rejectUnauthorized: true,
-      });
-      secure.once('secureConnect', () => {
-        resolve({ socket: secure, secure: true });
-      });
-      secure.on('error', (error: Error) => {
-        reject(handshakeError(error));
-      });
+    return connect({
+      socket,
+      host,
+      ...(isIP(host) === 0 && { servername: host }),
+      secureContext: this.#context(),
+      ALPNProtocols: ['h2'],
+      // Said, so that NODE_TLS_REJECT_UNAUTHORIZED cannot unsay it.
+      rejectUnauthorized: true,
     });
   }
 }

@@ -3,9 +3,9 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync } from 'node:fs';
 import { connect as connectTcp, createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
 import { join } from 'node:path';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { issue } from '../../src/cli/cert/authority.js';
@@ -126,6 +126,29 @@ describe('the client port', () => {
     expect(events).toEqual([]);
   });
 
+  it('closes a connection that HTTP/2 has forgotten, and none that answers pings', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    atEnd(() => void vi.useRealTimers());
+    const accept = tlsOf('client', written(NODE)).client?.acceptor((socket) => listener.emit('secured', socket));
+    const listener: Server = createServer(accept).listen(0, '127.0.0.1');
+    atEnd(() => void listener.close());
+    await once(listener, 'listening');
+    const { port } = listener.address() as AddressInfo;
+    const caller = connectTls({ host: '127.0.0.1', port, ...ALICE, ca: AUTHORITY.cert });
+    atEnd(() => void caller.destroy());
+    const [socket] = (await once(listener, 'secured')) as [Socket];
+    for (let ping = 0; ping < 5; ping += 1) {
+      vi.advanceTimersByTime(15_000);
+      expect(socket.destroyed).toBe(false);
+      caller.write('pong');
+      await once(socket, 'data');
+    }
+    vi.advanceTimersByTime(40_000);
+    expect(socket.destroyed).toBe(true);
+    await once(socket, 'close');
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
   it('closes although a handshake never ends', async () => {
     const { address, port, close } = await secured();
     const socket = connectTcp(port, '127.0.0.1').resume();
@@ -141,7 +164,7 @@ describe('a client with TLS', () => {
     [
       'of another host',
       issue(AUTHORITY, asClient('n1')),
-      /^TLS handshake failed: .*127.0.0.1 is not in the cert's list/,
+      /^TLS handshake failed: .*not for the host that was dialled .*127.0.0.1.*; issue one/,
     ],
     ['without TLS', undefined, /^TLS handshake failed: .*speaks no TLS/],
   ])('sends nothing to a node %s, whatever the environment says', async (_, pair, why) => {
@@ -164,12 +187,15 @@ describe('a client with TLS', () => {
     expect(principals().map(({ name }) => name)).toEqual(['CN=alice', 'CN=bob', 'CN=bob']);
   });
 
-  it('leaves no socket behind at a node that stands still', async () => {
+  it.each([
+    ['before', createServer],
+    ['after', (take: (socket: Socket) => void) => createTlsServer(NODE, take)],
+  ])('leaves no socket behind at a node that stands still %s the handshake', async (_, create) => {
     const sockets: Socket[] = [];
-    const silent = createServer((socket) => sockets.push(socket.resume())).listen(0, '127.0.0.1');
+    const silent = create((socket: Socket) => sockets.push(socket.resume())).listen(0, '127.0.0.1');
     atEnd(() => void silent.close());
     await once(silent, 'listening');
-    await ask(`127.0.0.1:${(silent.address() as AddressInfo).port}`, securityOf({}));
+    await ask(`127.0.0.1:${(silent.address() as AddressInfo).port}`, securityOf(written(ALICE)));
     await until('the connection is closed', () => sockets.length > 0 && sockets.every(({ closed }) => closed));
   });
 

@@ -13,6 +13,12 @@ const HANDSHAKE_MS = 10_000;
 /** Strangers cannot fill the log: in so many milliseconds each host and reason gets one line, and all together so many. */
 const REPORT_MS = 60_000;
 const MAX_REPORTS = 64;
+/**
+ * A connection is dead when so many looks in a row, so many milliseconds apart, find nothing read: both ports ping, and
+ * have an answer at least every 15 s. Looks are counted, not time, so a pause of this process closes nothing.
+ */
+const SILENT_LOOKS = 3;
+const LOOK_MS = 10_000;
 
 /**
  * Makes what takes the accepted sockets of a port. Where the port has authorities, only a socket with a certificate of
@@ -47,6 +53,7 @@ export function createAcceptor(
     // HTTP/2 notices the end; an error without a listener would end the process (nodejs/node #35824).
     socket.on('error', () => undefined);
     socket.disableRenegotiation();
+    closeWhenSilent(socket);
     const certificate = socket.getPeerCertificate(true);
     // grpc-js asks at every call, and Node.js would parse and hash the certificate each time.
     socket.getPeerCertificate = () => certificate;
@@ -67,6 +74,23 @@ export function createAcceptor(
     hosts.set(socket, socket.remoteAddress);
     server.emit('connection', socket);
   };
+}
+
+/**
+ * When a caller goes away while it is written to, HTTP/2 over TLS may wait for that write for ever (seen on Node.js 20).
+ * The socket then gets no event and keeps its file descriptor, even after gRPC has destroyed the session.
+ */
+function closeWhenSilent(socket: Socket): void {
+  let read = 0;
+  let silentLooks = 0;
+  const timer = setInterval(() => {
+    silentLooks = socket.bytesRead === read ? silentLooks + 1 : 0;
+    read = socket.bytesRead;
+    if (silentLooks === SILENT_LOOKS) socket.destroy();
+  }, LOOK_MS).unref();
+  socket.once('close', () => {
+    clearInterval(timer);
+  });
 }
 
 function reporter(port: Port, log: Log): (remote: string | undefined, reason: string) => void {
