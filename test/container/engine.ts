@@ -11,7 +11,7 @@ export const ROOT = resolve(import.meta.dirname, '../..');
 export const RUN = inject('containerRun');
 
 /** The image under test. It has a name of its own, so that somebody's `fencepost` stays as it is. */
-export const IMAGE = RUN;
+export const IMAGE = `${RUN}:latest`;
 
 /** Why no container can run here; undefined when they can. */
 export const ENGINE_MISSING = works('docker', 'version')
