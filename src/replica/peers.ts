@@ -4,6 +4,7 @@
  * (3) nothing from that leader has arrived since. A process that only stopped answering is left to the time-out.
  */
 import type { BootId, DirectoryId, NodeId } from '../base/ids.js';
+import { sameMember } from '../raft/member.js';
 import { step } from '../raft/raft.js';
 import type { Effect as RaftEffect } from '../raft/types.js';
 import { leaderOf } from '../raft/view.js';
@@ -59,7 +60,10 @@ export function directoryAlarms(context: Context): readonly string[] {
 }
 
 function directoryAlarm(context: Context, node: NodeId, directory: DirectoryId): string | undefined {
-  const known = listedMembers(context).filter((member) => member.node === node);
+  const listed = listedMembers(context);
+  // Who is not in its own list has an old one: it has just joined, or is sent nothing any more.
+  if (!listed.some((member) => sameMember(member, context.options.self))) return undefined;
+  const known = listed.filter((member) => member.node === node);
   if (known.length === 0 || known.some((member) => member.directory === directory)) return undefined;
   const others = known.map((member) => member.directory).join(', ');
   return `node ${node} runs with another data directory (${directory}) than the cluster knows (${others}): its votes are not counted. fencepost member replace ${node} lets the new one take its place`;

@@ -109,6 +109,18 @@ describe('who is no member', () => {
     for (const node of [leader, lost, other]) expect(await alarmsOf(cluster, node), node).toMatch(command);
   });
 
+  it('knows only the first directories, and does not ask for a member to be replaced that has been', async () => {
+    const cluster = new MemoryCluster();
+    await cluster.untilLeader();
+    cluster.join('n1');
+    await carryOut(cluster, 'n2', { type: 'replace', node: N('n1'), peerAddress: undefined });
+    cluster.join('n3');
+    await cluster.run(3_000);
+    const alarms = await alarmsOf(cluster, 'n3');
+    expect(alarms).toContain('member replace n3');
+    expect(alarms).not.toContain('member replace n1');
+  });
+
   it('after a removal refuses calls at once, and says that it can be stopped', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
