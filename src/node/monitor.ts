@@ -31,7 +31,7 @@ export class Monitor {
   readonly #server: HttpServer | undefined;
   #context: Readonly<Context> | undefined;
   #stopMeasuring: (() => void) | undefined;
-  /** The greatest commit index that a leader has sent. */
+  /** The greatest commit index that a leader has sent, with entries or as a snapshot; 0 before the first. */
   #announced = 0;
 
   /** `address` is `host:port`, or {@link NO_HTTP}. */
@@ -72,6 +72,7 @@ export class Monitor {
   heard(event: Event): void {
     if (event.type === 'message' && event.message.type === 'append')
       this.#announced = Math.max(this.#announced, event.message.commit);
+    else if (event.type === 'chunk') this.#announced = Math.max(this.#announced, event.chunk.meta.index);
   }
 
   async #metrics(): Promise<Page> {

@@ -50,6 +50,21 @@ describe('/readyz', () => {
     expect(samplesOf(await page('/metrics'))).toMatchObject({ apply_lag_entries: 0 });
   });
 
+  it('says 503 at a restarted follower that has had heartbeats only, which hide how far behind it is', async () => {
+    const { cluster, leader, followers } = await scene();
+    await cluster.run(100);
+    cluster.kill(followers[0]);
+    cluster.call(leader, acquireOf('d'));
+    await cluster.run(500);
+    cluster.start(followers[0]);
+    const page = await monitored(cluster, followers[0]);
+    const { context } = cluster.replica(followers[0]);
+    await cluster.until('a heartbeat', () => context.appliedTerm === context.raft.hard.term);
+    expect(await page('/readyz')).toMatch(/^503 applied: the leader has not said/);
+    await cluster.run(500);
+    expect(await page('/readyz')).toBe('200 ok');
+  });
+
   it('says 503 at a new leader until it has applied an entry of its term', async () => {
     const { cluster, leader, followers } = await scene();
     const page = await monitored(cluster, followers[0]);
