@@ -75,6 +75,12 @@ async function refuseTakenPorts(nodes: readonly LocalNode[]): Promise<void> {
     { file, address: config.peerAddress },
     ...(config.httpAddress === NO_HTTP ? [] : [{ file, address: config.httpAddress }]),
   ]);
+  const twice = wanted.flatMap(({ file, address }) => {
+    const first = wanted.find((other) => other.address === address)?.file ?? file;
+    return first === file ? [] : [`${address} is that of ${first} and of ${file}`];
+  });
+  if (twice.length > 0)
+    throw new UsageFaults('Each node needs a clientAddress, peerAddress and httpAddress of its own in its file', twice);
   const taken = await Promise.all(
     wanted.map(async ({ file, address }) => ((await isFree(address)) ? [] : [`${address} is in use (${file})`])),
   );

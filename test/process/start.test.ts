@@ -147,6 +147,18 @@ describe('fencepost dev', () => {
     expect(second.err).toContain(`  - ${endpoints} is in use`);
   });
 
+  it('starts none of the nodes when their files leave them the same port', async () => {
+    const configs = temporary();
+    for (const name of ['node1.json', 'node2.json'])
+      writeFileSync(
+        join(configs, name),
+        readFileSync(join('cluster/local', name), 'utf8').replace(/"httpAddress".*/, ''),
+      );
+    const { code, err } = await fencepost(['dev', '--config-dir', configs]);
+    expect(err).toMatch(/httpAddress of its own.*7301 is that of \S+node1.json and of \S+node2.json/s);
+    expect(code).toBe(2);
+  });
+
   it('does not mix a cluster of three with one of one', async () => {
     const data = temporary();
     const dev = new Dev('--nodes', '1', '--data-dir', data);
