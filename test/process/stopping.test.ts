@@ -19,7 +19,8 @@ const ENDLESS_DRAIN = ['--drain-ms', '600000'];
 let cluster: ProcessCluster;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.create();
+  // A hand-over is given up after an election time-out: a slow machine needs more than the default.
+  cluster = await ProcessCluster.create({ config: { electionMinMs: 1_300, electionMaxMs: 2_000 } });
 });
 beforeEach(async () => {
   for (const node of cluster.nodes) if (node.child === undefined) cluster.start(node);
@@ -64,7 +65,7 @@ describe('a node that is told to stop', () => {
     const first = await cluster.untilLeader();
     for (const node of [first, ...cluster.others(first)]) {
       await work.expectWell();
-      await stop(node, `${(await cluster.status(node)).role} under load`);
+      await stop(node, `${(await cluster.answered(node, { type: 'getStatus' })).answer.role} under load`);
       cluster.start(node);
       await untilReadyz(node);
     }
@@ -76,6 +77,7 @@ describe('a node that is told to stop', () => {
     const { told } = await waiterAt(leader, 'handed-over');
     await stop(leader, 'leader with a waiter');
     expect(await told).toBe('SHUTTING_DOWN');
+    await until('the end of its log', () => leader.log.includes('"message":"stopped"'));
     expect(leader.log).toMatch(new RegExp(`"leader":"(?!${leader.name})n\\d","message":"not serving"`));
   });
 
@@ -113,7 +115,9 @@ describe('a node that is told to stop', () => {
     cluster.signal(node, 'SIGTERM');
     await untilReadyz(node, '503 draining: ');
     expect(await probe(node, '/livez')).toBe('200 ok');
-    expect((await cluster.answered(node, acquireOf('draining'))).answer.outcome.type).toBe('granted');
+    expect((await cluster.answered(node, acquireOf('draining', { ttlMs: 600_000 }))).answer.outcome.type).toBe(
+      'granted',
+    );
     cluster.signal(node, 'SIGINT');
     expect(await node.exited).toBe('SIGINT');
   });

@@ -71,13 +71,17 @@ final class Lease implements AutoCloseable {
       lease.renewer.start();
       return lease;
     } catch (Exception error) {
-      // A call without an answer may have been granted. If this fails too, that lease expires.
+      // A call without an answer may have been granted. If no node answers this (rule 3), that lease expires.
       var withdraw = WithdrawRequest.newBuilder().setDomain(domain).setRequestId(request.getRequestId()).build();
-      try (nodes) {
-        nodes.call(stub -> stub.withdraw(withdraw));
-      } catch (StatusRuntimeException another) {
-        error.addSuppressed(another);
+      for (int tried = 0; tried < endpoints.size(); tried++) {
+        try {
+          nodes.call(stub -> stub.withdraw(withdraw));
+          break;
+        } catch (StatusRuntimeException another) {
+          error.addSuppressed(another);
+        }
       }
+      nodes.close();
       throw error;
     }
   }

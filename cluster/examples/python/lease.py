@@ -122,9 +122,11 @@ def acquire(endpoints, domain, ttl_ms, wait_ms):
         try:
             lease = _await_grant(nodes, request)
         except BaseException:
-            # A call without an answer may have been granted. If this fails too, that lease expires.
-            with contextlib.suppress(grpc.RpcError):
-                nodes.call("Withdraw", pb.WithdrawRequest(domain=domain, request_id=request.request_id))
+            # A call without an answer may have been granted. If no node answers this (rule 3), that lease expires.
+            for _ in endpoints:
+                with contextlib.suppress(grpc.RpcError):
+                    nodes.call("Withdraw", pb.WithdrawRequest(domain=domain, request_id=request.request_id))
+                    break
             raise
         try:
             yield lease

@@ -87,8 +87,10 @@ lease_acquire() {
     esac
   done
   echo "not granted: $_answer$(<"$_state/error")" >&2
-  # A call without an answer may have been granted. If this fails too, that lease expires.
-  _call Withdraw "{\"domain\": $domain, \"requestId\": \"$id\"}" || true
+  # A call without an answer may have been granted. If no node answers this (rule 3), that lease expires.
+  for _ in "${_endpoints[@]}"; do
+    _call Withdraw "{\"domain\": $domain, \"requestId\": \"$id\"}" && break
+  done
   rm -r "$_state"
   return 1
 }

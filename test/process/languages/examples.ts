@@ -23,7 +23,7 @@ export interface Example {
 }
 
 /** The blocks of shell commands in the README of a folder below {@link FOLDER}. */
-export function commandsIn(folder: string): string[] {
+function commandsIn(folder: string): string[] {
   const text = readFileSync(join(FOLDER, folder, 'README.md'), 'utf8');
   return [...text.matchAll(/^```sh\n(.*?)\n```$/gms)].map(([, commands = '']) => commands);
 }

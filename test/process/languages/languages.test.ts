@@ -1,4 +1,5 @@
 /** The workers of `cluster/examples` on three real nodes and a real PostgreSQL, all languages side by side. */
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { TestContext } from 'vitest';
 import { connect } from '../../../src/client/index.js';
@@ -8,7 +9,7 @@ import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import type { Pool } from '../../servers/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { ProcessCluster, until } from '../cluster.js';
-import { buildExamples, commandsIn, EXAMPLES, installed, JAVA, PYTHON, shell, SHELL, TYPESCRIPT } from './examples.js';
+import { buildExamples, EXAMPLES, installed, JAVA, PYTHON, shell, SHELL, TYPESCRIPT } from './examples.js';
 import type { Example } from './examples.js';
 import { answer, noLeader, scriptedNodes, silence } from './scripted-nodes.js';
 import type { Heard } from './scripted-nodes.js';
@@ -20,7 +21,7 @@ const SET_UP = 'psql -qf ledger.sql';
 const postgres = installed('psql') ? POSTGRES.find(({ bin }) => bin !== undefined) : undefined;
 
 // Most of the time goes into waiting for a TTL to pass.
-vi.setConfig({ maxConcurrency: 9 });
+vi.setConfig({ maxConcurrency: 6 });
 
 let cluster: ProcessCluster;
 let client: Client;
@@ -151,8 +152,7 @@ describe.concurrent('stopped past its TTL', () => {
         100,
         proxies.map(({ address }) => address),
       );
-      const token = await worker.atStep(1);
-      worker.signal('SIGSTOP');
+      const token = await worker.stopAtWork(async () => (await ledger(domain)).length);
       // No node can tell it.
       for (const proxy of proxies) proxy.cut();
 
@@ -168,12 +168,12 @@ describe.concurrent('stopped past its TTL', () => {
 
   it('Python gives way to TypeScript under a new leader, as in the walk of the README', async (context) => {
     need(context, PYTHON);
+    const readme = readFileSync('README.md', 'utf8').replace(/^ {4}/gm, '');
     for (const command of [SET_UP, PYTHON.build, TYPESCRIPT.build, PYTHON.command, TYPESCRIPT.command]) {
-      expect(commandsIn('.')[0]).toContain(command);
+      expect(readme).toContain(command);
     }
     await using python = start(PYTHON, 'orders', 600);
-    const old = await python.atStep(2);
-    python.signal('SIGSTOP');
+    const old = await python.stopAtWork(async () => (await ledger('orders')).length);
     await cluster.kill(await cluster.untilLeader());
 
     await using typescript = start(TYPESCRIPT, 'orders', 1);
@@ -211,10 +211,10 @@ describe.concurrent('the five rules', () => {
         Renew: [answer({ results: [{ ended: {} }] })],
       });
       await using worker = start(example, domain, 10, nodes.endpoints);
-      expect(await worker.atStep(1)).toBe('2');
       expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
-      const ids = nodes.heard.Acquire.map(({ requestId }) => requestId);
-      expect(ids.slice(0, 6).map((id) => ids.indexOf(id))).toEqual([0, 0, 0, 0, 0, 5]);
+      const calls = nodes.heard.Acquire;
+      expect(calls.at(-1)?.line).toBe(5);
+      for (const { line, requestId } of calls) expect(requestId === calls[0]?.requestId).toBe(line < 5);
       expect(heldOn(nodes.heard.Renew)).toBe(false);
     },
   );
@@ -225,11 +225,11 @@ describe.concurrent('the five rules', () => {
       need(context, example);
       const domain = `renew/${example.name}`;
       using nodes = await scriptedNodes({
-        Acquire: [answer({ granted: { domain, token: 1, ttlMs: 6_000 } })],
+        Acquire: [answer({ granted: { domain, token: 1, ttlMs: 12_000 } })],
         // The third is used up when it arrives.
         Renew: [silence, noLeader, answer(live(500), 450)],
       });
-      await using worker = start(example, domain, 10, nodes.endpoints);
+      await using worker = start(example, domain, 20, nodes.endpoints);
       expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
       expect(nodes.heard.Renew.length).toBeGreaterThanOrEqual(3);
       expect(heldOn(nodes.heard.Renew)).toBe(false);
@@ -247,14 +247,32 @@ describe.concurrent('the five rules', () => {
     expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
   });
 
+  // With a clock that is set by hand: buf starts too slowly to be sure of the moment in the test above.
+  it.for([
+    { answeredAt: 5_879, deadline: 7_880 },
+    { answeredAt: 5_880, deadline: 5_880 },
+  ])(
+    'a shell renewal answered at $answeredAt ms leaves the deadline at $deadline',
+    async ({ answeredAt, deadline }, context) => {
+      need(context, SHELL);
+      const script = `source shell/lease.sh
+      _state=$(mktemp -d) clock=2000 result='{"live": {"ttlMs": 6000}}'
+      _now() { echo $clock; }
+      _call() { clock=${answeredAt} _answer='{"results": ['$result']}' result='{"ended": {}}'; }
+      _confirm 0 6000; _renew; cat "$_state/deadline"; rm -r "$_state"`;
+      await using worker = new Worker(script, {});
+      expect(await worker.ended()).toEqual({ code: 0, lines: [String(deadline)], errors: '' });
+    },
+  );
+
   it.for(BY_HAND)('$name reads an unknown outcome as not granted, and withdraws', async (example, context) => {
     need(context, example);
-    using nodes = await scriptedNodes({});
+    using nodes = await scriptedNodes({ Withdraw: [noLeader, answer({})] });
     await using worker = start(example, 'unknown', 1, nodes.endpoints);
     const { code, errors } = await worker.ended();
     expect(errors).toMatch(/^not granted: /);
     expect(code).toBe(1);
-    expect(nodes.heard.Withdraw).toMatchObject([{ requestId: nodes.heard.Acquire[0]?.requestId }]);
+    expect(nodes.heard.Withdraw.at(-1)).toMatchObject({ line: 1, requestId: nodes.heard.Acquire[0]?.requestId });
   });
 
   it.for(BY_HAND)('$name does not repeat a wrong request, and says what is wrong', async (example, context) => {

@@ -31,6 +31,8 @@ export function answer(message: object, afterMs = 0): Reply {
 export interface Heard {
   readonly node: number;
   readonly requestId: string | undefined;
+  /** The place of its reply in the script. */
+  readonly line: number;
 }
 
 /** See the head of the file. Use with `using`. */
@@ -39,15 +41,19 @@ export interface ScriptedNodes extends Disposable {
   readonly heard: Readonly<Record<Method, readonly Heard[]>>;
 }
 
-/** The replies of each method in their order; the last one is repeated, and without any the answer is empty. */
+/**
+ * The replies of each method in their order; the last one is repeated, and without any the answer is empty. An answer
+ * is repeated, too, when the worker turns to another node: on a slow machine its call had timed out.
+ */
 export async function scriptedNodes(script: Partial<Record<Method, readonly Reply[]>>): Promise<ScriptedNodes> {
   const heard: Record<Method, Heard[]> = { Acquire: [], Renew: [], Release: [], Withdraw: [] };
   const handler =
     (node: number, method: Method): handleUnaryCall<{ requestId?: string }, object> =>
     ({ request }, send) => {
-      const reply = script[method]?.[heard[method].length] ?? script[method]?.at(-1) ?? answer({});
-      heard[method].push({ node, requestId: request.requestId });
-      reply(send);
+      const replies = script[method] ?? [answer({})];
+      const line = nextLine(replies, heard[method].at(-1), node);
+      heard[method].push({ node, requestId: request.requestId, line });
+      replies[line]?.(send);
     };
   const servers = [new Server(), new Server(), new Server()];
   const endpoints = await Promise.all(
@@ -63,4 +69,11 @@ export async function scriptedNodes(script: Partial<Record<Method, readonly Repl
       for (const server of servers) server.forceShutdown();
     },
   };
+}
+
+function nextLine(replies: readonly Reply[], last: Heard | undefined, node: number): number {
+  if (last === undefined) return 0;
+  const reply = replies[last.line];
+  const missed = node !== last.node && reply !== silence && reply !== noLeader;
+  return missed ? last.line : Math.min(last.line + 1, replies.length - 1);
 }

@@ -10,6 +10,9 @@ const BUF = [`@bufbuild/buf-${process.platform}-${process.arch}/bin`, '.bin'].ma
   resolve(FOLDER, '../../node_modules', folder),
 );
 
+/** The work of a step takes longer than this. */
+const WORK_MS = 900;
+
 /** All that a worker's user sees. */
 export interface Ending {
   readonly code: number | null;
@@ -44,6 +47,29 @@ export class Worker implements AsyncDisposable {
   /** Waits until it has looked at its lease and begun the work of this step; its token. */
   atStep(step: number): Promise<string> {
     return this.says(new RegExp(`^step ${step} under token (\\d+)\n`, 'm'));
+  }
+
+  /**
+   * Stops it in the second of work between a look at its lease and the write; its token. `written` counts its rows.
+   * Where this process was too slow to be sure of that, the worker goes on to its next step.
+   */
+  async stopAtWork(written: () => Promise<number>): Promise<string> {
+    const token = await this.atStep(1);
+    const worksUntil = new Map<number, number>();
+    const surelyWorks = (): boolean =>
+      performance.now() < (worksUntil.get(this.#out.match(/^step /gm)?.length ?? 0) ?? 0);
+    const stopped = async (): Promise<boolean> => {
+      const asked = performance.now();
+      // No step begins before the row of the one before is there.
+      worksUntil.set((await written()) + 2, asked + WORK_MS);
+      if (!surelyWorks()) return false;
+      this.signal('SIGSTOP');
+      if (surelyWorks()) return true;
+      this.signal('SIGCONT');
+      return false;
+    };
+    await until('a stop in the work of a step', stopped, undefined, this.#said);
+    return token;
   }
 
   /** Waits for output that matches; its first group. */
