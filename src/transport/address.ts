@@ -10,8 +10,3 @@ export function placeOf(address: string): Address {
     `peer address "${address}" is not host:port with a port of at most 65535 (write an IPv6 address as [::1]:7201)`,
   );
 }
-
-/** The gRPC target of an address. Resolved anew for every client that is built with it. */
-export function targetOf(address: string): string {
-  return `dns:${address}`;
-}

@@ -37,12 +37,10 @@ export const CLIENT_OPTIONS = {
   'grpc.use_local_subchannel_pool': 1,
   // http_proxy and its like must not reroute peers, not even on loopback.
   'grpc.enable_http_proxy': 0,
-  'grpc.service_config_disable_resolution': 1,
   // Raft repeats what is lost, and a forwarded call must not be sent twice behind our back.
   'grpc.enable_retries': 0,
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 1_000,
-  'grpc.dns_min_time_between_resolutions_ms': 50,
   'grpc.keepalive_time_ms': KEEPALIVE_MS,
   'grpc.keepalive_timeout_ms': KEEPALIVE_MS,
   'grpc.max_receive_message_length': MAX_FRAME_BYTES,

@@ -1,0 +1,69 @@
+/** Names of peers, with a name server that answers when the test says so. */
+import dns from 'node:dns';
+import type { LookupAddress } from 'node:dns';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
+import { connectivityState } from '@grpc/grpc-js';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import type { NodeId } from '../../src/base/ids.js';
+import { Connection } from '../../src/transport/connection.js';
+import { probe } from '../../src/transport/probe.js';
+import { until } from '../process/cluster.js';
+
+const HERE = [{ address: '127.0.0.1', family: 4 }];
+
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+
+function nameServer(answer: () => Promise<LookupAddress[]>) {
+  return vi.spyOn(dns.promises, 'lookup').mockImplementation(answer as never);
+}
+
+function dial(peerAddress: string): Connection {
+  const connection = new Connection({ node: 'n2' as NodeId, peerAddress }, undefined);
+  connection.client.getChannel().getConnectivityState(true);
+  onTestFinished(() => {
+    connection.close();
+  });
+  return connection;
+}
+
+async function listener() {
+  const seen = { address: '', connects: 0 };
+  const server = createServer(() => seen.connects++).listen(0, '127.0.0.1');
+  onTestFinished(() => {
+    server.close();
+  });
+  await once(server, 'listening');
+  seen.address = `localhost:${(server.address() as AddressInfo).port}`;
+  return seen;
+}
+
+it('all who dial a name share the look-up that is under way, and a later dial asks anew', async () => {
+  const peer = await listener();
+  let answer: (found: LookupAddress[]) => void = () => undefined;
+  const found = new Promise<LookupAddress[]>((resolve) => (answer = resolve));
+  const lookup = nameServer(() => found);
+  for (let dials = 0; dials < 3; dials++) dial(peer.address);
+  expect(await new Promise((done) => probe(peer.address, done))).toBe('other');
+  expect(lookup).toHaveBeenCalledTimes(1);
+  expect(peer.connects).toBe(0);
+  answer(HERE);
+  await until('all three to connect', () => peer.connects === 3);
+  dial(peer.address);
+  await until('the fourth to connect', () => peer.connects === 4);
+  expect(lookup).toHaveBeenCalledTimes(2);
+});
+
+it('a name that is not found fails the dial, is no refusal, and is found once it exists', async () => {
+  const peer = await listener();
+  nameServer(() => Promise.reject(new Error('getaddrinfo ENOTFOUND')));
+  const channel = dial(peer.address).client.getChannel();
+  await until('a failure', () => channel.getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE);
+  expect(await new Promise((done) => probe(peer.address, done))).toBe('other');
+  nameServer(() => Promise.resolve(HERE));
+  dial(peer.address);
+  await until('a connect', () => peer.connects > 0);
+});
