@@ -43,25 +43,28 @@ class PeerResolver implements experimental.Resolver {
   updateResolution(): void {
     if (this.#state === 'asked') return;
     this.#state = 'asked';
-    void this.#endpoints().then((endpoints) => {
+    const tell = (endpoints: experimental.StatusOr<experimental.Endpoint[]>): void => {
       if (this.#state === 'asked') this.#listener(endpoints, {}, null, '');
-    });
+    };
+    endpointsOf(this.#address).then(
+      (endpoints) => {
+        tell(experimental.statusOrFromValue(endpoints));
+      },
+      (error: unknown) => {
+        const details = `the name in ${this.#address} cannot be resolved: ${(error as Error).message}`;
+        tell(experimental.statusOrFromError({ code: status.UNAVAILABLE, details }));
+      },
+    );
   }
 
   destroy(): void {
     this.#state = 'destroyed';
   }
+}
 
-  async #endpoints(): Promise<experimental.StatusOr<experimental.Endpoint[]>> {
-    try {
-      const { host, port } = placeOf(this.#address);
-      const found = await lookUp(host);
-      return experimental.statusOrFromValue(found.map(({ address }) => ({ addresses: [{ host: address, port }] })));
-    } catch (error) {
-      const details = `the name in ${this.#address} cannot be resolved: ${(error as Error).message}`;
-      return experimental.statusOrFromError({ code: status.UNAVAILABLE, details });
-    }
-  }
+async function endpointsOf(peerAddress: string): Promise<experimental.Endpoint[]> {
+  const { host, port } = placeOf(peerAddress);
+  return (await lookUp(host)).map(({ address }) => ({ addresses: [{ host: address, port }] }));
 }
 
 experimental.registerResolver(SCHEME, PeerResolver);

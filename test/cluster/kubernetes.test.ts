@@ -10,22 +10,37 @@ import { loadConfig } from '../../src/node/load-config.js';
 import { createLog } from '../../src/node/log.js';
 import { loadTls } from '../../src/node/tls/node-tls.js';
 import { checkSchema, NO_SCHEMAS, readManifest } from '../servers/kubernetes.js';
-import type { IPodDisruptionBudget, IService, IStatefulSet } from '../servers/kubernetes.js';
+import type { Manifest } from '../servers/kubernetes.js';
 
 const PODS = ['fencepost-0', 'fencepost-1', 'fencepost-2'];
 
+/** What is read here; the declarations that come with the schemas do not compile with our options. */
+interface StatefulSet extends Manifest {
+  metadata: { name: string };
+  spec: {
+    serviceName: string;
+    replicas: number;
+    template: { metadata: { labels: object }; spec: { containers: [Container]; volumes: object[] } };
+    volumeClaimTemplates: { metadata: { name: string } }[];
+  };
+}
+
+interface Container {
+  env: { name: string; value?: string; valueFrom?: { fieldRef?: { fieldPath: string } } }[];
+  ports: { name: string; containerPort: number }[];
+  volumeMounts: { name: string; mountPath: string }[];
+}
+
 function statefulSet() {
-  const { metadata, spec } = readManifest('stateful-set.yaml') as IStatefulSet;
-  const pod = spec?.template.spec;
-  const container = pod?.containers[0];
-  if (spec === undefined || pod === undefined || container === undefined) throw new Error('no container');
-  return { name: metadata?.name, spec, pod, container };
+  const { metadata, spec } = readManifest('stateful-set.yaml') as StatefulSet;
+  const pod = spec.template.spec;
+  return { name: metadata.name, spec, pod, container: pod.containers[0] };
 }
 
 /** As the kubelet makes it, but with certificates in `secrets`. */
 function environmentOf(pod: string, secrets = '/etc/fencepost'): Record<string, string> {
   const environment: Record<string, string> = {};
-  for (const { name, value = '', valueFrom } of statefulSet().container.env ?? []) {
+  for (const { name, value = '', valueFrom } of statefulSet().container.env) {
     const expanded = value.replace(/\$\((\w+)\)/g, (whole, other: string) => environment[other] ?? whole);
     const isName = valueFrom?.fieldRef?.fieldPath === 'metadata.name';
     environment[name] = isName ? pod : expanded.replace('/etc/fencepost', secrets);
@@ -59,25 +74,30 @@ describe('the schemas', () => {
 describe('the manifests', () => {
   it('all select the same pods', () => {
     const { spec, pod } = statefulSet();
-    const selectors = [
-      spec.selector.matchLabels,
-      pod.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.[0]?.labelSelector?.matchLabels,
-      (readManifest('service.yaml') as IService).spec?.selector,
-      (readManifest('disruption-budget.yaml') as IPodDisruptionBudget).spec?.selector?.matchLabels,
-    ];
-    for (const selector of selectors) expect(selector).toEqual(spec.template.metadata?.labels ?? 'some');
+    const { labels } = spec.template.metadata;
+    const selector = { matchLabels: labels };
+    expect(spec).toHaveProperty('selector', selector);
+    expect(pod).toHaveProperty(
+      'affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution.0.labelSelector',
+      selector,
+    );
+    expect(readManifest('service.yaml')).toHaveProperty('spec.selector', labels);
+    expect(readManifest('disruption-budget.yaml')).toHaveProperty('spec.selector', selector);
   });
 
   it('let members start and find each other before any is ready, and restart none for want of a quorum', () => {
     const { name, spec, container } = statefulSet();
-    expect(Array.from({ length: spec.replicas ?? 0 }, (_, at) => `${name ?? ''}-${at}`)).toEqual(PODS);
-    expect(spec.podManagementPolicy).toBe('Parallel');
+    expect(Array.from({ length: spec.replicas }, (_, at) => `${name}-${at}`)).toEqual(PODS);
+    expect(spec).toHaveProperty('podManagementPolicy', 'Parallel');
     expect(readManifest('service.yaml')).toMatchObject({
       metadata: { name: spec.serviceName },
       spec: { clusterIP: 'None', publishNotReadyAddresses: true },
     });
-    const probes = [container.startupProbe, container.livenessProbe, container.readinessProbe];
-    expect(probes.map((probe) => probe?.httpGet?.path)).toEqual(['/livez', '/livez', '/readyz']);
+    expect(container).toMatchObject({
+      startupProbe: { httpGet: { path: '/livez' } },
+      livenessProbe: { httpGet: { path: '/livez' } },
+      readinessProbe: { httpGet: { path: '/readyz' } },
+    });
   });
 });
 
@@ -87,9 +107,11 @@ describe.each(PODS)('the node of %s', (name) => {
     const environment = environmentOf(name);
     expect(FIELD_NAMES.map(environmentName)).toEqual(expect.arrayContaining(Object.keys(environment)));
     const config = loadConfig({ file: undefined, environment, flags: {} });
-    expect(
-      Object.fromEntries(container.ports?.map((port) => [port.name, `0.0.0.0:${port.containerPort}`]) ?? []),
-    ).toEqual({ client: config.clientAddress, peer: config.peerAddress, http: config.httpAddress });
+    expect(Object.fromEntries(container.ports.map((port) => [port.name, `0.0.0.0:${port.containerPort}`]))).toEqual({
+      client: config.clientAddress,
+      peer: config.peerAddress,
+      http: config.httpAddress,
+    });
     expect(config.members).toEqual(
       PODS.map((nodeId) => ({
         nodeId,
@@ -97,8 +119,8 @@ describe.each(PODS)('the node of %s', (name) => {
       })),
     );
     const volumeOf = (path: string) =>
-      container.volumeMounts?.find(({ mountPath }) => mountPath === dirname(path))?.name;
-    expect(spec.volumeClaimTemplates?.map(({ metadata }) => metadata?.name)).toEqual([volumeOf(config.dataDir)]);
+      container.volumeMounts.find(({ mountPath }) => mountPath === dirname(path))?.name;
+    expect(spec.volumeClaimTemplates.map(({ metadata }) => metadata.name)).toEqual([volumeOf(config.dataDir)]);
     expect(pod.volumes).toContainEqual({ name: volumeOf(config.peerKeyFile), secret: { secretName: name } });
   });
 

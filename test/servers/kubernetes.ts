@@ -4,10 +4,6 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import type { parse } from 'yaml';
 
-export type { IStatefulSet } from 'kubernetes-models/apps/v1';
-export type { IPodDisruptionBudget } from 'kubernetes-models/policy/v1';
-export type { IService } from 'kubernetes-models/v1';
-
 const require = createRequire(resolve('test/servers/package.json'));
 
 /** Why manifests cannot be checked here; undefined when they can. */
