@@ -160,7 +160,11 @@ export function admitAll(
 export function copyOf(lease: FencedLease): FencedLease {
   const given: unknown = lease;
   if (typeof given !== 'object' || given === null) {
-    throw new TypeError(`not a lease: ${String(given)}. What tryAcquire gives is undefined when nothing was granted`);
+    const hint =
+      typeof given === 'bigint'
+        ? 'Pass the lease, not its token'
+        : 'What tryAcquire gives is undefined when nothing was granted';
+    throw new TypeError(`not a lease: ${String(given)}. ${hint}`);
   }
   const { domain, token, cluster, incarnation } = lease;
   return { domain, token, cluster, incarnation };

@@ -25,9 +25,9 @@ export const spec: CommandSpec = {
     { flag: 'timeout-ms', value: 'MS', about: 'give up when the cluster does not answer for so long (default 10000)' },
   ],
   notes: `list: who is a member, as the leader sees them.
-replace: the disk of a member is lost. Start its node with an empty data directory and without --form, there or on another
+replace: the disk of a member is lost. Start its node with an empty data directory (--form may stay), there or on another
   machine, then replace it: the new directory gets the data and takes the place of the lost one.
-add: a new member, which learns and does not vote. Start its node first, as for replace.
+add: a new member, which learns and does not vote. Start its node first, with an empty directory and without --form.
 promote: lets it vote, once it has caught up. An even number of voters survives no more failures than one less.
 remove: takes a member out. Stop its node afterwards and delete its data directory.
 set-address: the member runs elsewhere now, with its data directory.
