@@ -51,6 +51,10 @@ const draw = (of: FencedLease | readonly FencedLease[], what: string) =>
   );
 
 describe('the fence', () => {
+  it('of a bare token asks for the lease', async () => {
+    await expect(fence.open(5n as unknown as FencedLease)).rejects.toThrow('Pass the lease, not its token');
+  });
+
   it.each([undefined, null, 'plotter'])('of what is no lease: %s', async (none) => {
     const error = `not a lease: ${String(none)}. What tryAcquire gives is undefined when nothing was granted`;
     const given = none as unknown as FencedLease;
