@@ -5,8 +5,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { fencingInterceptor, fencingMetadata, grpcFencing, outcomeFrom } from '../../src/guard/grpc.js';
 import type { FencedLease } from '../../src/guard/grpc.js';
 import { memoryFence } from '../../src/guard/memory.js';
-import { CODEC, listening, METHOD } from '../servers/grpc.js';
-import type { Message } from '../servers/grpc.js';
+import { CODEC, listening, METHOD } from './grpc-service.js';
+import type { Message } from './grpc-service.js';
 
 type Stream = ServerDuplexStream<Message, Message>;
 

@@ -1,6 +1,6 @@
 /** The kit over gRPC: every operation is a call of the client to a real server, in front of two stores. */
 import { fencedCall } from '../../src/guard/grpc.js';
-import { GrpcCaller, startGrpc } from '../servers/grpc.js';
+import { GrpcCaller, startGrpc } from './grpc-service.js';
 import { builtModule } from './killed.js';
 import { freshLevelStore, memoryStore } from './served-store.js';
 import { CRASH_BEGINS, IN_PROCESS_SKIPS, ServiceStore } from './service-store.js';

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { fencedCall, fencingMetadata, outcomeFrom } from '../../src/guard/grpc.js';
 import type { FencedLease, Outcome } from '../../src/guard/grpc.js';
 import { memoryFence } from '../../src/guard/memory.js';
-import { GrpcCaller, startGrpc } from '../servers/grpc.js';
+import { GrpcCaller, startGrpc } from './grpc-service.js';
 import type { Listening } from '../servers/http.js';
 
 const LEASE: FencedLease = { domain: 'a', token: 5n, cluster: 'prod', incarnation: 'one' };

@@ -4,7 +4,7 @@ import type * as grpc from '../../../src/guard/grpc.js';
 import type * as http from '../../../src/guard/http.js';
 import type * as redis from '../../../src/guard/redis.js';
 import type { FencedLease } from '../../../src/guard/types.js';
-import { GrpcCaller } from '../../servers/grpc.js';
+import { GrpcCaller } from '../../guard/grpc-service.js';
 import { REDIS_DRIVERS } from '../../servers/redis.js';
 import { toDynamo } from './dynamodb.js';
 import { pastS3Guard, throughS3Guard } from './s3.js';

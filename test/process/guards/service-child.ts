@@ -7,7 +7,7 @@
  *     POST /read
  */
 import type { Outcome } from '../../../src/guard/types.js';
-import { startGrpc } from '../../servers/grpc.js';
+import { startGrpc } from '../../guard/grpc-service.js';
 import { HTTP } from '../../servers/http.js';
 import { orderOf } from '../chaos/orders.js';
 import { STORES } from './stores.js';

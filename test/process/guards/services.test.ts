@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fencedCall } from '../../../src/guard/grpc.js';
-import { GrpcCaller } from '../../servers/grpc.js';
+import { GrpcCaller } from '../../guard/grpc-service.js';
 import { HTTP } from '../../servers/http.js';
 import { bundle, TalkingChild } from '../talking-child.js';
 import { describeStaleHolder } from './frame.js';

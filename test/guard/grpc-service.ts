@@ -1,10 +1,13 @@
-/** gRPC for tests, without a proto file: messages are JSON, and the one method takes an address, as a service over HTTP does. */
+/**
+ * gRPC for tests, without a proto file: messages are JSON, and the one method takes an address, as a service over HTTP does.
+ * Not in test/servers, which has another copy of grpc-js than the guard.
+ */
 import { Client, credentials, Metadata, Server, ServerCredentials } from '@grpc/grpc-js';
 import type { ChannelOptions, ServerUnaryCall, ServiceError } from '@grpc/grpc-js';
 import { grpcFencing } from '../../src/guard/grpc.js';
 import type { fencedCall, FencedLease, Outcome } from '../../src/guard/grpc.js';
-import { textOf } from './http.js';
-import type { HttpService, Listening } from './http.js';
+import { textOf } from '../servers/http.js';
+import type { HttpService, Listening } from '../servers/http.js';
 
 /** What goes either way. */
 export interface Message {
