@@ -152,7 +152,8 @@ describe('a configuration', () => {
         const path = file(json([...Object.entries(GOOD), ...changes]));
         count[judge({ file: path, environment: {}, flags: {} })]++;
       }),
-      { numRuns: 400 },
+      // One in forty is good: with fewer runs, chance alone would fail the count now and then.
+      { numRuns: 1_600 },
     );
     counted(count);
   });
@@ -165,7 +166,7 @@ describe('a configuration', () => {
         const path = file(blindly(bytes, bytes, createRandom(seed)));
         count[judge({ file: path, environment: {}, flags: {} })]++;
       }),
-      { numRuns: 400 },
+      { numRuns: 800 },
     );
     counted(count);
   });
