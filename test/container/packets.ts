@@ -50,8 +50,9 @@ export async function drop(container: string, hook: 'input' | 'output', match: s
 export async function delay(container: string, ms: number, jitterMs: number): Promise<AsyncDisposable> {
   const namespace = await namespaceOf(container);
   const ip = (line: string): Promise<string> => output('nsenter', [namespace, 'ip', ...line.split(' ')]);
-  const [, mac, address] = /ether (\S+).*?inet (\S+)/s.exec(await ip('address show eth0')) ?? [];
-  if (mac === undefined || address === undefined) throw new Error(`${container} has no address on eth0`);
+  // Not always eth0: each connect to a network takes the next number.
+  const [, eth, mac, address] = /(eth\d+).*?ether (\S+).*?inet (\S+)/s.exec(await ip('address show type veth')) ?? [];
+  if (eth === undefined || mac === undefined || address === undefined) throw new Error(`${container} has no address`);
 
   const home = await mkdtemp(join(tmpdir(), 'fencepost-wire-'));
   const undo: (() => Promise<unknown>)[] = [() => rm(home, { recursive: true, force: true })];
@@ -82,8 +83,8 @@ export async function delay(container: string, ms: number, jitterMs: number): Pr
     run('wirefilter', '-v', `${hub}:tap://near`, '-d', `${ms}+${jitterMs}`);
     await until('wirefilter to open its tap', async () => (await ip('link show near')).includes('LOWER_UP'));
     await change(`address add ${address} dev near`, `address delete ${address} dev near`);
-    await change('link set eth0 address 02:00:00:00:00:01 master wire', `link set eth0 address ${mac} nomaster`);
-    await change(`address delete ${address} dev eth0`, `address add ${address} dev eth0`);
+    await change(`link set ${eth} address 02:00:00:00:00:01 master wire`, `link set ${eth} address ${mac} nomaster`);
+    await change(`address delete ${address} dev ${eth}`, `address add ${address} dev ${eth}`);
   } catch (error) {
     await end();
     throw error;
