@@ -178,7 +178,8 @@ function directoryAt(
 /** Undefined once it has what the leader has, but for what is always on its way. */
 function behind({ followers, since, lastIndex }: MemberFacts, learner: Member): MemberStep | undefined {
   const follower = followers.find(({ member }) => sameMember(member, learner));
-  if (follower?.active !== true) return wait(`${learner.node} is not heard from yet; if that lasts, see what its log says`);
+  if (follower?.active !== true)
+    return wait(`${learner.node} is not heard from yet; if that lasts, see what its log says`);
   const lag = lastIndex - follower.match;
   // Who has just been listed has nothing, however short the log is.
   if (follower.match >= since && lag <= CAUGHT_UP_ENTRIES) return undefined;
