@@ -27,15 +27,13 @@ export class Worker {
   run(seed: number, options: WireOptions = {}): Promise<RunResult> {
     const child = (this.#child ??= fork(this.#module, {
       // Runs make much that lives shortly; there is a worker for each core, so none is left to help with collecting it. A
-      // young space of 16 or 64 MB takes longer. A run's code is wide and flat: it gains by being compiled at first call,
-      // and inlining costs the compiler more than it saves.
+      // young space of 16 or 64 MB takes longer. A run's code is wide and flat: it gains by being compiled at first call.
       execArgv: [
         '--enable-source-maps',
         `--max-old-space-size=${HEAP_MB}`,
         '--max-semi-space-size=32',
         '--single-threaded-gc',
         '--always-sparkplug',
-        '--no-turbo-inlining',
       ],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     }));
