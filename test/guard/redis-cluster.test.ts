@@ -14,7 +14,7 @@ const lease = (token: number, domain = 'orders/eu'): FencedLease => ({
 });
 const SET = fencedScript("return redis.call('SET', KEYS[1], ARGV[1])");
 
-if (REDIS_MISSING !== undefined) describe.skip(`redisFence over Redis Cluster (${REDIS_MISSING})`, () => undefined);
+if (REDIS_MISSING !== undefined) it.skip(`redisFence over Redis Cluster (${REDIS_MISSING})`);
 else
   describe.each(REDIS_DRIVERS)('redisFence over Redis Cluster through $name', (driver) => {
     let server: RedisServer;

@@ -14,7 +14,7 @@ const lease = (token: number): FencedLease => ({
   incarnation: 'a'.repeat(32),
 });
 
-if (REDIS_MISSING !== undefined) describe.skip(`fenceFaults (${REDIS_MISSING})`, () => undefined);
+if (REDIS_MISSING !== undefined) it.skip(`fenceFaults (${REDIS_MISSING})`);
 else
   describe.each(REDIS_DRIVERS)('fenceFaults over $name', (driver) => {
     const asked = (redis: RedisConnection) => fenceFaults(redis.client as unknown as Asked);

@@ -1,5 +1,5 @@
 /** Against Debian's server with every write synced, through both drivers. */
-import { afterAll, beforeAll, describe } from 'vitest';
+import { afterAll, beforeAll, describe, it } from 'vitest';
 import { fencedScript, redisFence } from '../../src/guard/redis.js';
 import type { FencedLease, RedisCommand } from '../../src/guard/redis.js';
 import type { GuardedStore, GuardSubject } from '../../src/guard/conformance/index.js';
@@ -122,7 +122,7 @@ async function evictWhatMayGo(connection: RedisConnection): Promise<void> {
   await connection.send('CONFIG', 'SET', 'maxmemory', '0');
 }
 
-if (REDIS_MISSING !== undefined) describe.skip(`Redis (${REDIS_MISSING})`, () => undefined);
+if (REDIS_MISSING !== undefined) it.skip(`Redis (${REDIS_MISSING})`);
 else
   describe.each(REDIS_DRIVERS)('$name', (driver) => {
     let server: RedisServer;

@@ -22,7 +22,7 @@ const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedL
   ...more,
 });
 
-if (REDIS_MISSING !== undefined) describe.skip(`redisFence (${REDIS_MISSING})`, () => undefined);
+if (REDIS_MISSING !== undefined) it.skip(`redisFence (${REDIS_MISSING})`);
 else
   describe.each(REDIS_DRIVERS)('redisFence over $name', (driver) => {
     let server: RedisServer;

@@ -43,7 +43,7 @@ describe('without a Redis server', () => {
   });
 });
 
-if (REDIS_MISSING !== undefined) describe.skip(`fence on Redis (${REDIS_MISSING})`, () => undefined);
+if (REDIS_MISSING !== undefined) it.skip(`fence on Redis (${REDIS_MISSING})`);
 else
   describe.each(REDIS_DRIVERS)('fence on Redis through $name', (driver) => {
     let server: RedisServer;
