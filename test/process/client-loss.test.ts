@@ -79,10 +79,10 @@ describe.concurrent('a holder that hears nothing', () => {
     const held = await holder.next('held');
     expect(held.written).toBe('applied');
     holder.signal('SIGSTOP');
-    const stoppedAt = performance.now();
     const next = await rival.acquire('stopped', { waitMs: WAIT_MS });
     expect(await open(next)).toBe('applied');
-    // Its last renewal may have been some time before: the rival need not have waited for a whole TTL.
+    // A signal takes its time; only the rival's grant shows that the holder stands still.
+    const stoppedAt = performance.now();
     await until('a stop of more than the TTL', () => performance.now() - stoppedAt > TTL_MS);
     holder.signal('SIGCONT');
     const woken = await holder.next('woken');

@@ -43,9 +43,11 @@ function look(): void {
 
 /** One look at the handle; the first one after the loop stood still for more than the TTL is told, with a write that does not care. */
 function check(): void {
-  const stoodStillMs = now() - last;
+  // One reading ends this interval and begins the next: a stop between two readings would lie in neither.
+  const at = now();
+  const stoodStillMs = at - last;
+  last = at;
   const held = lease.isHeld();
-  last = now();
   if (stoodStillMs <= ttlMs) return;
   const seen = { held, state: lease.state, aborted: lease.signal.aborted };
   write('write').then(
