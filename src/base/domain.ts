@@ -44,7 +44,7 @@ export function leasedDomainFault(text: string): string | undefined {
 
 /** The name and number of a slot; undefined for a domain that is none. */
 export function slotOf(domain: Domain): { readonly name: Domain; readonly number: number } | undefined {
-  const mark = domain.lastIndexOf('#');
+  const mark = domain.indexOf('#');
   if (mark < 0) return undefined;
   return { name: domain.slice(0, mark) as Domain, number: Number(domain.slice(mark + 1)) };
 }

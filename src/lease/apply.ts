@@ -34,11 +34,15 @@ export function apply(state: State, at: EntryAt, command: Command | undefined): 
   }
   state.revision = at.revision;
   const doing: Doing = { granted: [], ended: [], queued: undefined, left: [], closed: [], opened: [] };
-  if (command === undefined) return { result: DONE, ...doing };
+  if (command === undefined) return applied(DONE, doing);
   const result = dispatch(state, at.term, command, doing) ?? DONE;
   forgetOldest(state);
   check(state, doing);
-  return { result, ...doing };
+  return applied(result, doing);
+}
+
+function applied(result: Result, { granted, ended, queued, left, closed, opened }: Doing): Applied {
+  return { result, granted, ended, queued, left, closed, opened };
 }
 
 /** The result for the caller that proposed the command; undefined for a leader's own. */

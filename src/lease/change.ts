@@ -41,7 +41,22 @@ export function grant(state: State, lease: Lease): void {
 
 /** Replaces the live lease `lease` by itself with a new version and what is left of it for a leader that starts now. */
 export function setCheckpoint(state: State, lease: Lease, checkpointLeftMs: number | undefined): void {
-  const changed = { ...lease, version: lease.version + 1, checkpointLeftMs };
+  const { domain, token, requestId, holder, metadata, ttlMs, coolDownMs, grantedAtUnixMs, owner, principal } = lease;
+  // Field by field: a copy by spreading has another hidden class, and slows down everything that reads leases.
+  const changed: Lease = {
+    domain,
+    token,
+    requestId,
+    holder,
+    metadata,
+    ttlMs,
+    coolDownMs,
+    grantedAtUnixMs,
+    owner,
+    principal,
+    version: lease.version + 1,
+    checkpointLeftMs,
+  };
   markDirty(state, state.changes.dirty.domain, lease.domain, true, recordBytes.asked(changed));
   state.leases.set(lease.domain, changed);
 }

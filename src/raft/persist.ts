@@ -127,10 +127,10 @@ export function sendWhenTermDurable(raft: Raft, message: Message): void {
 function refreshed(raft: Raft, message: Message): Message {
   if (message.type !== 'appendReply') return message;
   const { stable } = raft.persistence;
-  const { result } = message;
+  const { type, from, to, term, request, result } = message;
   assert(
     result.type === 'conflict' || result.index <= stable,
     () => `entry ${result.type === 'proved' ? result.index : 0} would be acknowledged, durable is ${stable}`,
   );
-  return { ...message, durable: stable, diskLow: raft.diskLow };
+  return { type, from, to, term, request, result, durable: stable, diskLow: raft.diskLow };
 }

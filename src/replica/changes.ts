@@ -67,6 +67,7 @@ export function changesOf(state: State, applied: Applied): Change[] {
     changes.push({ type: 'ended', domain, token, reason, by, note, currentToken: current });
   }
   for (const lease of applied.granted) changes.push({ type: 'granted', domain: lease.domain, lease });
+  if (applied.left.length === 0 && applied.queued === undefined) return changes;
   const names = new Set(applied.left.map(({ domain }) => domain));
   if (applied.queued !== undefined) names.add(applied.queued.domain);
   for (const domain of names) {

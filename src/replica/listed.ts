@@ -18,7 +18,8 @@ export function listedMembers(context: Context): readonly ListedMember[] {
   const configuration = configurationInForce(context);
   const addresses = [...configuration.addresses, ...context.options.addresses];
   return listMembers(configuration).map(({ member }) => ({
-    ...member,
+    node: member.node,
+    directory: member.directory,
     peerAddress: addresses.find(({ node }) => node === member.node)?.peerAddress ?? '',
   }));
 }

@@ -52,7 +52,11 @@ export interface DiskState {
 /** Writes one batch, synced, with the hard-state record; then the mark. Everything that is kept goes through here. */
 export async function commit(disk: DiskState, operations: readonly Operation[], hard = disk.hard): Promise<void> {
   const write = disk.write + 1;
-  const record: Operation = { type: 'put', key: HARD_KEY, value: encodeHardState({ ...hard, write }) };
+  const record: Operation = {
+    type: 'put',
+    key: HARD_KEY,
+    value: encodeHardState({ term: hard.term, vote: hard.vote, write }),
+  };
   await disk.database.batch([...operations, record], { sync: true });
   disk.write = write;
   disk.hard = hard;

@@ -86,10 +86,10 @@ export class MarkFile {
     }
   }
 
-  async #put(mark: Mark): Promise<void> {
+  async #put({ write, term, vote, index, indexTerm, chain }: Mark): Promise<void> {
     this.#counter++;
     await this.#file.write(
-      encodeMarkSlot({ ...mark, counter: this.#counter }),
+      encodeMarkSlot({ write, term, vote, index, indexTerm, chain, counter: this.#counter }),
       MARK_SLOT_OFFSETS[this.#counter % 2 === 0 ? 0 : 1],
     );
   }

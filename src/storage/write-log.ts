@@ -18,9 +18,8 @@ export interface MergedWrite {
 }
 
 /** One write, ready to take more. */
-export function single(write: LogWrite): MergedWrite {
-  const { seq, ...rest } = write;
-  return { ...rest, seqs: [seq] };
+export function single({ seq, hard, cutFrom, entries, install }: LogWrite): MergedWrite {
+  return { seqs: [seq], hard, cutFrom, entries, install };
 }
 
 /** Both in one, the later after the earlier; undefined when the later must stand alone. */

@@ -1,7 +1,7 @@
 /** What lies on a disk in memory, and how one batch of writes changes it: the twin of the database of a data directory. */
 import {
   addDigest,
-  digestBytes,
+  digestString,
   digestText,
   sameDigest,
   subtractDigest,
@@ -9,7 +9,6 @@ import {
   type Digest,
 } from '../base/digest.js';
 import { ZERO_REVISION } from '../base/revision.js';
-import { encodeUtf8 } from '../base/utf8.js';
 import type { RecordKey, StateRecord, StateSummary } from '../lease/types.js';
 import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../raft/types.js';
 import type { Cut, Genesis, Loaded, SnapshotChunk } from '../replica/types.js';
@@ -243,6 +242,11 @@ function nameOf(key: RecordKey): string {
   }
 }
 
+/** Records never change, and each is asked for when it is put, loaded and removed. */
+const DIGESTS = new WeakMap<StateRecord, Digest>();
+
 function recordDigest(record: StateRecord): Digest {
-  return digestBytes(encodeUtf8(recordText(record)));
+  const digest = DIGESTS.get(record) ?? digestString(recordText(record));
+  DIGESTS.set(record, digest);
+  return digest;
 }

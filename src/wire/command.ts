@@ -72,7 +72,14 @@ export function decodeCommand(bytes: Uint8Array): Command {
         ...readFreeing(body, what),
       };
     case 'release':
-      return { type, ...readKey(body, what), owner: text(body, 'owner', what), ...readFreeing(body, what) };
+      return {
+        type,
+        domain: leasedDomain(body, 'domain', what),
+        token: token(body, 'token', what),
+        owner: text(body, 'owner', what),
+        detached: requestIds(body, 'detached', what),
+        atUnixMs: integer(body, 'atUnixMs', what),
+      };
     case 'forceRelease':
       return {
         type,
@@ -88,7 +95,8 @@ export function decodeCommand(bytes: Uint8Array): Command {
         type,
         term: integer(body, 'term', what),
         leases: parts(body, 'leases', what).map((lease) => ({
-          ...readKey(lease, what),
+          domain: leasedDomain(lease, 'domain', what),
+          token: token(lease, 'token', what),
           version: integer(lease, 'version', what),
           detached: requestIds(lease, 'detached', what),
         })),
@@ -119,7 +127,8 @@ export function decodeCommand(bytes: Uint8Array): Command {
       return {
         type,
         leases: parts(body, 'leases', what).map((lease) => ({
-          ...readKey(lease, what),
+          domain: leasedDomain(lease, 'domain', what),
+          token: token(lease, 'token', what),
           leftMs: integer(lease, 'leftMs', what),
         })),
       };
@@ -181,7 +190,13 @@ function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release'
         atUnixMs: uint64(command.atUnixMs, 'atUnixMs'),
       };
     case 'checkpoint':
-      return { leases: command.leases.map((lease) => ({ ...keyOf(lease), leftMs: uint64(lease.leftMs, 'leftMs') })) };
+      return {
+        leases: command.leases.map((lease) => ({
+          domain: lease.domain,
+          token: uint64(lease.token, 'token'),
+          leftMs: uint64(lease.leftMs, 'leftMs'),
+        })),
+      };
     case 'void':
       return { leases: command.leases.map(keyOf) };
     case 'endHold':

@@ -45,14 +45,14 @@ export function decodeFormRequest(bytes: Uint8Array): FormRequest {
 
 /** What the asked one is and has. */
 export function encodeFormResponse(response: FormResponse): Uint8Array {
-  return encodeFields(FORM_RESPONSE, { ...requestFields(response), forming: response.forming });
+  return encodeFields(FORM_RESPONSE, { forming: response.forming, ...requestFields(response) });
 }
 
 /** Throws `CorruptBytes`. */
 export function decodeFormResponse(bytes: Uint8Array): FormResponse {
   const what = 'form response';
   const fields = decodeFields(FORM_RESPONSE, bytes, what);
-  return { ...readRequest(fields, what), forming: flag(fields, 'forming', what) };
+  return { forming: flag(fields, 'forming', what), ...readRequest(fields, what) };
 }
 
 /** As a part of a frame. */

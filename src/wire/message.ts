@@ -1,6 +1,6 @@
 /** Messages of the consensus core ↔ `peer.proto`, CoreMessage. */
 import { assert, unreachable } from '../base/assert.js';
-import type { Append, AppendReply, Message, Position } from '../raft/types.js';
+import type { AppendReply, Message, Position } from '../raft/types.js';
 import { memberFields, metaFields, readMember, readMeta } from './configuration.js';
 import { CorruptBytes } from './corrupt.js';
 import { entriesFields, readEntries } from './entry.js';
@@ -23,13 +23,14 @@ export function decodeMessage(bytes: Uint8Array): Message {
 
 /** As a part of a frame. */
 export function messageFields(message: Message): Fields {
-  return {
+  const fields: Record<string, unknown> = {
     from: memberFields(message.from),
     to: memberFields(message.to),
     term: uint64(message.term, 'term'),
-    // The members of the oneof have the names of the types.
-    [message.type]: bodyOf(message),
   };
+  // The members of the oneof have the names of the types.
+  fields[message.type] = bodyOf(message);
+  return fields;
 }
 
 /** From a part of a frame. */
@@ -37,50 +38,58 @@ export function readMessage(fields: Fields): Message {
   const type = variant(fields, 'body', 'message');
   const what = `message ${type}`;
   const body = part(fields, type, what);
-  const envelope = {
-    from: readMember(part(fields, 'from', what), what),
-    to: readMember(part(fields, 'to', what), what),
-    term: integer(fields, 'term', what),
-  };
+  const from = readMember(part(fields, 'from', what), what);
+  const to = readMember(part(fields, 'to', what), what);
+  const term = integer(fields, 'term', what);
   switch (type) {
     case 'preVote':
-      return { type, ...envelope, last: readPosition(body, 'last', what), attempt: integer(body, 'attempt', what) };
+      return { type, from, to, term, last: readPosition(body, 'last', what), attempt: integer(body, 'attempt', what) };
     case 'preVoteReply':
     case 'voteReply':
-      return { type, ...envelope, granted: flag(body, 'granted', what), attempt: integer(body, 'attempt', what) };
+      return { type, from, to, term, granted: flag(body, 'granted', what), attempt: integer(body, 'attempt', what) };
     case 'vote':
       return {
         type,
-        ...envelope,
+        from,
+        to,
+        term,
         last: readPosition(body, 'last', what),
         attempt: integer(body, 'attempt', what),
         transfer: flag(body, 'transfer', what),
       };
-    case 'append':
-      return { type, ...envelope, ...readAppend(body, what) };
+    case 'append': {
+      const prev = readPosition(body, 'prev', what);
+      const entries = readEntries(body, prev.index + 1, what);
+      const commit = integer(body, 'commit', what);
+      return { type, from, to, term, prev, entries, commit, request: integer(body, 'request', what) };
+    }
     case 'appendReply':
       return {
         type,
-        ...envelope,
+        from,
+        to,
+        term,
         request: integer(body, 'request', what),
         result: readResult(body, what),
         durable: integer(body, 'durable', what),
         diskLow: flag(body, 'diskLow', what),
       };
     case 'heartbeat':
-      return { type, ...envelope, commit: integer(body, 'commit', what), round: integer(body, 'round', what) };
+      return { type, from, to, term, commit: integer(body, 'commit', what), round: integer(body, 'round', what) };
     case 'heartbeatReply':
-      return { type, ...envelope, round: integer(body, 'round', what), diskLow: flag(body, 'diskLow', what) };
+      return { type, from, to, term, round: integer(body, 'round', what), diskLow: flag(body, 'diskLow', what) };
     case 'installSnapshot':
       return {
         type,
-        ...envelope,
+        from,
+        to,
+        term,
         meta: readMeta(part(body, 'meta', what), what),
         request: integer(body, 'request', what),
       };
     case 'timeoutNow':
     case 'notMember':
-      return { type, ...envelope };
+      return { type, from, to, term };
     default:
       throw new CorruptBytes(what, 'is of a kind that this version does not know');
   }
@@ -113,9 +122,8 @@ function bodyOf(message: Message): Fields {
     case 'appendReply':
       return {
         request: uint64(message.request, 'request'),
-        ...(message.result.type === 'proved'
-          ? { proved: uint64(message.result.index, 'proved') }
-          : { conflict: positionFields(message.result.hint) }),
+        proved: message.result.type === 'proved' ? uint64(message.result.index, 'proved') : undefined,
+        conflict: message.result.type === 'conflict' ? positionFields(message.result.hint) : undefined,
         durable: uint64(message.durable, 'durable'),
         diskLow: message.diskLow,
       };
@@ -130,16 +138,6 @@ function bodyOf(message: Message): Fields {
       return {};
   }
   return unreachable(message);
-}
-
-function readAppend(body: Fields, what: string): Pick<Append, 'prev' | 'entries' | 'commit' | 'request'> {
-  const prev = readPosition(body, 'prev', what);
-  return {
-    prev,
-    entries: readEntries(body, prev.index + 1, what),
-    commit: integer(body, 'commit', what),
-    request: integer(body, 'request', what),
-  };
 }
 
 function readResult(body: Fields, what: string): AppendReply['result'] {

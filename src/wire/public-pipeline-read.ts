@@ -113,9 +113,10 @@ type RawResult = { readonly id: number; readonly error: RawError | null } & {
 function requestIn(raw: RawOperation): PipelineRequest | undefined {
   if (kindsOf(raw) !== 1) return undefined;
   if (raw.acquire !== null) {
-    const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision } = raw.acquire;
-    const rest = { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots };
-    return { type: 'acquire', message: { ...rest, seenRevision: int64(seenRevision) } };
+    const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots } = raw.acquire;
+    const seenRevision = int64(raw.acquire.seenRevision);
+    const message = { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision };
+    return { type: 'acquire', message };
   }
   if (raw.renew !== null) return { type: 'renew', message: { leases: raw.renew.leases.map(refIn) } };
   if (raw.release !== null) return { type: 'release', message: { lease: refOrNull(raw.release.lease) } };

@@ -109,22 +109,35 @@ export function decodeStateRecord(key: Uint8Array, value: Uint8Array): StateReco
   switch (named.type) {
     case 'domain': {
       const what = `record of domain ${named.domain}`;
-      return { ...named, lease: readLease(decodeFields(DOMAIN_RECORD, value, what), named.domain, what) };
+      return {
+        type: 'domain',
+        domain: named.domain,
+        lease: readLease(decodeFields(DOMAIN_RECORD, value, what), named.domain, what),
+      };
     }
     case 'waiter': {
       const what = `record of the waiter of ${named.queuedAt}`;
-      return { ...named, waiter: readWaiter(decodeFields(WAITER_RECORD, value, what), named.queuedAt, what) };
+      return {
+        type: 'waiter',
+        queuedAt: named.queuedAt,
+        waiter: readWaiter(decodeFields(WAITER_RECORD, value, what), named.queuedAt, what),
+      };
     }
     case 'coolDown': {
       const what = `record of the cool-down of ${named.domain}`;
-      return { ...named, coolDown: readCoolDown(decodeFields(COOL_DOWN_RECORD, value, what), named.domain, what) };
+      return {
+        type: 'coolDown',
+        domain: named.domain,
+        coolDown: readCoolDown(decodeFields(COOL_DOWN_RECORD, value, what), named.domain, what),
+      };
     }
     case 'counting': {
       const what = `record of counting name ${named.domain}`;
       const fields = decodeFields(COUNTING_RECORD, value, what);
       checkFormat(fields, what);
       return {
-        ...named,
+        type: 'counting',
+        domain: named.domain,
         counting: {
           name: named.domain,
           slots: slotCount(fields, 'slots', what),
@@ -149,7 +162,7 @@ function readFinishedRecord(named: Extract<RecordKey, { readonly type: 'finished
     return finished;
   });
   if (before !== named.lastRevision) throw new CorruptBytes(what, `the last request finished at ${before}`);
-  return { ...named, requests };
+  return { type: 'finished', lastRevision: named.lastRevision, requests };
 }
 
 const KEY = 'key of a state record';
@@ -173,8 +186,7 @@ function readKey(key: Uint8Array): RecordKey {
 }
 
 function domainKey(key: Uint8Array, faultOf: (text: string) => string | undefined): Domain {
-  let text = '';
-  for (const byte of key.subarray(1)) text += String.fromCharCode(byte);
+  const text = Buffer.from(key.buffer, key.byteOffset + 1, key.length - 1).toString('latin1');
   const fault = faultOf(text);
   if (fault !== undefined) throw new CorruptBytes(KEY, `domain ${fault}`);
   return text as Domain;
@@ -207,8 +219,8 @@ function readLease(fields: Fields, of: Domain, what: string): Lease {
     holder: name(fields, 'holder', what),
     metadata: readMetadata(fields, what),
     ttlMs: positive(fields, 'ttlMs', what),
-    grantedAtUnixMs: integer(fields, 'grantedAtUnixMs', what),
     coolDownMs: integer(fields, 'coolDownMs', what),
+    grantedAtUnixMs: integer(fields, 'grantedAtUnixMs', what),
     owner: text(fields, 'owner', what),
     principal: name(fields, 'principal', what),
     version: integer(fields, 'version', what),

@@ -47,7 +47,7 @@ interface Seen {
   readonly commit: number;
   readonly applied: number;
   readonly last: Position;
-  readonly matches: ReadonlyMap<string, number>;
+  readonly matches: NodeView['matches'];
 }
 
 /** The last key of each node: a node seldom has a second directory, and a string that is there already is compared fast. */
@@ -67,14 +67,17 @@ function key({ node, directory }: Member): string {
   return made;
 }
 
+function entryOf<T extends { readonly member: Member }>(all: readonly T[], { node, directory }: Member): T | undefined {
+  return all.find(({ member }) => member.node === node && member.directory === directory);
+}
+
 /** Two entries carry the same. */
 function sameContent(left: Entry, right: Entry): boolean {
   if (left === right) return true;
   if (left.configuration !== undefined || right.configuration !== undefined) {
     return contentText(left) === contentText(right);
   }
-  const { payload } = right;
-  return left.payload.length === payload.length && left.payload.every((byte, at) => byte === payload[at]);
+  return Buffer.compare(left.payload, right.payload) === 0;
 }
 
 function termAt(view: NodeView, index: number): number | undefined {
@@ -86,10 +89,9 @@ function termAt(view: NodeView, index: number): number | undefined {
 /** See the file's comment. Faults gather in {@link Invariants.faults}; each begins with its code. */
 export class Invariants {
   readonly faults: string[] = [];
-  readonly #leaders = new Map<number, string>();
+  readonly #leaders = new Map<number, { readonly key: string; readonly run: number; checked: number }>();
   /** The greatest term that anybody was seen to lead. */
   #greatest = 0;
-  readonly #checked = new Map<string, number>();
   readonly #seen = new Map<string, Seen>();
   /** By term, then by index. */
   readonly #entries = new Map<number, Map<number, Placed>>();
@@ -110,7 +112,7 @@ export class Invariants {
     for (const view of views) this.#observeCommit(view, disks);
     for (const view of views) if (view.role === 'leader') this.#observeLeader(view, disks);
     for (const view of views) {
-      const matches = new Map(view.matches.map((follower) => [key(follower.member), follower.match]));
+      const matches = view.matches.map(({ member, match }) => ({ member, match }));
       const last = { index: view.last, term: termAt(view, view.last) ?? 0 };
       const { run, role, term, commit, applied } = view;
       this.#seen.set(key(view.member), { run, role, term, commit, applied, last, matches });
@@ -164,7 +166,7 @@ export class Invariants {
       if (applied < seen.applied) fault('MONO', `: applied ${seen.applied} became ${applied}`);
       if (seen.term === term && seen.role === 'leader' && view.role === 'leader') {
         for (const { member, match } of view.matches) {
-          const before = seen.matches.get(key(member)) ?? 0;
+          const before = entryOf(seen.matches, member)?.match ?? 0;
           if (match < before) fault('MONO', `: match of ${memberText(member)} fell from ${before} to ${match}`);
         }
       }
@@ -173,7 +175,7 @@ export class Invariants {
       const order = [anchor.index, cut, applied, commit, last];
       fault('ORDER', `: anchor ≤ cut ≤ applied ≤ commit ≤ last is ${order.join(' ≤ ')}`);
     }
-    const disk = disks.find((candidate) => key(candidate.member) === key(view.member));
+    const disk = entryOf(disks, view.member);
     const stableTerm = termAt(view, stable);
     if (disk !== undefined && stable > disk.cut && stable > anchor.index && disk.termAt(stable) !== stableTerm) {
       fault('DUR', ` takes ${stable} for durable, which is not on its disk`);
@@ -186,7 +188,6 @@ export class Invariants {
     const seen = this.#seen.get(key(view.member));
     const from = Math.max(seen?.run === view.run ? seen.commit : 0, view.anchor.index);
     if (view.commit <= from) return;
-    const name = memberText(view.member);
     for (const entry of view.entries(from, view.commit)) {
       const known = this.#committed.get(entry.index);
       if (known === undefined) this.#committed.set(entry.index, { entry, inTerm: view.term });
@@ -194,7 +195,7 @@ export class Invariants {
         const { term } = known.entry;
         this.#fault(
           'SMS',
-          `${name} commits ${entry.index}@${entry.term} "${contentText(entry)}"; committed was term ${term} "${contentText(known.entry)}"`,
+          `${memberText(view.member)} commits ${entry.index}@${entry.term} "${contentText(entry)}"; committed was term ${term} "${contentText(known.entry)}"`,
         );
       }
     }
@@ -202,7 +203,7 @@ export class Invariants {
     this.#commit = view.commit;
     const term = termAt(view, view.commit);
     const durable = (voter: Member): boolean => {
-      const disk = disks.find((candidate) => key(candidate.member) === key(voter));
+      const disk = entryOf(disks, voter);
       return disk !== undefined && (disk.termAt(view.commit) === term || disk.cut >= view.commit);
     };
     // It may have been counted before this step went on to the next configuration.
@@ -217,38 +218,45 @@ export class Invariants {
     if (half === undefined || lacking.includes(undefined)) return;
     this.#fault(
       'CQ',
-      `${name} commits ${view.commit}, durable on ${half.filter(durable).length} of ${half.length} voters`,
+      `${memberText(view.member)} commits ${view.commit}, durable on ${half.filter(durable).length} of ${half.length} voters`,
     );
   }
 
   /** ES, LC, and that what a leader counts is there. */
   #observeLeader(view: NodeView, disks: readonly DiskView[]): void {
-    const name = memberText(view.member);
-    const leader = `${key(view.member)} run ${view.run}`;
-    const known = this.#leaders.get(view.term);
+    const own = { key: key(view.member), run: view.run, checked: 0 };
+    const first = this.#leaders.get(view.term) ?? own;
+    this.#leaders.set(view.term, first);
     this.#greatest = Math.max(this.#greatest, view.term);
-    if (known === undefined) this.#leaders.set(view.term, leader);
-    else if (known !== leader) this.#fault('ES', `term ${view.term} has two leaders: ${known} and ${leader}`);
+    const leader = first.key === own.key && first.run === own.run ? first : own;
+    if (leader !== first) {
+      this.#fault(
+        'ES',
+        `term ${view.term} has two leaders: ${first.key} run ${first.run} and ${own.key} run ${own.run}`,
+      );
+    }
     // What this leader was seen to have need not be looked at again: it never cuts its own log (LM above).
-    const slot = `${leader} t${view.term}`;
-    const checked = this.#checked.get(slot) ?? 0;
-    this.#checked.set(slot, this.#commit);
+    const { checked } = leader;
+    leader.checked = this.#commit;
     for (let index = Math.max(view.anchor.index, checked) + 1; index <= this.#commit; index++) {
       const known = this.#committed.get(index);
       if (known !== undefined && known.inTerm < view.term && termAt(view, index) !== known.entry.term) {
         this.#fault(
           'LC',
-          `leader ${name} of term ${view.term} lacks committed ${index}@${known.entry.term} "${contentText(known.entry)}"`,
+          `leader ${memberText(view.member)} of term ${view.term} lacks committed ${index}@${known.entry.term} "${contentText(known.entry)}"`,
         );
       }
     }
     if (view.term < this.#greatest) return;
     for (const { member, match } of view.matches) {
-      const disk = disks.find((candidate) => key(candidate.member) === key(member));
+      const disk = entryOf(disks, member);
       const term = termAt(view, match);
       // A directory that was wiped is on no disk: what it had acknowledged is gone, and no fault of the leader's.
       if (disk !== undefined && term !== undefined && match > disk.cut && disk.termAt(match) !== term) {
-        this.#fault('CQ', `leader ${name} counts ${memberText(member)} up to ${match}, which is not durable there`);
+        this.#fault(
+          'CQ',
+          `leader ${memberText(view.member)} counts ${memberText(member)} up to ${match}, which is not durable there`,
+        );
       }
     }
   }

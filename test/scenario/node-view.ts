@@ -16,6 +16,7 @@ class CoreView implements NodeView {
   readonly run: number;
   readonly applied: number;
   readonly #raft: Raft;
+  #matches: NodeView['matches'] | undefined;
 
   constructor(raft: Raft, { member, run, applied }: Pick<NodeView, 'member' | 'run' | 'applied'>) {
     this.#raft = raft;
@@ -59,7 +60,7 @@ class CoreView implements NodeView {
   }
 
   get matches(): NodeView['matches'] {
-    return view.isLeader(this.#raft) ? view.followers(this.#raft) : [];
+    return (this.#matches ??= view.isLeader(this.#raft) ? view.followers(this.#raft) : []);
   }
 
   entries(from: number, to: number): readonly Entry[] {

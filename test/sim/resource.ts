@@ -47,7 +47,7 @@ export class Resource {
     const accepted = write.token >= fence;
     if (accepted) this.#fences.set(write.domain, write.token);
     else this.#coverage.count('stale write refused');
-    const written = { ...write, at, accepted, fence };
+    const written = { at, accepted, fence, ...write };
     this.written.push(written);
     this.onWrite(written);
     return accepted;

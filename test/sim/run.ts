@@ -9,7 +9,7 @@ import type { SimMember } from './member.js';
 import { describeMembers, isListed } from './membership.js';
 import { parametersOf } from './profiles/draw.js';
 import type { RunOptions, RunResult } from './result.js';
-import { settled, World } from './world.js';
+import { World } from './world.js';
 
 /** Service within so many election time-outs after everything was healed, and as many TTLs. */
 const LIVE_ELECTIONS = 40;
@@ -22,7 +22,7 @@ const LISTENING_MS = 10;
 /** Clients that are told to stop begin to within so many milliseconds. */
 const STOPPING_MS = 20;
 /** Tasks between two turns of Node's loop. */
-const TURN_EVERY = 500;
+const TURN_EVERY = 64;
 
 /** Runs `seed`. Equal seeds on equal sources give equal results. Never rejects. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
@@ -128,14 +128,25 @@ class Run {
     };
   }
 
-  async #runUntil(end: number, condition: () => boolean): Promise<void> {
-    const { scheduler } = this.#world;
-    while (this.#world.failure === undefined && !condition()) {
-      if (!scheduler.runNext(end)) return;
-      await settled();
-      // Node tells of rejections that nobody handles, and hears its parent, in a turn of the loop only.
-      if (scheduler.count % TURN_EVERY === 0) await new Promise((resolve) => setImmediate(resolve));
-    }
+  /** Each task is an immediate: between two of them Node lets every promise settle that can, at less cost than an `await`. */
+  #runUntil(end: number, condition: () => boolean): Promise<void> {
+    const world = this.#world;
+    return new Promise((resolve, reject) => {
+      let over = false;
+      let planned = 1;
+      const next = (): void => {
+        if (over) return;
+        try {
+          over = world.failure !== undefined || condition() || !world.scheduler.runNext(end);
+        } catch (error) {
+          over = true;
+          reject(error instanceof Error ? error : new Error(String(error)));
+        }
+        if (over) resolve();
+        else if (--planned === 0) for (; planned < TURN_EVERY; planned++) setImmediate(next);
+      };
+      next();
+    });
   }
 
   /** LIVE: `condition` holds within `limitMs`. */

@@ -381,13 +381,3 @@ export class World {
     this.fault({ code: 'REFUSED', text: `${member.node}: ${ending.message}` });
   }
 }
-
-/**
- * Lets every promise that can settle do so: a tick of Node's comes when no promise has anything left to do. Far cheaper
- * than a turn of the loop.
- */
-export function settled(): Promise<void> {
-  return new Promise((resolve) => {
-    process.nextTick(resolve);
-  });
-}

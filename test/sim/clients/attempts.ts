@@ -55,8 +55,14 @@ export class Attempts {
 
   /** A call leaves. */
   sent(attempt: Omit<Attempt, 'number' | 'answeredBy' | 'reply' | 'receivedAt'>): Attempt {
+    const { client, process, rate, node, call, sentAt } = attempt;
     const made: Attempt = {
-      ...attempt,
+      client,
+      process,
+      rate,
+      node,
+      call,
+      sentAt,
       number: this.all.length + 1,
       answeredBy: undefined,
       reply: undefined,

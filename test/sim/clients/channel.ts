@@ -165,7 +165,8 @@ function sendOne(
       (header, result) => {
         if (!atNode) return;
         atNode = false;
-        if (result.type === 'answer') attempt.answeredBy = { ...header, revision: result.revision };
+        if (result.type === 'answer')
+          attempt.answeredBy = { incarnation: header.incarnation, revision: result.revision };
         answerWith(replyOf(call, header, result, codecs));
       },
       () => {
@@ -199,7 +200,10 @@ function sendOne(
 
 /** Answers name a lease's holder and metadata, not its request: so the judges know whose it is. */
 function marked(call: Call): Call {
-  return call.type === 'acquire' ? { ...call, metadata: [['request', call.requestId]] } : call;
+  if (call.type !== 'acquire') return call;
+  const { type, domain, requestId, holder, ttlMs, waitMs, coolDownMs, slots, seenRevision } = call;
+  const metadata = [['request', requestId]] as const;
+  return { type, domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision };
 }
 
 /** As the real server names an unauthenticated client. */

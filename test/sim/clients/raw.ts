@@ -100,10 +100,10 @@ export class RawClient implements SimClient {
   claims(): readonly Claim[] {
     const { machine, name, surroundings } = this.#ports;
     if (!this.#process.runs) return [];
-    const about = { client: name, at: surroundings.scheduler.now, slackMs: 0 };
+    const at = surroundings.scheduler.now;
     return this.#holdings
       .heldAt(machine.uptimeMs)
-      .map(({ incarnation, domain, token }) => ({ ...about, incarnation, domain, token }));
+      .map(({ incarnation, domain, token }) => ({ client: name, at, slackMs: 0, incarnation, domain, token }));
   }
 
   halt(why: 'stopped' | 'asleep'): void {

@@ -37,7 +37,7 @@ export function historyOf(
     const told = { client, node, call, invokedAt: sentAt, returnedAt: receivedAt, outcome };
     for (const operation of eachLease(told)) {
       const ttlMs = heldMs(operation.outcome);
-      history.push(ttlMs === 0 ? operation : { ...operation, safeUntil: sentAt + safeHoldMs(ttlMs) / rate });
+      history.push(ttlMs === 0 ? operation : { safeUntil: sentAt + safeHoldMs(ttlMs) / rate, ...operation });
     }
   }
   return history;

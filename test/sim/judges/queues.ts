@@ -75,7 +75,7 @@ export class Queues implements Observer {
     if (leadership?.ready === undefined) {
       seen.term = undefined;
       seen.appended = [];
-      seen.free.clear();
+      if (seen.free.size > 0) seen.free.clear();
     } else {
       if (began) begin(seen, leadership.term, lease);
       const { log } = context.raft;
@@ -90,7 +90,8 @@ export class Queues implements Observer {
       this.#checkFree(seen, context, at);
       seen.appended = seen.appended.filter(({ end }) => end > context.applied);
     }
-    if (changed) seen.waiting = [...lease.queues.values()].flat();
+    if (changed) seen.waiting = waitersOf(lease);
+    if (seen.waiting.length === 0) return;
     for (const held of seen.calls.values()) {
       // The only call of a request that has got into the queue.
       const waits = seen.waiting.some(({ requestId }) => requestId === held.requestId);
@@ -120,11 +121,12 @@ export class Queues implements Observer {
 
   #checkFree(seen: Seen, context: Readonly<Context>, at: number): void {
     const { lease, leadership, raft, options } = context;
+    if (lease.queues.size === 0 && seen.free.size === 0) return;
     const { role, log, commit } = raft;
     const quiet = log.anchor.index + log.entries.length === commit;
     const busy = role.type !== 'leader' || role.handover !== undefined || lease.holding || !quiet;
     const names = new Set<Domain>();
-    for (const { requestId, domain } of busy ? [] : [...lease.queues.values()].flat()) {
+    for (const { requestId, domain } of busy ? [] : waitersOf(lease)) {
       if (!isFree(lease, domain) || isEnding(leadership, requestId)) continue;
       if (isCalledFor(seen, requestId, seen.step)) names.add(domain);
     }
@@ -240,6 +242,12 @@ function isEnding(leadership: Context['leadership'], requestId: string): boolean
     if (command.type === 'endWait' && command.waits.some((wait) => wait.requestId === requestId)) return true;
   }
   return false;
+}
+
+function waitersOf({ queues }: State): Waiter[] {
+  const waiters: Waiter[] = [];
+  for (const queue of queues.values()) for (const waiter of queue) waiters.push(waiter);
+  return waiters;
 }
 
 function isFree({ slots, leases, coolDowns }: State, name: Domain): boolean {

@@ -248,7 +248,8 @@ export class Takeover implements Observer {
   /** What a leader that serves still shows as live. */
   #overdue(history: History, context: Readonly<Context>, at: number): void {
     for (const followed of history.followed.values()) {
-      const { domain, token } = followed.lease;
+      const { domain, token, ttlMs } = followed.lease;
+      if (at - followed.byName.at <= ttlMs) continue;
       if (context.lease.leases.get(domain)?.token === token) this.#judge(history, followed, at, 'is live');
     }
   }

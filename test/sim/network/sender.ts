@@ -123,7 +123,7 @@ export class SnapshotSender {
         this.#unread++;
         this.#dial.send({
           type: 'chunk',
-          carried: this.#network.carriage.chunk({ ...piece, term, request, sequence }),
+          carried: this.#network.carriage.chunk({ term, request, sequence, ...piece }),
         });
         await this.#until(() => this.#unread < WINDOW);
       }

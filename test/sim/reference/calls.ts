@@ -108,23 +108,20 @@ function isHeld({ type }: Call): boolean {
 
 /** See the head of the file. */
 export class Calls {
-  /** By where they came from. More than one only where a node's number is used again. */
-  readonly open = new Map<string, OpenCall[]>();
+  /** In the order of their arrival. */
+  #open: OpenCall[] = [];
   /** Entries of this leader by subject, while a call of that subject is open. */
   readonly decided = new Map<string, Decided[]>();
   /** How many calls of each subject ever came. */
   readonly taken = new Map<string, number>();
   /** When each request id first came here. */
   readonly firstSeen = new Map<string, number>();
-  readonly #over: OpenCall[] = [];
   /** Nodes to which the way broke in the step under way. */
   readonly #lost = new Set<string>();
 
   take(event: Taken, arrivedAt: number, step: number, index: number, seen: number | undefined): OpenCall {
     const from = event.type === 'call' ? '' : event.from;
     const { id, principal, call, timeoutMs } = event;
-    const key = `${from}/${id}`;
-    const known = this.open.get(key);
     const taken: OpenCall = {
       from,
       id,
@@ -135,7 +132,7 @@ export class Calls {
       holdUntil: holdUntil(event, arrivedAt),
       arrivalIndex: index,
       seen,
-      twin: known !== undefined,
+      twin: this.find(from, id).length > 0,
       since: { step, index },
       flagged: new Set(),
       meantFor: event.type === 'forwarded' ? event.term : undefined,
@@ -148,14 +145,14 @@ export class Calls {
     };
     const subject = subjectOf(call);
     if (subject !== undefined) this.taken.set(subject, (this.taken.get(subject) ?? 0) + 1);
-    if (known === undefined) this.open.set(key, [taken]);
-    else known.push(taken);
+    this.#open.push(taken);
     if (call.type === 'acquire' && !this.firstSeen.has(call.requestId)) this.firstSeen.set(call.requestId, arrivedAt);
     return taken;
   }
 
+  /** More than one only where a node's number is used again. */
   find(from: string, id: number): readonly OpenCall[] {
-    return this.open.get(`${from}/${id}`) ?? [];
+    return this.#open.filter((call) => call.id === id && call.from === from);
   }
 
   /** The node that passed it on does not wait for it. The end of a hand-over is told all the same: it outlives a leadership. */
@@ -165,25 +162,18 @@ export class Calls {
 
   /** Nothing more may come for it after this step. */
   end(call: OpenCall): void {
-    if (call.over) return;
     call.over = true;
-    this.#over.push(call);
   }
 
-  *all(): Iterable<OpenCall> {
-    for (const calls of this.open.values()) yield* calls;
+  all(): readonly OpenCall[] {
+    return this.#open;
   }
 
   /** The step is over: what was ended in it is gone. */
   settle(): void {
-    this.#lost.clear();
-    if (this.#over.length === 0) return;
-    for (const call of this.#over.splice(0)) {
-      const key = `${call.from}/${call.id}`;
-      const left = (this.open.get(key) ?? []).filter((each) => each !== call);
-      if (left.length === 0) this.open.delete(key);
-      else this.open.set(key, left);
-    }
+    if (this.#lost.size > 0) this.#lost.clear();
+    if (!this.#open.some(({ over }) => over)) return;
+    this.#open = this.#open.filter(({ over }) => !over);
     if (this.decided.size === 0) return;
     const subjects = new Set<string | undefined>();
     for (const { call } of this.all()) subjects.add(subjectOf(call));

@@ -30,7 +30,7 @@ export function compareLeases(model: LeaseModel, state: State, all: boolean, fai
     if (!sameKnown(own, known)) fail(`request ${id} is ${idText(known)} and should be ${idText(own)}`);
   }
   model.touchedIds.clear();
-  model.touchedNames.clear();
+  if (model.touchedNames.size > 0) model.touchedNames.clear();
   if (state.leases.size !== model.live.size) fail(`${state.leases.size} leases live, not ${model.live.size}`);
   if (state.coolDowns.size !== model.closed.size) {
     fail(`${state.coolDowns.size} domains are closed, not ${model.closed.size}`);
@@ -50,7 +50,9 @@ export function compareLeases(model: LeaseModel, state: State, all: boolean, fai
 
 /** The limits in force, or those in a cut. */
 export function compareLimits(model: LeaseModel, limits: StateLimits, fail: (text: string) => void): void {
-  const [has, wanted] = [limitsText(limits), limitsText(model.limits)];
+  if (limits === model.limits) return;
+  const has = limitsText(limits);
+  const wanted = limitsText(model.limits);
   if (has !== wanted) fail(`has the limits ${has}, not ${wanted}`);
 }
 

@@ -152,7 +152,7 @@ export class LeaseModel extends LeaseState {
     const { holder, ttlMs, coolDownMs, slots, metadata, owner, principal, atUnixMs: queuedAtUnixMs } = command;
     const queuedAt = this.revision as Waiter['queuedAt'];
     const asked = { domain, requestId, holder, ttlMs, waitMs, coolDownMs, slots, metadata, owner, principal };
-    const waiter: Waiter = { ...asked, queuedAt, queuedAtUnixMs };
+    const waiter: Waiter = { queuedAt, queuedAtUnixMs, ...asked };
     this.waiting.push(waiter);
     this.ids.set(requestId, waiter);
     this.touchedNames.add(domain);
@@ -176,9 +176,22 @@ export class LeaseModel extends LeaseState {
   ): Outcome {
     const { requestId, holder, metadata, ttlMs, coolDownMs, owner, principal } = asked;
     const token = this.revision as Live['token'];
-    const about = { domain: place as Live['domain'], token, requestId, holder, metadata, ttlMs, coolDownMs };
-    const whose = { grantedAtUnixMs, owner, principal };
-    const lease: Live = { ...about, ...whose, version: 0, leftMs: undefined, checkpointed: 0, voided: undefined };
+    const lease: Live = {
+      domain: place as Live['domain'],
+      token,
+      requestId,
+      holder,
+      metadata,
+      ttlMs,
+      coolDownMs,
+      grantedAtUnixMs,
+      owner,
+      principal,
+      version: 0,
+      leftMs: undefined,
+      checkpointed: 0,
+      voided: undefined,
+    };
     this.live.set(place, lease);
     this.ids.set(requestId, lease);
     this.granted.push(lease);
@@ -291,8 +304,9 @@ export class LeaseModel extends LeaseState {
     this.#remember({ requestId, domain, token, reason, by, note, owner, asked });
   }
 
-  #remember(request: Omit<Over, 'finishedAt'>): void {
-    const over: Over = { ...request, finishedAt: this.revision as Over['finishedAt'] };
+  #remember({ requestId, domain, token, reason, by, note, owner, asked }: Omit<Over, 'finishedAt'>): void {
+    const finishedAt = this.revision as Over['finishedAt'];
+    const over: Over = { requestId, domain, token, reason, by, note, owner, asked, finishedAt };
     this.over.push(over);
     this.ids.set(over.requestId, over);
     this.touchedIds.add(over.requestId);

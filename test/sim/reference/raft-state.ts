@@ -122,10 +122,10 @@ export function resetFacts(model: RaftModel): void {
   const { facts, leading, leader } = model;
   if (facts.preVotes.size > 0) facts.preVotes.clear();
   if (facts.campaigns.length > 0) facts.campaigns.length = 0;
-  if (facts.led.size > 1 || facts.led.get(leading?.term ?? 0) !== leading) facts.led.clear();
-  if (leading === undefined) facts.led.clear();
-  else if (facts.led.size === 0) facts.led.set(leading.term, leading);
-  if (facts.leaders.size > 1 || leader === undefined || !facts.leaders.has(leader)) facts.leaders.clear();
+  const stays = leading !== undefined && facts.led.get(leading.term) === leading;
+  if (facts.led.size > (stays ? 1 : 0)) facts.led.clear();
+  if (leading !== undefined && facts.led.size === 0) facts.led.set(leading.term, leading);
+  if (facts.leaders.size > (leader !== undefined && facts.leaders.has(leader) ? 1 : 0)) facts.leaders.clear();
   if (leader !== undefined && facts.leaders.size === 0) facts.leaders.add(leader);
   facts.stable = model.stable;
   facts.lostAt = undefined;

@@ -52,7 +52,7 @@ export class Reign {
       else known.push(decided);
     }
     this.clock.applied(leases, command, (id) => this.#calls.firstSeen.get(id) ?? nowMs, nowMs);
-    const here = [...this.#calls.all()].filter((call) => this.#isHere(call));
+    const here = this.#calls.all().filter((call) => this.#isHere(call));
     this.waits.applied(leases, command, here, (id) => this.#calls.taken.get(`acquire ${id}`) ?? 0, at);
     this.coolDowns.follow(leases, nowMs);
   }

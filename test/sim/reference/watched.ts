@@ -33,6 +33,7 @@ const FULL_EVERY = 128;
 /** A leader with lower limits than these may refuse its clients' work. */
 const LITTLE_BYTES = 100_000;
 const FEW_ENTRIES = 1_000;
+const NOBODY: ReadonlySet<string> = new Set();
 
 type Taken = Extract<Event, { readonly type: 'call' | 'forwarded' }>;
 
@@ -133,7 +134,7 @@ export class Watched {
       ticked,
       handover: raft.role.type === 'leader' && raft.role.handover !== undefined,
       loaded: (maxUncommittedBytes < LITTLE_BYTES || maxUnappliedEntries < FEW_ENTRIES) && own > model.commit,
-      called: reign?.called() ?? new Set(),
+      called: reign?.called() ?? NOBODY,
     };
     for (let index = own + 1; index <= model.log.last; index++) this.#proposed(index, moment);
     checkOwed({ model, leases: this.#leases, calls: this.#calls, clock: reign?.clock, fail: this.#fail });

@@ -31,7 +31,7 @@ export async function bundle(entry: string, patches: readonly Patch[] = []): Pro
       minify: false,
       target: 'node20',
       sourcemap: 'inline',
-      rolldownOptions: { output: { format: 'es', codeSplitting: false } },
+      rolldownOptions: { output: { format: 'es', codeSplitting: false, topLevelVar: false } },
     },
   });
   if (!('output' in built)) throw new Error(`${entry} was not bundled into one file`);

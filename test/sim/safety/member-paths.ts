@@ -1,5 +1,5 @@
 /** Counts what becomes of changes of the members, as the logs of those who run show it. */
-import { keyOf } from '../../../src/raft/member.js';
+import { keyOf, sameMember } from '../../../src/raft/member.js';
 import type { Configuration, Member } from '../../../src/raft/types.js';
 import { membershipOf } from '../../../src/raft/view.js';
 import type { Coverage } from '../coverage.js';
@@ -72,7 +72,7 @@ export class MemberPaths implements Observer {
     }
     if (effect.type !== 'send') return;
     const { message } = effect;
-    const votes = isNamed([...configuration.voters, ...configuration.outgoing], member);
+    const votes = isNamed(configuration.voters, member) || isNamed(configuration.outgoing, member);
     if (message.type === 'notMember') this.#count('told to be no member');
     else if (message.type === 'timeoutNow' && !votes) this.#count('leader that left handed over');
     else if (message.type === 'voteReply' && message.granted && !votes)
@@ -85,5 +85,5 @@ export class MemberPaths implements Observer {
 }
 
 function isNamed(members: readonly Member[], member: Member): boolean {
-  return members.some((each) => keyOf(each) === keyOf(member));
+  return members.some((each) => sameMember(each, member));
 }

@@ -6,7 +6,6 @@ import { finishedLease, leaseOf } from '../../../src/lease/lookup.js';
 import { hashState } from '../../../src/lease/hash.js';
 import type { State } from '../../../src/lease/state.js';
 import type { Command } from '../../../src/lease/commands.js';
-import { keyOf } from '../../../src/raft/member.js';
 import { entriesBetween } from '../../../src/raft/raft.js';
 import type { Entry, Member } from '../../../src/raft/types.js';
 import type { Context } from '../../../src/replica/state.js';
@@ -17,6 +16,7 @@ import { Invariants } from '../../scenario/invariants.js';
 import type { NodeView } from '../../scenario/invariants.js';
 import { viewOf } from '../../scenario/node-view.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
+import { keyOf } from '../reference/members.js';
 import { Shadow } from './shadow.js';
 
 /** Facts of the log, told when the first member applies an entry. */

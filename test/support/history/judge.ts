@@ -67,7 +67,7 @@ function inOrder(facts: DomainFacts, spans: readonly Span[], budget: number): st
     const { invokedAt, returnedAt } = span.told.operation;
     if (!isLinearizable(span.told.operation)) return [];
     if (returnedAt === undefined) throw new Error(`an answer without its time: ${describe(span.told.operation)}`);
-    return [{ ...span, invokedAt, returnedAt }];
+    return [{ invokedAt, returnedAt, ...span }];
   });
   const found = search(leaseModel(facts.tenures), looks, budget);
   if (found.type === 'unknown') return 'unknown';

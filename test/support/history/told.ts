@@ -104,7 +104,7 @@ function read(call: JudgedCall, answer: Answer): Said {
       const [result] = answer.results;
       if (call.type !== 'renew' || result === undefined || answer.results.length > 1) break;
       const said = state(call, result);
-      return result.type === 'live' ? { ...said, confirms: true } : said;
+      return result.type === 'live' ? { confirms: true, ...said } : said;
     }
     case 'verify':
       if (call.type === 'verify') return state(call, answer.outcome);
@@ -139,7 +139,7 @@ function read(call: JudgedCall, answer: Answer): Said {
 function acquired(requestId: RequestId, { outcome }: AcquireAnswer): Said {
   switch (outcome.type) {
     case 'granted':
-      return { ...live(outcome.lease), grantedTo: requestId, confirms: true };
+      return { grantedTo: requestId, confirms: true, ...live(outcome.lease) };
     case 'queued':
       return { ...inTheWay(outcome.current), notGranted: requestId, waits: true };
     case 'notGranted':
@@ -148,7 +148,7 @@ function acquired(requestId: RequestId, { outcome }: AcquireAnswer): Said {
         return { fault: 'lacks the lease that stands in the way' };
       if (outcome.reason === 'wait_over')
         return { ...inTheWay(outcome.current), withdrawn: requestId, left: true, waits: true };
-      return { ...inTheWay(outcome.current), notGranted: requestId };
+      return { notGranted: requestId, ...inTheWay(outcome.current) };
     case 'ended': {
       const { lease, reason, currentToken } = outcome.ended;
       if (lease !== undefined) return { ...end(outcome.ended), over: lease.token, grantedTo: requestId };
@@ -183,7 +183,7 @@ function ended(call: JudgedCall, view: EndedView): Said {
     return { fault: 'tells of the end of another lease' };
   }
   if (view.currentToken === token) return { fault: 'tells that the lease has ended and lives' };
-  return { ...end(view), over: token };
+  return { over: token, ...end(view) };
 }
 
 function end({ reason, by, note, currentToken }: EndedView): Said {
