@@ -3,6 +3,7 @@
  * all are there. A transfer is named by (sender, term, request); an unexpected chunk ends it (S5 of the catalogue).
  */
 import { assert } from '../base/assert.js';
+import { inForce, isVoter } from '../raft/configuration.js';
 import { keyOf } from '../raft/member.js';
 import { step } from '../raft/raft.js';
 import type { Effect as RaftEffect, Member } from '../raft/types.js';
@@ -17,7 +18,8 @@ const KEEP_BEHIND = 2;
 export function sendSnapshot(context: Context, effect: Extract<RaftEffect, { type: 'sendSnapshot' }>): void {
   const { to, request } = effect;
   context.outgoing.set(keyOf(to), { to, index: context.cuts.durable, keepUntil: undefined });
-  context.out.push({ type: 'sendSnapshot', to, term: context.raft.hard.term, request });
+  const paced = !isVoter(inForce(context.raft.configurations), keyOf(to));
+  context.out.push({ type: 'sendSnapshot', to, term: context.raft.hard.term, request, paced });
 }
 
 /** A transfer to a follower ended. */

@@ -234,7 +234,14 @@ export type Effect =
   /** Ask the process at this address who it is, taking it for `node`; report `identified`. It need be no member. */
   | { readonly type: 'identify'; readonly node: NodeId; readonly peerAddress: string }
   /** Send the newest durable cut, which is at or after `meta`, to this follower; report `snapshotSent`. */
-  | { readonly type: 'sendSnapshot'; readonly to: Member; readonly term: number; readonly request: number }
+  | {
+      readonly type: 'sendSnapshot';
+      readonly to: Member;
+      readonly term: number;
+      readonly request: number;
+      /** It does not vote: the transfer leaves room for the clients. */
+      readonly paced: boolean;
+    }
   | { readonly type: 'abortSnapshot'; readonly to: Member }
   /** Write this chunk under the staging prefix, synced; report `staged`. Sequence 0 empties the prefix first. */
   | { readonly type: 'stage'; readonly chunk: SnapshotChunk }

@@ -12,6 +12,7 @@ import { asBuffer, CONNECT_TIMEOUT_MS, identity, faultOf, PATHS } from './channe
 import { Connection } from './connection.js';
 import type { PeerTls } from './peer-tls.js';
 import { helloFault } from './greeting.js';
+import { paceAfter, PACED_CHUNK_BYTES } from './snapshot-pace.js';
 
 /** One transfer. */
 export interface SnapshotJob {
@@ -22,6 +23,8 @@ export interface SnapshotJob {
   readonly self: Hello;
   readonly term: number;
   readonly request: number;
+  /** By `snapshot-pace.ts`; else as fast as the follower takes it. */
+  readonly paced: boolean;
   readonly open: () => SnapshotReader;
 }
 
@@ -98,16 +101,22 @@ export class SnapshotSender {
   }
 
   async #sendAll(): Promise<void> {
-    const { term, request } = this.#job;
+    const { term, request, paced } = this.#job;
     const reader = this.#job.open();
     try {
       let complete = false;
+      let chunkBytes = paced ? PACED_CHUNK_BYTES : SNAPSHOT_CHUNK_BYTES;
       for (let sequence = 0; this.#failure === undefined; sequence += 1) {
-        const piece = await reader.next(SNAPSHOT_CHUNK_BYTES);
+        const began = performance.now();
+        const piece = await reader.next(chunkBytes);
         if (piece === undefined) break;
         this.#index = piece.meta.index;
         complete = piece.total !== undefined;
         await this.#write(asBuffer(partFrame(encodeChunk({ ...piece, term, request, sequence }))));
+        if (!paced || complete) continue;
+        const pace = paceAfter(piece.records, chunkBytes, performance.now() - began);
+        chunkBytes = pace.chunkBytes;
+        if (pace.restMs > 0) await this.#rest(pace.restMs);
       }
       if (!complete && this.#failure === undefined) throw new Error('the snapshot ended without its last chunk');
     } finally {
@@ -126,7 +135,18 @@ export class SnapshotSender {
     await this.#until(() => taken);
   }
 
-  /** Waits for `condition`, which only stream events change, or for the end of the transfer. */
+  /** Resolves after `ms`, or when the transfer is over. */
+  async #rest(ms: number): Promise<void> {
+    let rested = false;
+    const timer = setTimeout(() => {
+      rested = true;
+      this.#wake?.();
+    }, ms);
+    await this.#until(() => rested);
+    clearTimeout(timer);
+  }
+
+  /** Waits for `condition`, which is looked at on every wake, or for the end of the transfer. */
   async #until(condition: () => boolean): Promise<void> {
     while (!condition() && this.#failure === undefined) {
       await new Promise<void>((resolve) => {

@@ -171,7 +171,7 @@ class GrpcTransport implements Transport {
         this.#identify({ node: effect.node, peerAddress: effect.peerAddress });
         return;
       case 'sendSnapshot':
-        this.#sendSnapshot(effect.to, effect.term, effect.request);
+        this.#sendSnapshot(effect.to, effect.term, effect.request, effect.paced);
         return;
       case 'abortSnapshot':
         this.#abortSnapshot(effect.to.node);
@@ -303,7 +303,7 @@ class GrpcTransport implements Transport {
     this.#probes.add(running);
   }
 
-  #sendSnapshot(to: Member, term: number, request: number): void {
+  #sendSnapshot(to: Member, term: number, request: number, paced: boolean): void {
     this.#abortSnapshot(to.node);
     const self = this.#self;
     const address = this.#peers.get(to.node)?.address;
@@ -312,7 +312,8 @@ class GrpcTransport implements Transport {
       return;
     }
     const { openSnapshot: open, tls } = this.#options;
-    const sender = new SnapshotSender({ to, address, tls, self, term, request, open }, ({ type, index, reason }) => {
+    const job = { to, address, tls, self, term, request, paced, open };
+    const sender = new SnapshotSender(job, ({ type, index, reason }) => {
       this.#transfers.delete(sender);
       if (type === 'aborted') return;
       this.#senders.delete(to.node);

@@ -1,11 +1,12 @@
 /** Members change by single calls, each of which may be repeated at any node: by each kind, refused, and cut short anywhere. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { ChangeMembersAnswer, MemberChange } from '../../src/base/api.js';
 import { ERRORS } from '../../src/base/errors.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { MEMBER_CHANGE_HOLD_MS } from '../../src/base/limits.js';
 import { membershipOf } from '../../src/raft/view.js';
 import { MemoryCluster } from '../support/memory-cluster.js';
+import { MemoryTransfers } from '../support/memory-transfers.js';
 import { acquireOf, answerOf, expectEqualStates, failureOf, granted, others, renew } from './helpers.js';
 
 const N = (name: string) => name as NodeId;
@@ -64,6 +65,21 @@ describe('a cluster', () => {
     expect(await renew(cluster, 'n2', lease)).toMatchObject([{ type: 'live' }]);
     await carryOut(cluster, 'n3', { type: 'remove', node: N('n2') });
     expect((await granted(cluster, 'n3', acquireOf('e'))).token).toBeGreaterThan(lease.token);
+  });
+
+  it('paces the snapshot of a learner, and not that of a voter, for which a majority may wait', async () => {
+    using send = vi.spyOn(MemoryTransfers.prototype, 'send');
+    const cluster = new MemoryCluster({ options: { cutMs: 50, cutBytes: 500, logKeepBytes: 500 } });
+    await lead(cluster, 'n1');
+    cluster.kill('n3');
+    for (let at = 0; at < 30; at++) await granted(cluster, 'n1', acquireOf(`d${at}`, { ttlMs: 600_000 }));
+    cluster.start('n3');
+    cluster.join('n4');
+    await carryOut(cluster, 'n1', { type: 'add', node: N('n4'), peerAddress: 'n4:7201' });
+    await cluster.run(2_000);
+    await expectEqualStates(cluster);
+    const sent = send.mock.calls.map(([, , { to, paced }]) => `${to.node} ${paced ? 'paced' : 'at once'}`);
+    expect(new Set(sent)).toEqual(new Set(['n3 at once', 'n4 paced']));
   });
 
   it('replaces each lost disk in turn, that of the leader too', async () => {

@@ -66,7 +66,7 @@ test('after close no socket, no timer and no event is left, whatever was under w
   const raw = openRaw(n1.bind, 'control', { ...n1.hello, ...member('n5') });
   const mute = openRaw(n1.bind, 'append', undefined);
   await until('the stream is open', () => raw.answers.length === 1);
-  n1.transport.perform({ type: 'sendSnapshot', to: member('n4'), term: 1, request: 1 });
+  n1.transport.perform({ type: 'sendSnapshot', to: member('n4'), term: 1, request: 1, paced: false });
   n1.transport.perform({ type: 'probe', node: member('n4').node });
   proxy.cut();
   const told = n1.events.length;

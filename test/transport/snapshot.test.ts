@@ -20,7 +20,8 @@ import {
   track,
   until,
 } from './harness.js';
-import { STATE_LIMITS } from '../../src/base/limits.js';
+import { SNAPSHOT_CHUNK_BYTES, STATE_LIMITS } from '../../src/base/limits.js';
+import { PACED_CHUNK_BYTES } from '../../src/transport/snapshot-pace.js';
 
 afterEach(closeAll);
 
@@ -39,6 +40,8 @@ class Snapshot implements SnapshotReader {
   readonly #ragged: boolean;
   read = 0;
   closed = 0;
+  /** The size that each chunk was asked for with. */
+  readonly asked: number[] = [];
 
   /** `ragged`: ends without the last chunk, as only a defect does. */
   constructor(count: number, ragged = false) {
@@ -46,7 +49,8 @@ class Snapshot implements SnapshotReader {
     this.#ragged = ragged;
   }
 
-  next(): Promise<Piece | undefined> {
+  next(maxBytes: number): Promise<Piece | undefined> {
+    this.asked.push(maxBytes);
     if (this.read === this.#count) return Promise.resolve(undefined);
     this.read += 1;
     const records = Array.from({ length: 64 }, (_, at) => ({
@@ -110,8 +114,8 @@ const staged = (node: TestNode, { request, sequence }: SnapshotChunk): void => {
     node.transport.chunkStaged(request, sequence);
   });
 };
-const send = (n1: TestNode, request: number, to = member('n2')): void => {
-  n1.transport.perform({ type: 'sendSnapshot', to, term: 3, request });
+const send = (n1: TestNode, request: number, to = member('n2'), paced = false): void => {
+  n1.transport.perform({ type: 'sendSnapshot', to, term: 3, request, paced });
 };
 const sent = (n1: TestNode) => until('the end is told', () => n1.all('snapshotSent')[0]);
 
@@ -138,6 +142,20 @@ test.each(['TCP', 'TLS'])(
     expect(n2.all('chunksEnded')).toEqual([]);
   },
 );
+
+test.each([
+  ['with small chunks if it is paced', true, PACED_CHUNK_BYTES],
+  ['with full ones if not', false, SNAPSHOT_CHUNK_BYTES],
+])('a transfer begins %s, and arrives whole', async (_, paced, bytes) => {
+  const snapshot = new Snapshot(10);
+  const { n1, n2, chunks } = await transfer(snapshot, staged);
+  send(n1, 1, member('n2'), paced);
+  await until('the last chunk has come', () => chunks().at(-1)?.total !== undefined);
+  n2.transport.perform({ type: 'chunksDone', from: n1.self, request: 1 });
+  expect(await sent(n1)).toMatchObject({ ok: true });
+  expect(chunks()).toHaveLength(10);
+  expect(snapshot.asked[0]).toBe(bytes);
+});
 
 test('the sender does not run ahead of a receiver that stages slowly', async () => {
   const snapshot = new Snapshot(200);

@@ -86,7 +86,7 @@ async function transfer(
 }
 
 const send = (n1: TestProcess, request: number, to = member('n2')): void => {
-  n1.peers.perform({ type: 'sendSnapshot', to, term: 3, request });
+  n1.peers.perform({ type: 'sendSnapshot', to, term: 3, request, paced: false });
 };
 
 test.each([true, false])(

@@ -1,0 +1,27 @@
+import { describe, expect, it } from 'vitest';
+import { SNAPSHOT_CHUNK_BYTES } from '../../src/base/limits.js';
+import type { StateRecord } from '../../src/lease/types.js';
+import { paceAfter, PACED_CHUNK_BYTES, PACED_ITEMS_PER_SECOND } from '../../src/transport/snapshot-pace.js';
+
+/** So many items are due in 10 ms. */
+const ITEMS = PACED_ITEMS_PER_SECOND / 100;
+const leases = new Array<StateRecord>(ITEMS).fill({ type: 'domain' } as StateRecord);
+
+describe('the pace of a snapshot', () => {
+  it('rests for what is left of the time that a chunk stands for', () => {
+    expect(paceAfter(leases, PACED_CHUNK_BYTES, 3)).toEqual({ restMs: 7, chunkBytes: PACED_CHUNK_BYTES });
+  });
+
+  it('counts each finished request, although many are one record', () => {
+    const record = { type: 'finished', requests: { length: ITEMS } } as StateRecord;
+    expect(paceAfter([record], PACED_CHUNK_BYTES, 3).restMs).toBe(7);
+  });
+
+  it('is no brake on a transfer that is behind, and returns to small chunks when it keeps up', () => {
+    let pace = { restMs: 0, chunkBytes: PACED_CHUNK_BYTES };
+    for (let chunk = 0; chunk < 10; chunk++) pace = paceAfter(leases, pace.chunkBytes, 50);
+    expect(pace).toEqual({ restMs: 0, chunkBytes: SNAPSHOT_CHUNK_BYTES });
+    for (let chunk = 0; chunk < 10; chunk++) pace = paceAfter(leases, pace.chunkBytes, 1);
+    expect(pace).toEqual({ restMs: 9, chunkBytes: PACED_CHUNK_BYTES });
+  });
+});
