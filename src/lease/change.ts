@@ -2,7 +2,7 @@
  * The only functions that change a state, each keeping all of its indexes in step and noting what the next cut has to
  * write. They assert what must hold before; `apply.ts` asserts what must hold after.
  */
-import { AssertionFailed } from '../base/assert.js';
+import { assert, AssertionFailed } from '../base/assert.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import { at, shift } from './fifo.js';
 import { addName, removeName } from './names.js';
@@ -71,12 +71,11 @@ export function end(
   note = '',
 ): void {
   const { domain, token, requestId, owner } = lease;
-  if (state.leases.get(domain) !== lease) {
-    throw new AssertionFailed(`lease ${token} of ${domain} ends at ${state.revision}, but is not live`);
-  }
-  if (token >= state.revision) {
-    throw new AssertionFailed(`lease ${token} of ${domain} ends at ${state.revision}, not after its grant`);
-  }
+  assert(
+    state.leases.get(domain) === lease,
+    () => `lease ${token} of ${domain} ends at ${state.revision}, but is not live`,
+  );
+  assert(token < state.revision, () => `lease ${token} of ${domain} ends at ${state.revision}, not after its grant`);
   markDirty(state, state.changes.dirty.domain, domain, true, recordBytes.domainKey(domain));
   state.leases.delete(domain);
   dropName(state, domain);

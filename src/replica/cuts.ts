@@ -5,7 +5,8 @@
  */
 import { assert } from '../base/assert.js';
 import { changedBytes, takeChanges } from '../lease/records.js';
-import { entriesBetween, step } from '../raft/raft.js';
+import { entryAt } from '../raft/log.js';
+import { step } from '../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../raft/types.js';
 import { configurationAt, handedIndex } from '../raft/view.js';
 import { log } from './state.js';
@@ -89,9 +90,9 @@ function advanceKeepFrom(context: Context): void {
     outgoing.clear();
     needed = Infinity;
   }
-  if (cuts.keptBytes <= options.logKeepBytes) return;
-  for (const entry of entriesBetween(context.raft, cuts.keepFrom - 1, applied)) {
-    if (cuts.keptBytes <= options.logKeepBytes || entry.index >= needed) break;
+  while (cuts.keptBytes > options.logKeepBytes && cuts.keepFrom <= applied && cuts.keepFrom < needed) {
+    const entry = entryAt(context.raft.log, cuts.keepFrom);
+    assert(entry !== undefined, () => `entry ${cuts.keepFrom} is to be kept and is not in the log`);
     cuts.keptBytes -= entry.payload.length + ENTRY_OVERHEAD;
     cuts.keepFrom = entry.index + 1;
   }

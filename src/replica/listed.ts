@@ -1,13 +1,13 @@
 /** Whom the configuration in force lists and where they are; told to the transport and to forming when it changes. */
 import { listMembers } from '../raft/member.js';
 import type { Configuration, MemberAddress } from '../raft/types.js';
-import { configurationAt, lastIndex } from '../raft/view.js';
+import { membershipOf } from '../raft/view.js';
 import type { Context } from './state.js';
 import type { ListedMember } from './types.js';
 
 /** The configuration that counts now. */
 export function configurationInForce({ raft }: Context): Configuration {
-  return configurationAt(raft, lastIndex(raft)).configuration;
+  return membershipOf(raft).configuration;
 }
 
 /**

@@ -41,7 +41,8 @@ export class TableSum {
 
 /** The digest of one record: of its key's length, its key and its value. */
 export function recordDigest(key: Uint8Array, value: Uint8Array): Digest {
-  const bytes = new Uint8Array(2 + key.length + value.length);
+  // From Node's pool: memory of its own would cost more than the digest. Every byte of it is set here.
+  const bytes = Buffer.allocUnsafe(2 + key.length + value.length);
   bytes[0] = key.length >>> 8;
   bytes[1] = key.length;
   bytes.set(key, 2);
@@ -50,5 +51,6 @@ export function recordDigest(key: Uint8Array, value: Uint8Array): Digest {
 }
 
 function nameOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
+  // A copy: asking a short array for its `buffer` moves it out of the heap, which costs more.
+  return Buffer.from(key).toString('latin1');
 }

@@ -7,7 +7,8 @@
 import type { NodeId } from '../base/ids.js';
 import type { Message } from '../raft/types.js';
 import type { Event, Hello } from '../replica/types.js';
-import { decodeMessage, encodeMessage } from '../wire/message.js';
+import { decodeMessage } from '../wire/message.js';
+import { encodeMessage } from '../wire/message-bytes.js';
 import { decodeFrame, partFrame } from '../wire/peer-frames.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import { Outbox } from './outbox.js';

@@ -6,7 +6,7 @@ import type { Message } from '../raft/types.js';
 import type { CallId, Effect, Event, Hello } from '../replica/types.js';
 import { decodeForwardedResult, encodeForwardedCall } from '../wire/forward.js';
 import { decodeHello, encodeHello } from '../wire/hello.js';
-import { encodeMessage } from '../wire/message.js';
+import { encodeMessage } from '../wire/message-bytes.js';
 import { decodeFrame, helloFrame, numberFrame, partFrame } from '../wire/peer-frames.js';
 import type { LaneKind, Log } from './channel.js';
 import { Connection } from './connection.js';

@@ -3,6 +3,7 @@ import { assert } from '../base/assert.js';
 import type { Entry, EntryKind } from '../raft/types.js';
 import { decodeConfiguration } from './configuration.js';
 import { CorruptBytes } from './corrupt.js';
+import type { FieldWriter } from './field-writer.js';
 import { bytes as bytesOf, enumName, enumNumber, integer, parts } from './fields.js';
 import type { Names } from './fields.js';
 import { uint64 } from './numbers.js';
@@ -12,12 +13,17 @@ import type { Fields } from './proto.js';
 export const ENTRY_KINDS: Names<EntryKind> = ['noop', 'command', 'configuration'];
 
 /** As a part of another message; the entries must be consecutive. */
-export function entriesFields(entries: readonly Entry[]): readonly Fields[] {
-  const first = entries[0]?.index ?? 0;
-  return entries.map((entry, at) => {
-    assert(entry.index === first + at, () => `entry ${entry.index} stands where ${first + at} belongs`);
-    return { term: uint64(entry.term, 'term'), kind: enumNumber(ENTRY_KINDS, entry.kind), payload: entry.payload };
-  });
+export function writeEntries(writer: FieldWriter, field: number, entries: readonly Entry[]): void {
+  let next = entries[0]?.index ?? 0;
+  for (const { index, term, kind, payload } of entries) {
+    assert(index === next, () => `entry ${index} stands where ${next} belongs`);
+    next++;
+    const entry = writer.begin(field);
+    writer.integer(1, uint64(term, 'term'));
+    writer.integer(2, enumNumber(ENTRY_KINDS, kind));
+    writer.bytes(3, payload);
+    writer.end(entry);
+  }
 }
 
 /** From the field `entries` of another message. */

@@ -32,6 +32,20 @@ export class FieldWriter {
     this.#varint(value);
   }
 
+  /** True or false. */
+  flag(field: number, value: boolean): void {
+    this.integer(field, value ? 1 : 0);
+  }
+
+  /** Bytes, or a message that is encoded already. */
+  bytes(field: number, value: Uint8Array): void {
+    this.#reserve(1 + MAX_VARINT + value.length);
+    this.#tag(field, BYTES);
+    this.#varint(value.length);
+    this.#bytes.set(value, this.#at);
+    this.#at += value.length;
+  }
+
   /** Well-formed text. */
   text(field: number, text: string): void {
     const { length } = text;
@@ -46,7 +60,7 @@ export class FieldWriter {
       if (unit >= 0x80) {
         // Rare: it has more bytes than units.
         this.#at = start;
-        this.#encoded(field, encodeUtf8(text));
+        this.bytes(field, encodeUtf8(text));
         return;
       }
       bytes[at++] = unit;
@@ -83,14 +97,6 @@ export class FieldWriter {
     const taken = this.#bytes.subarray(this.#start, this.#at);
     this.#start = this.#at;
     return taken;
-  }
-
-  #encoded(field: number, text: Uint8Array): void {
-    this.#reserve(1 + MAX_VARINT + text.length);
-    this.#tag(field, BYTES);
-    this.#varint(text.length);
-    this.#bytes.set(text, this.#at);
-    this.#at += text.length;
   }
 
   #tag(field: number, type: number): void {

@@ -1,36 +1,17 @@
-/** Messages of the consensus core ↔ `peer.proto`, CoreMessage. */
-import { assert, unreachable } from '../base/assert.js';
+/** Messages of the consensus core from `peer.proto`, CoreMessage; `message-bytes.ts` writes them. */
 import type { AppendReply, Message, Position } from '../raft/types.js';
-import { memberFields, metaFields, readMember, readMeta } from './configuration.js';
+import { readMember, readMeta } from './configuration.js';
 import { CorruptBytes } from './corrupt.js';
-import { entriesFields, readEntries } from './entry.js';
+import { readEntries } from './entry.js';
 import { flag, integer, part, variant } from './fields.js';
-import { uint64 } from './numbers.js';
-import { decodeFields, encodeFields, messageType } from './proto.js';
+import { decodeFields, messageType } from './proto.js';
 import type { Fields } from './proto.js';
 
 const MESSAGE = messageType('CoreMessage');
 
-/** The bytes of one message; streams carry messages in frames, see `peer-frames.ts`. */
-export function encodeMessage(message: Message): Uint8Array {
-  return encodeFields(MESSAGE, messageFields(message));
-}
-
 /** Throws {@link CorruptBytes}. Payloads are views into `bytes`, not copies. */
 export function decodeMessage(bytes: Uint8Array): Message {
   return readMessage(decodeFields(MESSAGE, bytes, 'message'));
-}
-
-/** As a part of a frame. */
-export function messageFields(message: Message): Fields {
-  const fields: Record<string, unknown> = {
-    from: memberFields(message.from),
-    to: memberFields(message.to),
-    term: uint64(message.term, 'term'),
-  };
-  // The members of the oneof have the names of the types.
-  fields[message.type] = bodyOf(message);
-  return fields;
 }
 
 /** From a part of a frame. */
@@ -95,59 +76,10 @@ export function readMessage(fields: Fields): Message {
   }
 }
 
-function bodyOf(message: Message): Fields {
-  switch (message.type) {
-    case 'preVote':
-      return { last: positionFields(message.last), attempt: uint64(message.attempt, 'attempt') };
-    case 'preVoteReply':
-    case 'voteReply':
-      return { granted: message.granted, attempt: uint64(message.attempt, 'attempt') };
-    case 'vote':
-      return {
-        last: positionFields(message.last),
-        attempt: uint64(message.attempt, 'attempt'),
-        transfer: message.transfer,
-      };
-    case 'append':
-      assert(
-        message.entries[0] === undefined || message.entries[0].index === message.prev.index + 1,
-        () => `entries after ${message.prev.index} begin at ${message.entries[0]?.index ?? 0}`,
-      );
-      return {
-        prev: positionFields(message.prev),
-        entries: entriesFields(message.entries),
-        commit: uint64(message.commit, 'commit'),
-        request: uint64(message.request, 'request'),
-      };
-    case 'appendReply':
-      return {
-        request: uint64(message.request, 'request'),
-        proved: message.result.type === 'proved' ? uint64(message.result.index, 'proved') : undefined,
-        conflict: message.result.type === 'conflict' ? positionFields(message.result.hint) : undefined,
-        durable: uint64(message.durable, 'durable'),
-        diskLow: message.diskLow,
-      };
-    case 'heartbeat':
-      return { commit: uint64(message.commit, 'commit'), round: uint64(message.round, 'round') };
-    case 'heartbeatReply':
-      return { round: uint64(message.round, 'round'), diskLow: message.diskLow };
-    case 'installSnapshot':
-      return { meta: metaFields(message.meta), request: uint64(message.request, 'request') };
-    case 'timeoutNow':
-    case 'notMember':
-      return {};
-  }
-  return unreachable(message);
-}
-
 function readResult(body: Fields, what: string): AppendReply['result'] {
   return variant(body, 'result', what) === 'proved'
     ? { type: 'proved', index: integer(body, 'proved', what) }
     : { type: 'conflict', hint: readPosition(body, 'conflict', what) };
-}
-
-function positionFields(position: Position): Fields {
-  return { index: uint64(position.index, 'index'), term: uint64(position.term, 'term') };
 }
 
 function readPosition(fields: Fields, field: string, what: string): Position {

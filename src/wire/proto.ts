@@ -5,6 +5,7 @@
 import { isAbsolute, join } from 'node:path';
 import protobuf from 'protobufjs';
 import { CorruptBytes } from './corrupt.js';
+import { FieldReader } from './field-reader.js';
 import { PROTO_DIRECTORY } from './public-directory.js';
 
 /** The format that this version writes. Readers refuse a greater one: it says "made by a newer version". */
@@ -37,7 +38,7 @@ export function encodeFields(type: protobuf.Type, fields: Fields): Uint8Array {
 export function decodeFields(type: protobuf.Type, bytes: Uint8Array, what: string): Fields {
   try {
     // A decoded message is a plain object with default values on its prototype.
-    return type.decode(plain(bytes)) as unknown as Fields;
+    return type.decode(new FieldReader(plain(bytes))) as unknown as Fields;
   } catch (error) {
     throw new CorruptBytes(what, error instanceof Error ? error.message : 'cannot be read', { cause: error });
   }

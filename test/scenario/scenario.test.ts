@@ -7,7 +7,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../src/raft/types.js';
-import { decodeMessage, encodeMessage } from '../../src/wire/message.js';
+import { decodeMessage } from '../../src/wire/message.js';
+import { encodeMessage } from '../../src/wire/message-bytes.js';
 import { runScenario, WORLDS } from './run.js';
 
 const FOLDER = import.meta.dirname;

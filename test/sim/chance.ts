@@ -55,5 +55,7 @@ export function weighted<K extends string | number>(random: Random, weights: rea
 
 /** 32 hex digits. */
 export function hexId(random: Random): string {
-  return Array.from({ length: 4 }, () => nextUint32(random).toString(16).padStart(8, '0')).join('');
+  const bytes = Buffer.allocUnsafe(16);
+  for (let at = 0; at < bytes.length; at += 4) bytes.writeUInt32BE(nextUint32(random), at);
+  return bytes.toString('hex');
 }

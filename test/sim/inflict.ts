@@ -163,6 +163,7 @@ export class Inflictor {
   /** No fault has an effect any more, but for disks that are lost. */
   heal(): void {
     const { members, network, snares, moments } = this.#world;
+    this.#world.healed = true;
     moments.clear();
     network.heal();
     network.calm();

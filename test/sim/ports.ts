@@ -15,11 +15,8 @@ export interface Surroundings {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly coverage: Coverage;
-  /**
-   * A line of the run's story, in the language of test/scenario; for the digest, and kept for the last events. What
-   * `arrives` at a member is for the digest alone: the member's step tells it once more, with its contents.
-   */
-  readonly trace: (line: string, what?: 'arrives') => void;
+  /** A line of the run's story, in the language of test/scenario; for the digest, and kept for the last events. */
+  readonly trace: (line: string) => void;
 }
 
 /** What a data directory is found to be at a start. */

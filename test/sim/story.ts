@@ -23,10 +23,10 @@ export class Story {
     this.#now = now;
   }
 
-  /** Something was done to the world, or arrives at a member, whose step will tell it once more. */
-  tell(line: string, what?: 'arrives'): void {
-    for (let at = 0; at < line.length; at++) this.#mix(line.charCodeAt(at));
-    if (what !== 'arrives') this.#keep(line);
+  /** Something was done to the world. */
+  tell(line: string): void {
+    this.#mixText(line);
+    this.#keep(line);
   }
 
   /** A member took a step. */
@@ -35,9 +35,15 @@ export class Story {
     this.#mix(process.run);
     this.#mix(events.length * 64 + effects.length);
     this.#mix(context.raft.hard.term * 65_536 + context.applied);
+    this.#mix(context.raft.log.entries.length);
     if (events.every(({ type }) => type === 'tick')) return;
     const { node } = process.member;
-    for (const event of events) if (event.type !== 'tick') this.#keep({ node, event });
+    for (const event of events) {
+      if (event.type === 'tick') continue;
+      this.#keep({ node, event });
+      this.#mixText(event.type === 'message' ? event.message.type : event.type);
+      if (event.type === 'message') this.#mixText(event.message.from.node);
+    }
     for (const effect of effects) {
       if (effect.type === 'log') this.#keep(`${node} says ${effect.level}: ${effect.message}`);
     }
@@ -59,6 +65,10 @@ export class Story {
   #keep(line: Line): void {
     this.#lines.push({ at: this.#now(), line });
     if (this.#lines.length >= 2 * KEPT) this.#lines.splice(0, KEPT);
+  }
+
+  #mixText(text: string): void {
+    for (let at = 0; at < text.length; at++) this.#mix(text.charCodeAt(at));
   }
 
   #mix(value: number): void {

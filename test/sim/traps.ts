@@ -74,7 +74,7 @@ export class Traps {
     let away = true;
     const back = (): void => {
       // When everything is healed, all of it is over.
-      if (!away || scheduler.now > parameters.durationMs) return;
+      if (!away || this.#world.healed) return;
       away = false;
       // Its connections end: what was sent to it before would still find its log.
       network.refuse(old.node, true);

@@ -54,6 +54,8 @@ export class World {
   failure: RunResult['failure'];
   /** A disk was brought back from a copy: what its member had said is not so any more, and nothing is promised. */
   unjudged = false;
+  /** The safety phase is over: no fault begins any more. */
+  healed = false;
   readonly #judges: NonNullable<RunOptions['judges']>;
   readonly #paths = new Paths(this.coverage);
   readonly #memberPaths = new MemberPaths(this.coverage);
@@ -149,8 +151,8 @@ export class World {
       scheduler: this.scheduler,
       random: stream(this.parameters.seed, part),
       coverage: this.coverage,
-      trace: (line, what) => {
-        this.story.tell(line, what);
+      trace: (line) => {
+        this.story.tell(line);
       },
     };
   }

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';
 import { encodeCommand } from '../../src/wire/command.js';
 import { FieldWriter } from '../../src/wire/field-writer.js';
+import { encodeMessage } from '../../src/wire/message-bytes.js';
 import { messageType } from '../../src/wire/proto.js';
 import { encodeStateRecord } from '../../src/wire/state.js';
 import * as any from './arbitraries.js';
@@ -21,6 +22,16 @@ describe('written by hand', () => {
       fc.property(any.command, (command) => {
         const bytes = encodeCommand(command);
         expect([...bytes]).toEqual(again('Command', bytes));
+      }),
+      { numRuns: 2_000 },
+    );
+  });
+
+  it('messages of the core', () => {
+    fc.assert(
+      fc.property(any.message, (message) => {
+        const bytes = encodeMessage(message);
+        expect([...bytes]).toEqual(again('CoreMessage', bytes));
       }),
       { numRuns: 2_000 },
     );

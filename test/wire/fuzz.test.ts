@@ -26,7 +26,8 @@ import {
   encodeFormResponse,
   encodeHello,
 } from '../../src/wire/hello.js';
-import { decodeMessage, encodeMessage } from '../../src/wire/message.js';
+import { decodeMessage } from '../../src/wire/message.js';
+import { encodeMessage } from '../../src/wire/message-bytes.js';
 import { decodeDone, decodeFrame, doneFrame, helloFrame, numberFrame, partFrame } from '../../src/wire/peer-frames.js';
 import type { Frame } from '../../src/wire/peer-frames.js';
 import { encodeFields, messageType } from '../../src/wire/proto.js';

@@ -13,7 +13,8 @@ import {
   encodeFormResponse,
   encodeHello,
 } from '../../src/wire/hello.js';
-import { decodeMessage, encodeMessage } from '../../src/wire/message.js';
+import { decodeMessage } from '../../src/wire/message.js';
+import { encodeMessage } from '../../src/wire/message-bytes.js';
 import { decodeStateRecord, encodeStateRecord } from '../../src/wire/state.js';
 import { decodeSummary, encodeSummary } from '../../src/wire/summary.js';
 import * as any from './arbitraries.js';

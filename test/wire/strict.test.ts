@@ -13,7 +13,8 @@ import { decodeCommand, encodeCommand } from '../../src/wire/command.js';
 import { decodeConfiguration, encodeConfiguration } from '../../src/wire/configuration.js';
 import { CorruptBytes } from '../../src/wire/corrupt.js';
 import { decodeGenesis, encodeGenesis } from '../../src/wire/genesis.js';
-import { decodeMessage, encodeMessage } from '../../src/wire/message.js';
+import { decodeMessage } from '../../src/wire/message.js';
+import { encodeMessage } from '../../src/wire/message-bytes.js';
 import { encodeFields, messageType } from '../../src/wire/proto.js';
 import { encodeStateRecord } from '../../src/wire/state.js';
 

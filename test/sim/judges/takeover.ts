@@ -65,6 +65,8 @@ interface Seen {
   readonly leases: Map<Domain, Lease>;
   /** Where a leader's log ended, and since when, as far as it is not committed. */
   appended: { readonly end: number; readonly at: number }[];
+  /** The last leadership in which it served. */
+  led: { readonly term: number; readonly name: string } | undefined;
   /** What an open call may renew, by the call's origin. */
   readonly open: Map<string, readonly Touch[]>;
 }
@@ -88,7 +90,7 @@ export class Takeover implements Observer {
   }
 
   started(process: Process, _loaded: Loaded, context: Readonly<Context>): void {
-    const seen: Seen = { applied: context.applied, leases: new Map(), appended: [], open: new Map() };
+    const seen: Seen = { applied: context.applied, leases: new Map(), appended: [], open: new Map(), led: undefined };
     this.#seen.set(process.run, seen);
     this.#compare(process, seen, context, this.#now());
   }
@@ -189,8 +191,11 @@ export class Takeover implements Observer {
     const tookMs = at - (seen.appended.find((each) => each.end >= commit)?.at ?? at);
     seen.appended = seen.appended.filter((each) => each.end > commit);
     if (leadership.ready === undefined) return;
-    const name = `${process.run} ${leadership.term}`;
-    history.leaderships.add(name);
+    if (seen.led?.term !== leadership.term) {
+      seen.led = { term: leadership.term, name: `${process.run} ${leadership.term}` };
+      history.leaderships.add(seen.led.name);
+    }
+    const { name } = seen.led;
     if (context.applied === seen.applied) return;
     const { last } = history;
     const serves = Math.max(tookMs, at - (last?.at ?? at)) <= SERVING_GAP_MS;

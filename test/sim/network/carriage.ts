@@ -18,7 +18,8 @@ import {
   encodeFormResponse,
   encodeHello,
 } from '../../../src/wire/hello.js';
-import { decodeMessage, encodeMessage } from '../../../src/wire/message.js';
+import { decodeMessage } from '../../../src/wire/message.js';
+import { encodeMessage } from '../../../src/wire/message-bytes.js';
 import {
   decodeDone,
   decodeFrame,

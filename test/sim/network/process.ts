@@ -3,7 +3,6 @@ import type { NodeId } from '../../../src/base/ids.js';
 import type { Event, Hello } from '../../../src/replica/types.js';
 import { FORMAT } from '../../../src/wire/proto.js';
 import type { Endpoint, Surroundings } from '../ports.js';
-import { eventText } from './trace.js';
 
 /** See the head of the file. What a process does happens in {@link run}: never when it is gone, later when it stands still. */
 export class SimProcess {
@@ -70,8 +69,6 @@ export class SimProcess {
   /** Tells its executor. */
   emit(event: Event): void {
     if (!this.#alive) return;
-    const text = eventText(this.node, event);
-    if (text !== undefined) this.#surroundings.trace(text, 'arrives');
     this.endpoint.dispatch(event);
   }
 

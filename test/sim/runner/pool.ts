@@ -31,9 +31,16 @@ export class Worker {
       execArgv: [
         '--enable-source-maps',
         `--max-old-space-size=${HEAP_MB}`,
+        '--min-semi-space-size=32',
         '--max-semi-space-size=32',
+        '--no-allocation-site-pretenuring',
         '--single-threaded-gc',
         '--always-sparkplug',
+        // A full collection drops the machine code of every closure that does not live just then: have few of them.
+        `--initial-old-space-size=${HEAP_MB / 2}`,
+        '--heap-growing-percent=500',
+        '--no-memory-reducer',
+        '--no-flush-bytecode',
       ],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     }));

@@ -234,6 +234,7 @@ export class Paths implements Observer {
 }
 
 function hasExpire(leadership: Context['leadership']): boolean {
-  for (const { command } of leadership?.pending.values() ?? []) if (command.type === 'expire') return true;
+  if (leadership === undefined) return false;
+  for (const { command } of leadership.pending.values()) if (command.type === 'expire') return true;
   return false;
 }
