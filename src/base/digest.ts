@@ -54,6 +54,51 @@ export function digestString(text: string): Digest {
   return { high: mix(a ^ (b >>> 15)), low: mix(b ^ (a >>> 13)) };
 }
 
+/**
+ * As {@link digestBytes}, of plain data: texts, integers from 0 to 2^53 − 1, truth values, lists, and objects, in whatever
+ * order their fields are. Each value brings its kind and length, so that none can look like the end of another.
+ */
+export function digestValue(value: unknown): Digest {
+  const halves = { a: 0x811c9dc5 | 0, b: 0x9747b28c | 0 };
+  feedValue(halves, value);
+  const { a, b } = halves;
+  return { high: mix(a ^ (b >>> 15)), low: mix(b ^ (a >>> 13)) };
+}
+
+interface Halves {
+  a: number;
+  b: number;
+}
+
+const KIND = { text: -1, number: -2, list: -3, object: -4, true: -5, false: -6, nothing: -7 } as const;
+
+function feedValue(halves: Halves, value: unknown): void {
+  if (typeof value === 'string') {
+    feed(halves, KIND.text);
+    feed(halves, value.length);
+    for (let at = 0; at < value.length; at++) feed(halves, value.charCodeAt(at));
+  } else if (typeof value === 'number') {
+    feed(halves, KIND.number);
+    feed(halves, value | 0);
+    feed(halves, (value / 2 ** 32) | 0);
+  } else if (Array.isArray(value)) {
+    feed(halves, KIND.list);
+    feed(halves, value.length);
+    for (const each of value) feedValue(halves, each);
+  } else if (typeof value === 'object' && value !== null) {
+    const names = Object.keys(value).sort();
+    feed(halves, KIND.object);
+    feedValue(halves, names);
+    for (const name of names) feedValue(halves, Reflect.get(value, name));
+  } else if (typeof value === 'boolean') feed(halves, value ? KIND.true : KIND.false);
+  else feed(halves, KIND.nothing);
+}
+
+function feed(halves: Halves, word: number): void {
+  halves.a = Math.imul(halves.a ^ word, 0x01000193);
+  halves.b = Math.imul((halves.b ^ word) + (halves.b >>> 13), 0x5bd1e995);
+}
+
 /** `left + right` modulo 2^64. */
 export function addDigest(left: Digest, right: Digest): Digest {
   const low = left.low + right.low;

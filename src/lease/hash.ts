@@ -7,32 +7,26 @@
  * Computed from scratch, some microseconds a record, so a full table takes tenths of a second: for diagnosis and tests,
  * not for every entry.
  */
-import { addDigest, digestString, digestText } from '../base/digest.js';
-import type { Digest } from '../base/digest.js';
+import { addDigest, digestText, digestValue } from '../base/digest.js';
 import { from } from './fifo.js';
 import type { State } from './state.js';
 import type { FinishedRequest, Lease, Waiter } from './types.js';
 
 /** 16 hex digits; equal for equal states. */
 export function hashState(state: State): string {
-  let sum = digestFields(summaryFields(state));
-  for (const lease of state.leases.values()) sum = addDigest(sum, digestFields(leaseFields(lease)));
+  let sum = digestValue(summaryFields(state));
+  for (const lease of state.leases.values()) sum = addDigest(sum, digestValue(leaseFields(lease)));
   for (const queue of state.queues.values()) {
-    for (const waiter of queue) sum = addDigest(sum, digestFields(waiterFields(waiter)));
+    for (const waiter of queue) sum = addDigest(sum, digestValue(waiterFields(waiter)));
   }
   for (const { domain, since, ms } of state.coolDowns.values()) {
-    sum = addDigest(sum, digestFields(['coolDown', domain, since, ms]));
+    sum = addDigest(sum, digestValue(['coolDown', domain, since, ms]));
   }
   for (const { counting } of state.slots.values()) {
-    sum = addDigest(sum, digestFields(['counting', counting.name, counting.slots, counting.principal]));
+    sum = addDigest(sum, digestValue(['counting', counting.name, counting.slots, counting.principal]));
   }
-  for (const request of from(state.requests.order, 0)) sum = addDigest(sum, digestFields(requestFields(request)));
+  for (const request of from(state.requests.order, 0)) sum = addDigest(sum, digestValue(requestFields(request)));
   return digestText(sum);
-}
-
-/** Fields in one fixed order, as JSON: unlike plain joining, no text inside a field can look like the end of it. */
-function digestFields(fields: readonly unknown[]): Digest {
-  return digestString(JSON.stringify(fields));
 }
 
 function summaryFields({ revision, requests, holding, limits }: State): readonly unknown[] {

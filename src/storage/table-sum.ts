@@ -1,6 +1,7 @@
 /** Number of records in a table and the order-free sum of their digests, kept from cut to cut (F4). */
 import { BigMap } from '../base/big-map.js';
 import { addDigest, digestBytes, subtractDigest, ZERO_DIGEST, type Digest } from '../base/digest.js';
+import { pooledBytes } from '../wire/disk-bytes.js';
 
 /** The digest of each record of one table. */
 export class TableSum {
@@ -41,8 +42,7 @@ export class TableSum {
 
 /** The digest of one record: of its key's length, its key and its value. */
 export function recordDigest(key: Uint8Array, value: Uint8Array): Digest {
-  // From Node's pool: memory of its own would cost more than the digest. Every byte of it is set here.
-  const bytes = Buffer.allocUnsafe(2 + key.length + value.length);
+  const bytes = pooledBytes(2 + key.length + value.length);
   bytes[0] = key.length >>> 8;
   bytes[1] = key.length;
   bytes.set(key, 2);

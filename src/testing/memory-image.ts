@@ -1,8 +1,8 @@
 /** What lies on a disk in memory, and how one batch of writes changes it: the twin of the database of a data directory. */
 import {
   addDigest,
-  digestString,
   digestText,
+  digestValue,
   sameDigest,
   subtractDigest,
   ZERO_DIGEST,
@@ -145,15 +145,6 @@ export function sortedRecords({ records }: MemoryTable): readonly StateRecord[] 
   return [...records.entries()].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, record]) => record);
 }
 
-/** A text that is equal for equal records, however their fields are ordered. */
-export function recordText(record: StateRecord): string {
-  return JSON.stringify(record, (_, value: unknown) =>
-    typeof value === 'object' && value !== null && !Array.isArray(value)
-      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : value,
-  );
-}
-
 function applyWrite(image: MemoryImage, { hard, cutFrom, entries, install }: LogWrite): void {
   if (install !== undefined) switchTable(image, install);
   image.hard = hard;
@@ -246,7 +237,7 @@ function nameOf(key: RecordKey): string {
 const DIGESTS = new WeakMap<StateRecord, Digest>();
 
 function recordDigest(record: StateRecord): Digest {
-  const digest = DIGESTS.get(record) ?? digestString(recordText(record));
+  const digest = DIGESTS.get(record) ?? digestValue(record);
   DIGESTS.set(record, digest);
   return digest;
 }

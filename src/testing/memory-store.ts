@@ -10,7 +10,6 @@ import {
   copyImage,
   loadImage,
   newImage,
-  recordText,
   replayBatch,
   sortedRecords,
   type MemoryBatch,
@@ -134,7 +133,7 @@ export class MemoryStore implements Store {
         if (done) return Promise.resolve(undefined);
         const taken = [];
         for (let bytes = 0, next = records[0]; next !== undefined; next = records[0]) {
-          bytes += recordText(next).length;
+          bytes += JSON.stringify(next).length;
           if (taken.length > 0 && bytes > maxBytes) break;
           taken.push(next);
           records.shift();

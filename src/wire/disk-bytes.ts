@@ -28,9 +28,15 @@ export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
+/** So many zeros; a few hundred come from Node's pool, for memory of their own costs more than filling them. */
+export function pooledBytes(length: number): Uint8Array {
+  const { buffer, byteOffset } = Buffer.allocUnsafe(length);
+  return new Uint8Array(buffer, byteOffset, length).fill(0);
+}
+
 /** Collects the fields of one sealed record. */
 export class RecordWriter {
-  #bytes = new Uint8Array(256);
+  #bytes = pooledBytes(256);
   #view = viewOf(this.#bytes);
   #length = 0;
 
@@ -76,7 +82,7 @@ export class RecordWriter {
   /** The record with its checksum. */
   seal(): Uint8Array {
     this.uint32(crc32c(this.#bytes.subarray(0, this.#length)));
-    return this.#bytes.slice(0, this.#length);
+    return this.#bytes.subarray(0, this.#length);
   }
 
   /** Room for so many bytes. Comes before `#bytes` and `#view` are used, which it may replace. */
@@ -84,7 +90,7 @@ export class RecordWriter {
     const at = this.#length;
     this.#length += count;
     if (this.#length > this.#bytes.length) {
-      const larger = new Uint8Array(Math.max(this.#length, this.#bytes.length * 2));
+      const larger = pooledBytes(Math.max(this.#length, this.#bytes.length * 2));
       larger.set(this.#bytes);
       this.#bytes = larger;
       this.#view = viewOf(larger);

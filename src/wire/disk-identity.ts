@@ -38,7 +38,7 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 /** The inverse of {@link encodeIdentity}. */
 export function decodeIdentity(bytes: Uint8Array): Identity {
   const identity = parse(bytes);
-  if (identity === undefined || !sameBytes(encodeIdentity(identity), bytes)) {
+  if (identity === undefined || Buffer.compare(encodeIdentity(identity), bytes) !== 0) {
     throw new CorruptBytes('IDENTITY', `is damaged, or not of format ${FORMAT}`);
   }
   return identity;
@@ -60,8 +60,4 @@ function parse(bytes: Uint8Array): Identity | undefined {
   const common = { cluster, node, directory: directory as DirectoryId };
   if (incarnation === 'new') return { type: 'new', ...common };
   return isHexId(incarnation) ? { type: 'member', ...common, incarnation: incarnation as Incarnation } : undefined;
-}
-
-function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, i) => byte === right[i]);
 }

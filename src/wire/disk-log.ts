@@ -13,7 +13,7 @@ import { crc32c } from '../base/digest.js';
 import type { Entry, EntryKind } from '../raft/types.js';
 import { decodeConfiguration } from './configuration.js';
 import { CorruptBytes } from './corrupt.js';
-import { getUint64, setUint64, viewOf } from './disk-bytes.js';
+import { getUint64, pooledBytes, setUint64, viewOf } from './disk-bytes.js';
 
 const FORMAT = 1;
 const HEADER_BYTES = 1 + 8 + 4 + 4;
@@ -40,7 +40,7 @@ export interface DecodedBlock {
 /** One block of `entries`, consecutive from `first`, behind the entry whose chain value is `before`. */
 export function encodeBlock(first: number, before: number, entries: readonly Entry[]): EncodedBlock {
   const payloads = entries.reduce((bytes, entry) => bytes + entry.payload.length, 0);
-  const value = new Uint8Array(HEADER_BYTES + entries.length * ENTRY_BYTES + payloads + CHECKSUM_BYTES);
+  const value = pooledBytes(HEADER_BYTES + entries.length * ENTRY_BYTES + payloads + CHECKSUM_BYTES);
   const view = viewOf(value);
   value[0] = FORMAT;
   setUint64(view, 1, first);

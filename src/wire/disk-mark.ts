@@ -4,7 +4,7 @@
  */
 import type { Member } from '../raft/types.js';
 import { CorruptBytes } from './corrupt.js';
-import { RecordReader, RecordWriter, viewOf } from './disk-bytes.js';
+import { pooledBytes, RecordReader, RecordWriter, viewOf } from './disk-bytes.js';
 import { readVote, writeVote } from './disk-records.js';
 
 const KIND = 0x4d;
@@ -37,7 +37,7 @@ export function encodeMarkSlot(mark: NumberedMark): Uint8Array {
   const writer = new RecordWriter(KIND, FORMAT).uint64(mark.counter).uint64(mark.write).uint64(mark.term);
   writeVote(writer, mark.vote);
   const sealed = writer.uint64(mark.index).uint64(mark.indexTerm).uint32(mark.chain).seal();
-  const slot = new Uint8Array(MARK_SLOT_BYTES);
+  const slot = pooledBytes(MARK_SLOT_BYTES);
   viewOf(slot).setUint16(0, sealed.length);
   slot.set(sealed, 2);
   return slot;

@@ -17,13 +17,15 @@ type Forks = Map<Node, Node>;
 /** A file. */
 export class FileNode {
   #bytes: Uint8Array;
+  /** Others have `#bytes` too, so it is copied before a write: most forks never write. */
+  #shared = true;
   #synced: Uint8Array;
   /** Writes in place since the last sync, the oldest first. */
   #since: { readonly bytes: Uint8Array; readonly position: number }[] = [];
 
   /** With synced contents. */
   constructor(bytes: Uint8Array) {
-    this.#bytes = bytes.slice();
+    this.#bytes = bytes;
     this.#synced = bytes;
   }
 
@@ -34,18 +36,20 @@ export class FileNode {
 
   /** Takes other contents, synced. */
   replace(bytes: Uint8Array): void {
-    this.#bytes = bytes.slice();
+    this.#bytes = bytes;
+    this.#shared = true;
     this.#synced = bytes;
     this.#since = [];
   }
 
   write(bytes: Uint8Array, position: number): void {
-    this.#bytes = put(this.#bytes, bytes, position);
+    this.#bytes = put(this.#shared ? this.#bytes.slice() : this.#bytes, bytes, position);
+    this.#shared = false;
     this.#since.push({ bytes, position });
   }
 
   sync(): void {
-    if (this.#since.length > 0) this.replace(this.#bytes.slice());
+    if (this.#since.length > 0) this.replace(this.#bytes);
   }
 
   /** Power loss: of the writes to each place one is on the medium, or none; at one place another one in part over it. */
@@ -79,7 +83,8 @@ export class FileNode {
   /** With what is not synced still unsynced. */
   fork(): FileNode {
     const fork = new FileNode(this.#synced);
-    fork.#bytes = this.#bytes.slice();
+    fork.#bytes = this.#bytes;
+    this.#shared = true;
     fork.#since = [...this.#since];
     return fork;
   }

@@ -137,7 +137,7 @@ export function changesOf(operations: readonly Operation[]): readonly Change[] {
 }
 
 export function textOf(key: Uint8Array): KeyText {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
+  return Buffer.from(key).toString('latin1');
 }
 
 /** The inverse of {@link textOf}. */

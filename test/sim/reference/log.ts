@@ -56,5 +56,5 @@ export function sameEntry(left: Entry | undefined, right: Entry | undefined): bo
   if (left?.index !== right?.index || left?.term !== right?.term || left?.kind !== right?.kind) return false;
   const a = left?.payload ?? new Uint8Array(0);
   const b = right?.payload ?? new Uint8Array(0);
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
+  return Buffer.compare(a, b) === 0;
 }
