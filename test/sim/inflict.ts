@@ -28,6 +28,7 @@ export class Inflictor {
   /** Copies of directories, as an operator may keep them. */
   readonly #copies = new Map<SimMember, unknown>();
   readonly #traps: Traps;
+  #cutsUntil = 0;
 
   constructor(world: World) {
     this.#world = world;
@@ -158,6 +159,11 @@ export class Inflictor {
       case 'client cut':
         world.clients.cut(random, ms);
     }
+  }
+
+  /** False while a fault goes on cutting links, which healing would not stop. */
+  get mayHeal(): boolean {
+    return this.#world.scheduler.now >= this.#cutsUntil;
   }
 
   /** No fault has an effect any more, but for disks that are lost. */
@@ -369,6 +375,7 @@ export class Inflictor {
         shapes.randomGraph(nextInt(random, 100, 700));
         break;
       case 'swizzle':
+        this.#cutsUntil = Math.max(this.#cutsUntil, scheduler.now + ms);
         shapes.swizzle(member.node, Math.min(ms, parameters.durationMs - scheduler.now));
         return;
       case 'clog':

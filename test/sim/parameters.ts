@@ -89,6 +89,8 @@ export interface Parameters {
   readonly firstStartsLast: boolean;
   /** True milliseconds of the safety phase. */
   readonly durationMs: number;
+  /** It ends sooner after so many events, or Infinity: else the busiest tenth of all runs takes a third of the time. */
+  readonly safetyEvents: number;
   /** The end waits for the leases that nobody released, too. */
   readonly toTheLastLease: boolean;
   /** Mean true milliseconds between two faults. */
@@ -143,6 +145,7 @@ export function drawParameters(seed: number): Parameters {
     wallOffsetsMs: drawWallOffsets(random, nodes),
     ...drawStarts(random, replica),
     durationMs: between(random, 1, 1.6) * clients.ttlMs[0],
+    safetyEvents: chance(stream(seed, 'length'), 100) ? Infinity : 3_700,
     toTheLastLease: chance(random, 300),
     faultEveryMs: skewed(random, 150, 2_500),
     // From less than a heartbeat to more than a lease.

@@ -59,7 +59,7 @@ class Run {
     const plan = planFaults(parameters).filter(({ number }) => options.without?.has(number) !== true);
     for (const fault of plan) {
       this.#world.scheduler.after(fault.at, () => {
-        this.#inflictor.inflict(fault);
+        if (!this.#world.healed) this.#inflictor.inflict(fault);
       });
     }
     this.#faults = plan.map(
@@ -69,14 +69,14 @@ class Run {
 
   async go(): Promise<void> {
     const world = this.#world;
-    const { startsMs, firstStartsLast, durationMs, replica, clients } = world.parameters;
+    const { startsMs, firstStartsLast, durationMs, safetyEvents, replica, clients } = world.parameters;
     const starts = stream(this.#seed, 'starts');
     for (const [at, member] of world.members.entries()) {
       const ms = between(starts, 0, startsMs);
       world.startLater(member, firstStartsLast && at === 0 ? startsMs + LISTENING_MS : ms);
     }
     world.clients.start();
-    await this.#runUntil(durationMs, () => false);
+    await this.#runUntil(durationMs, () => world.scheduler.count >= safetyEvents && this.#inflictor.mayHeal);
     // An exception that nobody handled is known now.
     await new Promise((resolve) => setImmediate(resolve));
     this.#inflictor.heal();

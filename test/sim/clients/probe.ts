@@ -12,7 +12,7 @@ import { clientSurroundings } from './surroundings.js';
 import { simWatches } from './watching.js';
 
 /** In 1 000 runs: how often it keeps its lease beyond a TTL. In the others it renews once or twice: time costs events. */
-const BEYOND_TTL = 350;
+const BEYOND_TTL = 200;
 
 /** See the head of the file. Tries again until it succeeds: whoever asks for it sets the bound. */
 export class Probe implements SimClient {

@@ -74,6 +74,8 @@ export function members(random: Random, drawn: Parameters): Parameters {
     startsMs: 20,
     firstStartsLast: true,
     durationMs: between(random, 8, 20) * electionMaxMs,
+    // A change has many steps.
+    safetyEvents: 2 * drawn.safetyEvents,
     toTheLastLease: false,
     faultEveryMs: between(random, 0.5, 3) * electionMaxMs,
     faultMs: [0.1 * electionMaxMs, 3 * electionMaxMs],
