@@ -61,6 +61,7 @@ export function followRole(context: Context): void {
       coolingDue: createDueList(),
       coolingFound: undefined,
       endHoldProposed: false,
+      sentSnapshot: new Set(),
       memberWork: [],
       memberChange: foundChange(context),
     };

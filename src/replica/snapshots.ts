@@ -11,14 +11,18 @@ import { isInstalling } from '../raft/view.js';
 import type { Context } from './state.js';
 import type { SnapshotChunk } from './types.js';
 
-/** For so many greatest election time-outs the log behind a snapshot that has arrived is kept (S4.4). */
+/** For so many greatest election time-outs at least the log behind a snapshot that has arrived is kept (S4.4). */
 const KEEP_BEHIND = 2;
 
 /** The core wants a follower to get the newest cut. */
 export function sendSnapshot(context: Context, effect: Extract<RaftEffect, { type: 'sendSnapshot' }>): void {
   const { to, request } = effect;
-  context.outgoing.set(keyOf(to), { to, index: context.cuts.durable, keepUntil: undefined });
-  const paced = !isVoter(inForce(context.raft.configurations), keyOf(to));
+  const key = keyOf(to);
+  context.outgoing.set(key, { to, index: context.cuts.durable, since: context.time.nowMs, keepUntil: undefined });
+  // Who needs a second one may have been outrun by the log, and would be again.
+  const first = context.leadership?.sentSnapshot.has(key) === false;
+  context.leadership?.sentSnapshot.add(key);
+  const paced = first && !isVoter(inForce(context.raft.configurations), key);
   context.out.push({ type: 'sendSnapshot', to, term: context.raft.hard.term, request, paced });
 }
 
@@ -28,7 +32,9 @@ export function snapshotSent(context: Context, to: Member, index: number, ok: bo
   const key = keyOf(to);
   const sent = outgoing.get(key);
   if (sent !== undefined && ok) {
-    outgoing.set(key, { ...sent, keepUntil: time.nowMs + KEEP_BEHIND * options.electionMaxMs });
+    // What took long to send takes long to install, and has much log behind it.
+    const keepMs = Math.max(KEEP_BEHIND * options.electionMaxMs, time.nowMs - sent.since);
+    outgoing.set(key, { ...sent, keepUntil: time.nowMs + keepMs });
   } else outgoing.delete(key);
   return step(context.raft, { type: 'snapshotSent', to, index, ok });
 }

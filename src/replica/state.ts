@@ -118,6 +118,8 @@ export interface Leadership {
   coolingFound: FoundCoolDowns | undefined;
   /** Set while an EndHold is under way. */
   endHoldProposed: boolean;
+  /** Keys of the members that were sent a snapshot. */
+  readonly sentSnapshot: Set<string>;
   /** Calls that change the members, and what the audit line of the change under way will say; see `members.ts`. */
   memberWork: MemberWork[];
   memberChange: { readonly by: string; readonly change: string } | undefined;
@@ -210,6 +212,8 @@ export interface Outgoing {
   readonly to: Member;
   /** The snapshot is at this index or a later one. */
   readonly index: number;
+  /** When it began, in monotonic milliseconds. */
+  readonly since: number;
   /** Set once it has arrived: until then the log behind it is still kept, or the member would need another one (S4.4). */
   readonly keepUntil: number | undefined;
 }

@@ -239,7 +239,7 @@ export type Effect =
       readonly to: Member;
       readonly term: number;
       readonly request: number;
-      /** It does not vote: the transfer leaves room for the clients. */
+      /** It is the first to a learner: the transfer leaves room for the clients. */
       readonly paced: boolean;
     }
   | { readonly type: 'abortSnapshot'; readonly to: Member }

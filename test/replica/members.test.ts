@@ -67,7 +67,7 @@ describe('a cluster', () => {
     expect((await granted(cluster, 'n3', acquireOf('e'))).token).toBeGreaterThan(lease.token);
   });
 
-  it('paces the snapshot of a learner, and not that of a voter, for which a majority may wait', async () => {
+  it('paces the first snapshot of a learner: not its second, nor that of a voter, for which a majority may wait', async () => {
     using send = vi.spyOn(MemoryTransfers.prototype, 'send');
     const cluster = new MemoryCluster({ options: { cutMs: 50, cutBytes: 500, logKeepBytes: 500 } });
     await lead(cluster, 'n1');
@@ -78,8 +78,13 @@ describe('a cluster', () => {
     await carryOut(cluster, 'n1', { type: 'add', node: N('n4'), peerAddress: 'n4:7201' });
     await cluster.run(2_000);
     await expectEqualStates(cluster);
+    cluster.kill('n4');
+    for (let at = 0; at < 30; at++) await granted(cluster, 'n1', acquireOf(`e${at}`, { ttlMs: 600_000 }));
+    cluster.start('n4');
+    await cluster.run(2_000);
     const sent = send.mock.calls.map(([, , { to, paced }]) => `${to.node} ${paced ? 'paced' : 'at once'}`);
-    expect(new Set(sent)).toEqual(new Set(['n3 at once', 'n4 paced']));
+    expect(sent.filter((line) => line.startsWith('n3'))).toEqual(['n3 at once']);
+    expect(sent.filter((line) => line.startsWith('n4'))).toEqual(['n4 paced', 'n4 at once']);
   });
 
   it('replaces each lost disk in turn, that of the leader too', async () => {

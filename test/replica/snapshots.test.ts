@@ -115,6 +115,34 @@ describe('a snapshot under way', () => {
 });
 
 describe('a snapshot that has arrived', () => {
+  it('after a long way has the log behind it kept for as long again: it takes long to install too', async () => {
+    const cluster = new MemoryCluster({
+      options: { ...EAGER, heartbeatMs: 20, electionMinMs: 100, electionMaxMs: 200 },
+    });
+    const leader = await cluster.untilLeader();
+    const [away = ''] = others(cluster, leader);
+    const { outgoing } = cluster.replica(leader).context;
+    const load = async (ms: number): Promise<void> => {
+      for (const end = cluster.now + ms; cluster.now < end; await cluster.run(20)) {
+        await granted(cluster, leader, acquireOf(`d${cluster.now}`, { ttlMs: 600_000 }));
+      }
+    };
+    cluster.kill(away);
+    await load(1_000);
+    cluster.start(away);
+    await cluster.until('a transfer', () => outgoing.size > 0);
+    cluster.pause(away);
+    await load(1_500);
+    cluster.resume(away);
+    await cluster.until('its arrival', () => [...outgoing.values()].some(({ keepUntil }) => keepUntil !== undefined));
+    cluster.pause(away);
+    await load(1_000);
+    cluster.resume(away);
+    await cluster.run(1_000);
+    expect(cluster.node(away).logs.filter(({ message }) => message === 'installed a snapshot')).toHaveLength(1);
+    await expectEqualStates(cluster);
+  });
+
   it('is followed by the log behind it, not by another snapshot, under load too (S4.4)', async () => {
     const cluster = new MemoryCluster({ options: EAGER });
     const leader = await cluster.untilLeader();
