@@ -116,9 +116,9 @@ describe('under load', () => {
 
   it('the leader is paused until a lease of its time has passed on; the resource refuses the old holder', async () => {
     const [, incarnation] = /incarnation +(\w+)/.exec(await cluster.exec('n1', 'fencepost status')) ?? [];
-    const old = await acquire('paused --ttl-ms 3000');
-    expect(await write(old, incarnation)).toEqual({ status: 'applied' });
     const leader = await cluster.untilLeader();
+    const old = await acquire('paused --ttl-ms 8000');
+    expect(await write(old, incarnation)).toEqual({ status: 'applied' });
     await cluster.order('pause', leader.node);
     const [next] = await Promise.all([acquire('paused --wait-ms 90000'), untilSucceeded(leader)]);
     await cluster.order('unpause', leader.node);

@@ -48,7 +48,7 @@ class Run {
   readonly #options: RunOptions;
   readonly #world: World;
   readonly #inflictor: Inflictor;
-  readonly #faults: readonly string[];
+  readonly #faults: string[] = [];
 
   constructor(seed: number, options: RunOptions) {
     this.#seed = seed;
@@ -59,12 +59,12 @@ class Run {
     const plan = planFaults(parameters).filter(({ number }) => options.without?.has(number) !== true);
     for (const fault of plan) {
       this.#world.scheduler.after(fault.at, () => {
-        if (!this.#world.healed) this.#inflictor.inflict(fault);
+        if (this.#world.healed) return;
+        const { number, at, kind, ms } = fault;
+        this.#faults.push(`${number}: ${kind} at ${at.toFixed(0)} ms for ${ms.toFixed(0)} ms`);
+        this.#inflictor.inflict(fault);
       });
     }
-    this.#faults = plan.map(
-      ({ number, at, kind, ms }) => `${number}: ${kind} at ${at.toFixed(0)} ms for ${ms.toFixed(0)} ms`,
-    );
   }
 
   async go(): Promise<void> {

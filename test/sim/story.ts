@@ -41,7 +41,7 @@ export class Story {
     for (const event of events) {
       if (event.type === 'tick') continue;
       this.#keep({ node, event });
-      this.#mixText(event.type === 'message' ? event.message.type : event.type);
+      this.#mixFields(event.type === 'message' ? event.message : event);
       if (event.type === 'message') this.#mixText(event.message.from.node);
     }
     for (const effect of effects) {
@@ -65,6 +65,15 @@ export class Story {
   #keep(line: Line): void {
     this.#lines.push({ at: this.#now(), line });
     if (this.#lines.length >= 2 * KEPT) this.#lines.splice(0, KEPT);
+  }
+
+  /** Its kind, ids, terms, rounds and the like. */
+  #mixFields(of: object): void {
+    for (const name in of) {
+      const value = (of as Readonly<Record<string, unknown>>)[name];
+      if (typeof value === 'string') this.#mixText(value);
+      else if (typeof value === 'number' || typeof value === 'boolean') this.#mix(Number(value));
+    }
   }
 
   #mixText(text: string): void {

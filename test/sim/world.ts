@@ -54,7 +54,7 @@ export class World {
   failure: RunResult['failure'];
   /** A disk was brought back from a copy: what its member had said is not so any more, and nothing is promised. */
   unjudged = false;
-  /** The safety phase is over: no fault begins any more. */
+  /** The safety phase is over: no more of the plan is carried out. A fault in several steps may still finish. */
   healed = false;
   readonly #judges: NonNullable<RunOptions['judges']>;
   readonly #paths = new Paths(this.coverage);

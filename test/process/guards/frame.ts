@@ -72,7 +72,6 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
         const before = await first.next('read');
         expect(before).toMatchObject({ opened: 'applied', value: '' });
         first.signal('SIGSTOP');
-        const stoppedAt = performance.now();
 
         const second = worker('second');
         const after = await second.next('read');
@@ -81,7 +80,8 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
         second.tell({ type: 'write' });
         expect(await second.next('wrote')).toMatchObject({ held: true, status: 'applied' });
 
-        // Its last renewal may have been some time before: its successor need not have waited for a whole TTL.
+        // A signal takes its time; only the successor's grant shows that the first stands still.
+        const stoppedAt = performance.now();
         await until('a stop of more than the TTL', () => performance.now() - stoppedAt > TTL_MS);
         // Lies in the pipe until it wakes.
         first.tell({ type: 'write' });
