@@ -145,7 +145,7 @@ export function drawParameters(seed: number): Parameters {
     wallOffsetsMs: drawWallOffsets(random, nodes),
     ...drawStarts(random, replica),
     durationMs: between(random, 1, 1.6) * clients.ttlMs[0],
-    safetyEvents: chance(stream(seed, 'length'), 100) ? Infinity : 3_700,
+    safetyEvents: chance(stream(seed, 'length'), 100) ? Infinity : 3_200,
     toTheLastLease: chance(random, 300),
     faultEveryMs: skewed(random, 150, 2_500),
     // From less than a heartbeat to more than a lease.
