@@ -123,8 +123,10 @@ describe('a snapshot that has arrived', () => {
     const [away = ''] = others(cluster, leader);
     const { outgoing } = cluster.replica(leader).context;
     const load = async (ms: number): Promise<void> => {
-      for (const end = cluster.now + ms; cluster.now < end; await cluster.run(20)) {
+      const end = cluster.now + ms;
+      while (cluster.now < end) {
         await granted(cluster, leader, acquireOf(`d${cluster.now}`, { ttlMs: 600_000 }));
+        await cluster.run(20);
       }
     };
     cluster.kill(away);
