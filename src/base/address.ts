@@ -6,7 +6,8 @@ export interface Address {
   readonly port: number;
 }
 
-const HOST_PORT = /^(?:\[([0-9A-Fa-f:.%]+)\]|([^\s:[\]]+)):(\d{1,5})$/;
+/** No name has U+FFFD or half a character: that is what bytes which were no UTF-8 become, and no record may hold it. */
+const HOST_PORT = /^(?:\[([0-9A-Fa-f:.%]+)\]|([^\s:[\]\ufffd\p{Surrogate}]+)):(\d{1,5})$/u;
 
 /** The parts of `text`, or undefined when it is not `host:port` with a port from `leastPort` to 65535. */
 export function parseAddress(text: string, leastPort = 1): Address | undefined {

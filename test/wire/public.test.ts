@@ -224,7 +224,7 @@ describe('requests', () => {
     expect(faults({ type: 'changeMembers', message: { replace: { nodeId: 'n', peerAddress: '' }, force } })).toEqual(
       [],
     );
-    for (const peerAddress of ['', 'host', 'host:0', `${'h'.repeat(256)}:12345`]) {
+    for (const peerAddress of ['', 'host', 'host:0', '10.\ufffd.0.7:1', 'h\ud800:1', `${'h'.repeat(256)}:12345`]) {
       expect(faults({ type: 'changeMembers', message: { setAddress: { nodeId: '', peerAddress }, force } })).toEqual([
         'set_address.peer_address must be host:port, of at most 259 bytes',
         'set_address.node_id must be 1 to 63 characters of [A-Za-z0-9._-]',
