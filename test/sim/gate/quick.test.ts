@@ -4,9 +4,12 @@ import { main } from './gate.js';
 
 it('the quick switches are caught', async () => {
   const lines: string[] = [];
-  const code = await main(['--quick', '--clean-seeds', '20', '--max-seeds', '40', '--jobs', '2'], (line) => {
-    lines.push(line);
-  });
+  const code = await main(
+    ['--quick', '--witnesses', '--clean-seeds', '20', '--max-seeds', '100', '--jobs', '2'],
+    (line) => {
+      lines.push(line);
+    },
+  );
   const text = lines.join('\n');
   expect(code, text).toBe(0);
   expect(text).toMatch(/(\d+) of \1 switches caught/);
