@@ -74,9 +74,10 @@ const KIND = { text: -1, number: -2, list: -3, object: -4, true: -5, false: -6, 
 
 function feedValue(halves: Halves, value: unknown): void {
   if (typeof value === 'string') {
+    const { length } = value;
     feed(halves, KIND.text);
-    feed(halves, value.length);
-    for (let at = 0; at < value.length; at++) feed(halves, value.charCodeAt(at));
+    feed(halves, length);
+    for (let at = 0; at < length; at++) feed(halves, value.charCodeAt(at));
   } else if (typeof value === 'number') {
     feed(halves, KIND.number);
     feed(halves, value | 0);
@@ -84,7 +85,7 @@ function feedValue(halves: Halves, value: unknown): void {
   } else if (Array.isArray(value)) {
     feed(halves, KIND.list);
     feed(halves, value.length);
-    for (const each of value) feedValue(halves, each);
+    for (let at = 0; at < value.length; at++) feedValue(halves, value[at]);
   } else if (typeof value === 'object' && value !== null) {
     const names = Object.keys(value).sort();
     feed(halves, KIND.object);

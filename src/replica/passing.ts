@@ -79,6 +79,8 @@ export function* freeingBatches<T>(
   bytesOf: (item: T) => number,
   frees: (name: Domain, count: number) => number = (_, count) => count,
 ): Generator<readonly Freeing<T>[]> {
+  // Asked three times at every tick, and mostly nothing is due.
+  if (items.length === 0) return;
   const byName = new Map<Domain, T[]>();
   for (const item of items) {
     const name = nameOf(domainOf(item));

@@ -24,6 +24,7 @@ function view(name: string, log: string, more: Partial<NodeView> = {}): NodeView
     cut: 0,
     configurationsSince: () => [THREE],
     entries: (from, to) => entries.slice(from, to),
+    termAt: (index) => (index === 0 ? 0 : entries[index - 1]?.term),
     matches: [],
     ...more,
   };

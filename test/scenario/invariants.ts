@@ -25,6 +25,8 @@ export interface NodeView {
   readonly configurationsSince: (index: number) => readonly Configuration[];
   /** Entries of the log, both bounds at or above the anchor. */
   readonly entries: (fromExclusive: number, toInclusive: number) => readonly Entry[];
+  /** Term of the entry or of the anchor, undefined outside the log. */
+  readonly termAt: (index: number) => number | undefined;
   /** Of a leader: what it believes of its followers. */
   readonly matches: readonly { readonly member: Member; readonly match: number }[];
 }
@@ -80,12 +82,6 @@ function sameContent(left: Entry, right: Entry): boolean {
   return Buffer.compare(left.payload, right.payload) === 0;
 }
 
-function termAt(view: NodeView, index: number): number | undefined {
-  if (index === view.anchor.index) return view.anchor.term;
-  if (index < view.anchor.index || index > view.last) return undefined;
-  return view.entries(index - 1, index)[0]?.term;
-}
-
 /** See the file's comment. Faults gather in {@link Invariants.faults}; each begins with its code. */
 export class Invariants {
   readonly faults: string[] = [];
@@ -97,7 +93,8 @@ export class Invariants {
   readonly #entries = new Map<number, Map<number, Placed>>();
   readonly #committed = new Map<number, { readonly entry: Entry; readonly inTerm: number }>();
   #commit = 0;
-  readonly #applied = new Map<string, number>();
+  /** By member: how far its newest run has applied. */
+  readonly #applied = new Map<string, { readonly run: number; readonly index: number }>();
   readonly #votes = new Map<string, string>();
   readonly #acked: string[] = [];
 
@@ -113,7 +110,7 @@ export class Invariants {
     for (const view of views) if (view.role === 'leader') this.#observeLeader(view, disks);
     for (const view of views) {
       const matches = view.matches.map(({ member, match }) => ({ member, match }));
-      const last = { index: view.last, term: termAt(view, view.last) ?? 0 };
+      const last = { index: view.last, term: view.termAt(view.last) ?? 0 };
       const { run, role, term, commit, applied } = view;
       this.#seen.set(key(view.member), { run, role, term, commit, applied, last, matches });
     }
@@ -123,12 +120,13 @@ export class Invariants {
   #observeLog(view: NodeView): void {
     const seen = this.#seen.get(key(view.member));
     const same = seen?.run === view.run ? seen : undefined;
-    const kept = same !== undefined && termAt(view, same.last.index) === same.last.term;
+    const kept = same !== undefined && view.termAt(same.last.index) === same.last.term;
     if (!kept && same?.role === 'leader' && view.role === 'leader' && same.term === view.term) {
       this.#fault('LM', `leader ${memberText(view.member)} cut its own log in term ${view.term}`);
     }
     const from = kept ? Math.max(same.last.index, view.anchor.index) : view.anchor.index;
-    let previous = termAt(view, from) ?? 0;
+    if (from === view.last) return;
+    let previous = view.termAt(from) ?? 0;
     for (const entry of view.entries(from, view.last)) {
       this.#observeEntry(view, entry, previous);
       if (entry.term < previous) {
@@ -176,7 +174,7 @@ export class Invariants {
       fault('ORDER', `: anchor ≤ cut ≤ applied ≤ commit ≤ last is ${order.join(' ≤ ')}`);
     }
     const disk = entryOf(disks, view.member);
-    const stableTerm = termAt(view, stable);
+    const stableTerm = view.termAt(stable);
     if (disk !== undefined && stable > disk.cut && stable > anchor.index && disk.termAt(stable) !== stableTerm) {
       fault('DUR', ` takes ${stable} for durable, which is not on its disk`);
     }
@@ -201,7 +199,7 @@ export class Invariants {
     }
     if (view.commit <= this.#commit) return;
     this.#commit = view.commit;
-    const term = termAt(view, view.commit);
+    const term = view.termAt(view.commit);
     const durable = (voter: Member): boolean => {
       const disk = entryOf(disks, voter);
       return disk !== undefined && (disk.termAt(view.commit) === term || disk.cut >= view.commit);
@@ -240,7 +238,7 @@ export class Invariants {
     leader.checked = this.#commit;
     for (let index = Math.max(view.anchor.index, checked) + 1; index <= this.#commit; index++) {
       const known = this.#committed.get(index);
-      if (known !== undefined && known.inTerm < view.term && termAt(view, index) !== known.entry.term) {
+      if (known !== undefined && known.inTerm < view.term && view.termAt(index) !== known.entry.term) {
         this.#fault(
           'LC',
           `leader ${memberText(view.member)} of term ${view.term} lacks committed ${index}@${known.entry.term} "${contentText(known.entry)}"`,
@@ -250,7 +248,7 @@ export class Invariants {
     if (view.term < this.#greatest) return;
     for (const { member, match } of view.matches) {
       const disk = entryOf(disks, member);
-      const term = termAt(view, match);
+      const term = view.termAt(match);
       // A directory that was wiped is on no disk: what it had acknowledged is gone, and no fault of the leader's.
       if (disk !== undefined && term !== undefined && match > disk.cut && disk.termAt(match) !== term) {
         this.#fault(
@@ -280,7 +278,7 @@ export class Invariants {
     }
     if (message.type === 'appendReply' && message.result.type === 'proved') {
       const { index } = message.result;
-      const term = termAt(view, index);
+      const term = view.termAt(index);
       if (disk.hard.term < message.term || (index > disk.cut && term !== undefined && disk.termAt(index) !== term)) {
         this.#fault(
           'DUR',
@@ -292,12 +290,10 @@ export class Invariants {
 
   /** SMS for what is applied, and that nothing is skipped or repeated within one run. */
   applied(member: Member, run: number, entry: Entry): void {
-    const slot = `${key(member)} run ${run}`;
-    const before = this.#applied.get(slot);
+    const before = this.#moveApplied(member, run, entry.index);
     if (before !== undefined && entry.index !== before + 1) {
       this.#fault('SMS', `${memberText(member)} applies ${entry.index} after ${before}`);
     }
-    this.#applied.set(slot, entry.index);
     const known = this.#committed.get(entry.index);
     if (known !== undefined && (known.entry.term !== entry.term || !sameContent(known.entry, entry))) {
       this.#fault('SMS', `${memberText(member)} applies another entry at ${entry.index} than was committed`);
@@ -306,10 +302,15 @@ export class Invariants {
 
   /** A whole state was loaded: at a start, or by installing a snapshot. */
   restored(member: Member, run: number, index: number): void {
-    const slot = `${key(member)} run ${run}`;
-    const before = this.#applied.get(slot) ?? 0;
+    const before = this.#moveApplied(member, run, index) ?? 0;
     if (index < before) this.#fault('MONO', `${memberText(member)}: applied ${before} restored to ${index}`);
-    this.#applied.set(slot, index);
+  }
+
+  /** Notes `index`, and returns what this run had applied before. */
+  #moveApplied(member: Member, run: number, index: number): number | undefined {
+    const before = this.#applied.get(key(member));
+    this.#applied.set(key(member), { run, index });
+    return before?.run === run ? before.index : undefined;
   }
 
   /** A client was told that its command took effect. */

@@ -63,6 +63,12 @@ class CoreView implements NodeView {
     return (this.#matches ??= view.isLeader(this.#raft) ? view.followers(this.#raft) : []);
   }
 
+  termAt(index: number): number | undefined {
+    const { anchor, entries } = this.#raft.log;
+    if (index <= anchor.index) return index === anchor.index ? anchor.term : undefined;
+    return entries[index - anchor.index - 1]?.term;
+  }
+
   entries(from: number, to: number): readonly Entry[] {
     return to > from ? entriesBetween(this.#raft, from, to) : [];
   }

@@ -44,11 +44,11 @@ export function weighted<K extends string | number>(random: Random, weights: rea
   let left = between(
     random,
     0,
-    weights.reduce((sum, [, weight]) => sum + weight, 0),
+    weights.reduce((sum, pair) => sum + pair[1], 0),
   );
-  for (const [key, weight] of weights) {
-    if (left < weight) return key;
-    left -= weight;
+  for (const pair of weights) {
+    if (left < pair[1]) return pair[0];
+    left -= pair[1];
   }
   throw new Error('nothing to choose from');
 }

@@ -8,11 +8,10 @@ import { nextUint32 } from '../../src/base/random.js';
 import { createExecutor } from '../../src/node/executor.js';
 import type { Member, MemberAddress } from '../../src/raft/types.js';
 import { createForming } from '../../src/replica/forming.js';
-import type { Store } from '../../src/replica/ports.js';
+import type { EntryCodec, Store } from '../../src/replica/ports.js';
 import { createReplica } from '../../src/replica/replica.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { Event, Genesis, Time } from '../../src/replica/types.js';
-import { entryCodec } from '../../src/wire/command.js';
 import { between, chance, hexId } from './chance.js';
 import { SimForming } from './forming-driver.js';
 import type { FormingPorts } from './forming-driver.js';
@@ -29,6 +28,7 @@ import type { CrashHow, Disk, Server, Surroundings } from './ports.js';
 export interface MemberPorts extends Surroundings {
   readonly parameters: Parameters;
   readonly network: SimNetwork;
+  readonly codec: EntryCodec;
   readonly observer: Observer;
   readonly addresses: readonly MemberAddress[];
   /** A process starts: its number. */
@@ -260,7 +260,7 @@ export class SimMember implements Server {
 
   #run(life: Life, genesis: Genesis): void {
     const { store } = life;
-    const { parameters, network, observer, random, scheduler } = this.#ports;
+    const { parameters, network, codec, observer, random, scheduler } = this.#ports;
     const { member } = this;
     if (store === undefined || member === undefined) throw new Error(`${this.node} runs before it has a directory`);
     const process: Process = { member, run: life.run, genesis };
@@ -271,7 +271,7 @@ export class SimMember implements Server {
       limits: parameters.limits,
       seed: nextUint32(random),
     };
-    const replica = createReplica(options, entryCodec, store.loaded);
+    const replica = createReplica(options, codec, store.loaded);
     const watched: Replica = {
       context: replica.context,
       step: (time, events) => {

@@ -9,6 +9,7 @@ import { Coverage } from './coverage.js';
 import { ByteDisk } from './disk/byte-disk.js';
 import { ObjectDisk } from './disk/object-disk.js';
 import type { Outcome, TrialOptions } from './disk/trials.js';
+import { createEntryCodec } from './entry-codec.js';
 import { Queues } from './judges/queues.js';
 import { Watches } from './judges/watches.js';
 import { Machine } from './machine.js';
@@ -102,6 +103,7 @@ export class World {
     const names = Array.from({ length: nodes + spares }, (_, at) => `n${at + 1}` as NodeId);
     const addresses = names.map((node) => ({ node, peerAddress: `${node}:7201` }));
     const machines = stream(seed, 'machines');
+    const codec = createEntryCodec();
     this.members = names.map((node, at) => {
       const machine = new Machine(
         this.scheduler,
@@ -117,6 +119,7 @@ export class World {
         ...this.surroundings(`member ${node}`),
         parameters,
         network: this.network,
+        codec,
         observer: this.#observer(),
         // The configuration of who is added names those who formed, and itself.
         addresses: addresses.filter((_, other) => other < nodes || other === at),

@@ -216,6 +216,7 @@ export class Takeover implements Observer {
         if (token !== undefined) history.grants?.set(requestId, { domain, token });
       }
     }
+    if (sameTokens(context.lease.leases, seen.leases)) return;
     for (const domain of this.#domains) {
       const now = context.lease.leases.get(domain);
       const before = seen.leases.get(domain);
@@ -275,6 +276,11 @@ export class Takeover implements Observer {
       `${last.at.toFixed(0)}; allowed were ${allowedMs.toFixed(0)} with ${changes} leader changes and ${leaderlessMs.toFixed(0)} ms without leader`;
     this.#report({ code: 'TAKEOVER', text: `${at.toFixed(2)}: ${text}` });
   }
+}
+
+function sameTokens(left: ReadonlyMap<Domain, Lease>, right: ReadonlyMap<Domain, Lease>): boolean {
+  for (const { domain, token } of left.values()) if (right.get(domain)?.token !== token) return false;
+  return left.size === right.size;
 }
 
 function newTouch(history: History, at: number): Touch {

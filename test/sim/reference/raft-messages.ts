@@ -164,7 +164,7 @@ function takeReply(
 /** A round is confirmed when a majority of each half answered it in this term; the leader counts itself where it votes. */
 export function confirm(model: RaftModel, who = inForce(model)): void {
   const { leading } = model;
-  if (leading === undefined) return;
+  if (leading === undefined || leading.confirmed === leading.issued) return;
   const confirmed = reached(who, (voter) => (voter === model.key ? leading.issued : (leading.round.get(voter) ?? 0)));
   // What those confirmed who counted then stays so, whoever counts now.
   leading.confirmed = Math.max(leading.confirmed, confirmed);
@@ -173,7 +173,7 @@ export function confirm(model: RaftModel, who = inForce(model)): void {
 /** Commits what a majority of each half has durable, if it is of the own term (5.4.2). */
 export function advance(model: RaftModel): void {
   const { leading } = model;
-  if (leading === undefined) return;
+  if (leading === undefined || model.commit === model.log.last) return;
   const index = reached(inForce(model), (voter) =>
     voter === model.key ? model.stable : (leading.match.get(voter) ?? 0),
   );

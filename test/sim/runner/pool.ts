@@ -6,8 +6,11 @@ import type { Ask, Reply, WireOptions } from './worker.js';
 
 /** A seed that takes longer than this has hung, also on a machine that is busy with ten other things. */
 export const HUNG_MS = 120_000;
-/** Megabytes of heap for a worker: a run that grows without bound shall end soon. */
-const HEAP_MB = 1_024;
+/**
+ * Megabytes of heap for a worker: a run that grows without bound shall end. Not less: below this V8 calls its built-in
+ * functions in a slower way.
+ */
+const HEAP_MB = 2_048;
 /** Characters of a dead worker's last words that are shown. */
 const LAST_WORDS = 4_000;
 
@@ -36,8 +39,12 @@ export class Worker {
         '--no-allocation-site-pretenuring',
         '--single-threaded-gc',
         '--always-sparkplug',
+        // Each rare path that is taken for the first time has its callers compiled again: keep that cheap.
+        '--no-concurrent-recompilation',
+        '--no-turbo-loop-peeling',
+        '--max-inlined-bytecode-size-cumulative=400',
         // A full collection drops the machine code of every closure that does not live just then: have few of them.
-        `--initial-old-space-size=${HEAP_MB / 2}`,
+        '--initial-old-space-size=512',
         '--heap-growing-percent=500',
         '--no-memory-reducer',
         '--no-flush-bytecode',

@@ -11,7 +11,6 @@ import type { Entry, Member } from '../../../src/raft/types.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { revisionAt } from '../../../src/base/revision.js';
-import { entryCodec } from '../../../src/wire/command.js';
 import { Invariants } from '../../scenario/invariants.js';
 import type { NodeView } from '../../scenario/invariants.js';
 import { viewOf } from '../../scenario/node-view.js';
@@ -168,7 +167,7 @@ export class Safety implements Observer {
       this.#invariants.applied(member, run, entry);
       if (entry.index <= this.#seen) continue;
       this.#seen = entry.index;
-      const command = entry.kind === 'command' ? entryCodec.decode(entry.payload) : undefined;
+      const command = entry.kind === 'command' ? context.codec.decode(entry.payload) : undefined;
       const revision = revisionAt(genesis.history, entry.index);
       this.#facts.entry(entry, command, revision);
       if (command?.type !== 'expire' || command.term !== entry.term) continue;
