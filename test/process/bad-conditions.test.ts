@@ -115,7 +115,29 @@ describe('disks that are not what they should be', () => {
     expect(three.log).toMatch(/CURRENT: is missing/);
   });
 
-  it('a copy of a running directory cannot be opened beside it', async () => {
+  it('a second process on a copy of a directory is refused by the others, which say so and go on', async () => {
+    await using cluster = await ProcessCluster.started();
+    const [one, ...others] = cluster.nodes;
+    if (one === undefined) throw new Error('nodes expected');
+    await cluster.kill(one);
+    const [clientAddress = '', peerAddress = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    const clone = { ...one, dataDir: `${one.dataDir}-copy`, clientAddress, peerAddress, httpAddress: 'none' };
+    await cp(one.dataDir, clone.dataDir, { recursive: true });
+    cluster.start(one);
+    await cluster.untilAllServe();
+    await cluster.configure(clone);
+    cluster.start(clone);
+    try {
+      const alarm = 'two processes run with the data directory';
+      await until('a member raises the alarm', () => others.some(({ log }) => log.includes(alarm)));
+      const { answer } = await cluster.answered(one, acquireOf('beside-a-clone'));
+      expect(answer.outcome.type).toBe('granted');
+    } finally {
+      await cluster.kill(clone);
+    }
+  });
+
+  it('the directory of a running member cannot be opened by a second process', async () => {
     await using cluster = await ProcessCluster.started();
     const [one] = cluster.nodes;
     if (one === undefined) throw new Error('nodes expected');

@@ -103,6 +103,13 @@ describe('invariants', () => {
     expect(codes(first, { views: [view('C', '[1 2]', leader)], disks })).toEqual(['LC']);
   });
 
+  it('LC: an entry of an old term committed while a log of a later term lacks it', () => {
+    const views = [view('A', '[1 1:x 3]', { ...leader, commit: 2 })];
+    const disks = [disk('A', '[1 1:x 3]'), disk('B', '[1 1:x]')];
+    expect(codes({ views, disks: [...disks, disk('C', '[1]')] })).toEqual([]);
+    expect(codes({ views, disks: [...disks, disk('C', '[1 2]')] })).toEqual(['LC']);
+  });
+
   it('SMS: another entry committed or applied at one index, one skipped', () => {
     const disks = ['A', 'B', 'C'].map((name) => disk(name, '[1 1:x]'));
     const first = { views: [view('A', '[1 1:x]', { commit: 2 })], disks };

@@ -4,7 +4,8 @@
  *
  * Observing is incremental (a log is read from where it was last seen unchanged), so a simulator can afford it.
  */
-import type { Configuration, Entry, HardState, Member, Message, Position } from '../../src/raft/types.js';
+import { isDeepStrictEqual } from 'node:util';
+import type { Configuration, Entry, HardState, Member, Message, Position, SnapshotMeta } from '../../src/raft/types.js';
 import { contentText, memberText } from './text.js';
 
 /** One running member as seen from outside. `run` rises with every start of its process. */
@@ -80,6 +81,10 @@ function sameContent(left: Entry, right: Entry): boolean {
     return contentText(left) === contentText(right);
   }
   return Buffer.compare(left.payload, right.payload) === 0;
+}
+
+function holds(disk: DiskView | undefined, index: number, term: number | undefined): boolean {
+  return disk !== undefined && (disk.termAt(index) === term || disk.cut >= index);
 }
 
 /** See the file's comment. Faults gather in {@link Invariants.faults}; each begins with its code. */
@@ -198,25 +203,46 @@ export class Invariants {
       }
     }
     if (view.commit <= this.#commit) return;
+    // A change of the members needs the majorities that it names, whatever stands behind it.
+    for (const { index, configuration } of view.entries(Math.max(from, this.#commit), view.commit)) {
+      if (configuration !== undefined) this.#demandQuorum(view, disks, index, [configuration]);
+    }
     this.#commit = view.commit;
-    const term = view.termAt(view.commit);
-    const durable = (voter: Member): boolean => {
-      const disk = entryOf(disks, voter);
-      return disk !== undefined && (disk.termAt(view.commit) === term || disk.cut >= view.commit);
-    };
     // It may have been counted before this step went on to the next configuration.
-    const lacking = view
-      .configurationsSince(seen?.run === view.run ? seen.last.index : 0)
-      .map((configuration) =>
-        [configuration.voters, configuration.outgoing].find(
-          (half) => 2 * half.filter(durable).length <= half.length && half.length > 0,
-        ),
-      );
+    this.#demandQuorum(
+      view,
+      disks,
+      view.commit,
+      view.configurationsSince(seen?.run === view.run ? seen.last.index : 0),
+    );
+    // A log that ends with a later term wins against one that ends with this entry (paper, figure 8).
+    const term = view.termAt(view.commit) ?? 0;
+    const rival = disks.find((disk) => (disk.termAt(disk.last) ?? 0) > term && !holds(disk, view.commit, term));
+    if (rival === undefined) return;
+    this.#fault(
+      'LC',
+      `${memberText(view.member)} commits ${view.commit}@${term}, which the later log of ${memberText(rival.member)} lacks`,
+    );
+  }
+
+  /** CQ, by one of these configurations. */
+  #demandQuorum(
+    view: NodeView,
+    disks: readonly DiskView[],
+    index: number,
+    configurations: readonly Configuration[],
+  ): void {
+    const durable = (voter: Member): boolean => holds(entryOf(disks, voter), index, view.termAt(index));
+    const lacking = configurations.map((configuration) =>
+      [configuration.voters, configuration.outgoing].find(
+        (half) => 2 * half.filter(durable).length <= half.length && half.length > 0,
+      ),
+    );
     const [half] = lacking;
     if (half === undefined || lacking.includes(undefined)) return;
     this.#fault(
       'CQ',
-      `${memberText(view.member)} commits ${view.commit}, durable on ${half.filter(durable).length} of ${half.length} voters`,
+      `${memberText(view.member)} commits ${index}, durable on ${half.filter(durable).length} of ${half.length} voters`,
     );
   }
 
@@ -298,6 +324,13 @@ export class Invariants {
     if (known !== undefined && (known.entry.term !== entry.term || !sameContent(known.entry, entry))) {
       this.#fault('SMS', `${memberText(member)} applies another entry at ${entry.index} than was committed`);
     }
+  }
+
+  /** SMS: the members in a snapshot are those that were committed. */
+  saved(member: Member, { index, configuration, configurationIndex }: SnapshotMeta): void {
+    const known = this.#committed.get(configurationIndex)?.entry;
+    if (known === undefined || isDeepStrictEqual(known.configuration, configuration)) return;
+    this.#fault('SMS', `${memberText(member)} saves at ${index} other members than "${contentText(known)}"`);
   }
 
   /** A whole state was loaded: at a start, or by installing a snapshot. */

@@ -29,7 +29,23 @@ export type SequenceFaultKind =
   /** A follower whose disk stalls is sent a snapshot of what waits there to be written. */
   | 'transfer behind a stall'
   /** The leader is heard by all, and nobody else's disk writes. */
-  | 'followers stall';
+  | 'followers stall'
+  /** The leader is lost, and the longest log is with a voter of which another has not heard. */
+  | 'leave to a newcomer'
+  /** The leader loses the end of its log, which a voter has that it is removing. */
+  | 'stall within a removal'
+  /** The leader is lost; one member has the greater term, another the longer log. */
+  | 'term without the log'
+  /** A hand-over shortly before the first leases end. */
+  | 'transfer before the end'
+  /** A disk stalls while the switch to a snapshot waits behind another write. */
+  | 'stall before a switch'
+  /** As `leaders in turn`, but the second leader's no-op reaches nobody (paper, figure 8). */
+  | 'second leader unheard'
+  /** Where logs are mended, a follower gets a part of an append before the whole. */
+  | 'short appends'
+  /** An Expire of the term before gets into the leader's log. */
+  | 'old expiry';
 
 /** What can be done to a world. */
 export type FaultKind =
@@ -72,6 +88,8 @@ export type FaultKind =
   /** A disk is lost that holds no member yet: forming may list its directory, and then it is no member. */
   | 'wipe while new'
   | 'roll back'
+  /** A second process runs on a copy of a member's directory. */
+  | 'clone'
   | 'flip'
   /** Every disk is lost, and the cluster formed again under its name. */
   | 'form again'

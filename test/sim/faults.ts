@@ -4,7 +4,7 @@
  * looked at when it comes.
  */
 import { nextInt, nextUint32 } from '../../src/base/random.js';
-import { skewed, stream, weighted } from './chance.js';
+import { between, chance, skewed, stream, weighted } from './chance.js';
 import type { FaultKind } from './fault-kinds.js';
 import type { Parameters } from './parameters.js';
 
@@ -18,8 +18,21 @@ export interface PlannedFault {
   readonly chance: readonly number[];
 }
 
-/** The faults of a run, in order of time. */
+/** The faults of a run. */
 export function planFaults(parameters: Parameters): readonly PlannedFault[] {
+  const { seed, durationMs, onceFaults, replica } = parameters;
+  const plan = planRepeated(parameters);
+  for (const [kind, perMille, part] of onceFaults) {
+    const random = stream(seed, kind);
+    if (!chance(random, perMille)) continue;
+    const at = replica.electionMaxMs + between(random, 0, part * durationMs);
+    const ms = skewed(random, replica.heartbeatMs, replica.electionMaxMs);
+    plan.push({ number: plan.length + 1, at, kind, ms, chance: [nextUint32(random)] });
+  }
+  return plan;
+}
+
+function planRepeated(parameters: Parameters): PlannedFault[] {
   const random = stream(parameters.seed, 'faults');
   const { durationMs, faultEveryMs, faultMs, faultWeights } = parameters;
   const plan: PlannedFault[] = [];

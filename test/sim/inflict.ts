@@ -2,6 +2,7 @@
 import { createRandom, nextInt } from '../../src/base/random.js';
 import type { Random } from '../../src/base/random.js';
 import { between, chance, pick } from './chance.js';
+import { Copies } from './copies.js';
 import type { NetworkFaultKind } from './fault-kinds.js';
 import type { PlannedFault } from './faults.js';
 import type { SimMember } from './member.js';
@@ -25,13 +26,13 @@ const STOP_LIMIT = 6;
 /** See the head of the file. One for each run. */
 export class Inflictor {
   readonly #world: World;
-  /** Copies of directories, as an operator may keep them. */
-  readonly #copies = new Map<SimMember, unknown>();
+  readonly #copies: Copies;
   readonly #traps: Traps;
   #cutsUntil = 0;
 
   constructor(world: World) {
     this.#world = world;
+    this.#copies = new Copies(world);
     this.#traps = new Traps(world, (member, how, ms) => {
       this.#kill(member, how, ms);
     });
@@ -126,6 +127,14 @@ export class Inflictor {
       case 'stall at an install':
       case 'transfer behind a stall':
       case 'followers stall':
+      case 'leave to a newcomer':
+      case 'stall within a removal':
+      case 'term without the log':
+      case 'transfer before the end':
+      case 'stall before a switch':
+      case 'second leader unheard':
+      case 'short appends':
+      case 'old expiry':
         inflictSequence(world, kind, member, ms, random);
         return;
       case 'transfer':
@@ -139,7 +148,10 @@ export class Inflictor {
         this.#wipeNew(member);
         return;
       case 'roll back':
-        this.#rollBack(member, ms);
+        this.#copies.rollBack(member, ms);
+        return;
+      case 'clone':
+        this.#copies.clone(member, ms);
         return;
       case 'flip':
         this.#flip(member, ms);
@@ -170,6 +182,7 @@ export class Inflictor {
   heal(): void {
     const { members, network, snares, moments } = this.#world;
     this.#world.healed = true;
+    this.#copies.stopClones();
     moments.clear();
     network.heal();
     network.calm();
@@ -180,7 +193,7 @@ export class Inflictor {
       member.disk.atNoOperation();
       member.machine.wake();
       member.resume();
-      if (!member.up && !member.gone) member.start();
+      if (!member.up && !member.gone && member !== this.#world.lost) member.start();
     }
   }
 
@@ -283,30 +296,12 @@ export class Inflictor {
     this.#world.startLater(member, ms);
   }
 
-  /** A member is stopped, its directory copied, and after it ran on for a while the copy is put back. */
-  #rollBack(member: SimMember, ms: number): void {
-    if (member.process === undefined || member.wiped || member.flipped) return;
-    member.kill({ lose: 'none', underWay: 'lost' });
-    const copy = member.disk.copy();
-    this.#copies.set(member, copy);
-    this.#world.startLater(member, 10);
-    this.#world.scheduler.after(ms, () => {
-      if (this.#copies.get(member) !== copy || member.wiped || member.flipped || member.gone) return;
-      this.#count('directory rolled back');
-      this.#world.unjudged = true;
-      member.kill({ lose: 'none', underWay: 'lost' });
-      this.#world.forget(member);
-      member.disk.restore(copy);
-      this.#world.startLater(member, 10);
-    });
-  }
-
   /** Every disk is lost. Whoever formed the cluster forms it again under its name; the resource keeps its fence. */
   #formAgain(random: Random): void {
     const { members } = this.#world;
     if (members.some(({ gone }) => gone)) return;
     this.#count('cluster formed again');
-    this.#copies.clear();
+    this.#copies.discard();
     for (const member of members) member.kill({ lose: 'unsynced', underWay: 'lost' });
     this.#world.formingAnew();
     // One after another, or all as the power comes back.

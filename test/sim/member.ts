@@ -107,6 +107,18 @@ export class SimMember implements Server {
     return this.#directory === undefined ? undefined : { node: this.node, directory: this.#directory };
   }
 
+  /** Of the process that is up. */
+  get boot(): BootId | undefined {
+    return this.#life?.boot;
+  }
+
+  /** Another machine that is configured as this one. Only `stepped` hears of it, and nobody starts it again. */
+  twin(disk: Disk, stepped: Observer['stepped']): SimMember {
+    const ended = (): void => undefined;
+    const unseen = { observer: { started: ended, stepped, ended }, nextRun: () => 0, ended };
+    return new SimMember(this.node, false, this.machine, disk, { ...this.#ports, ...unseen });
+  }
+
   /** Starts a process on what the disk holds. */
   start(): void {
     if (this.#life !== undefined) return;

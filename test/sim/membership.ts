@@ -64,6 +64,12 @@ export function maySpare(members: readonly SimMember[], member: SimMember): bool
   });
 }
 
+/** No change of the members is half done at this leader: its configuration is not joint, and it votes in it. */
+export function isSettled(raft: Raft): boolean {
+  const { voters, outgoing } = membershipOf(raft).configuration;
+  return outgoing.length === 0 && voters.some((voter) => keyOf(voter) === raft.key);
+}
+
 /** One line for each machine: whom its log lists, and what it is by that. For people who look at a cluster that stands still. */
 export function describeMembers(members: readonly SimMember[]): string {
   return members.map(textOf).join('\n');
@@ -101,7 +107,8 @@ function openConfigurations({ configurations, commit }: Raft): Raft['configurati
   return configurations.filter((_each, at) => (configurations[at + 1]?.index ?? Infinity) > commit);
 }
 
-function names(configuration: Configuration, member: Member): boolean {
+/** Whether it lists that member, in whatever role. */
+export function names(configuration: Configuration, member: Member): boolean {
   return listedBy(configuration).some((each) => keyOf(each) === keyOf(member));
 }
 

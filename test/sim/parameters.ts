@@ -98,6 +98,10 @@ export interface Parameters {
   /** How long a fault lasts at least and at most, true milliseconds. */
   readonly faultMs: readonly [number, number];
   readonly faultWeights: readonly (readonly [FaultKind, number])[];
+  /** Faults that come once at most: in how many of 1 000 runs, and within which first part of the safety phase. */
+  readonly onceFaults: readonly (readonly [kind: FaultKind, perMille: number, part: number])[];
+  /** When all else is healed: the leader hears nobody until there is another, or a follower does not hear it for a while. */
+  readonly deaf: 'leader' | 'follower' | 'nobody';
 }
 
 const NODES = [
@@ -154,6 +158,18 @@ export function drawParameters(seed: number): Parameters {
       kind,
       chance(random, 450) ? 0 : weight * skewed(random, 0.3, 3),
     ]),
+    onceFaults: [
+      ['clone', 25, 0.3],
+      ['old expiry', 150, 0.7],
+      ['second leader unheard', 15, 0.3],
+      ['short appends', 100, 0],
+      ['term without the log', 20, 1],
+    ],
+    deaf: weighted(stream(seed, 'deaf'), [
+      ['leader', 1],
+      ['follower', 3],
+      ['nobody', 16],
+    ] as const),
   };
 }
 

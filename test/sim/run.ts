@@ -2,13 +2,15 @@
  * One run of one seed: a safety phase, in which anything may happen and nothing wrong may be done; then everything is
  * healed, and the cluster must converge and serve within a bound; then the clients stop, and nothing may be left over.
  */
+import { ERRORS } from '../../src/base/errors.js';
 import { between, stream } from './chance.js';
 import { planFaults } from './faults.js';
 import { Inflictor } from './inflict.js';
 import type { SimMember } from './member.js';
-import { describeMembers, isListed } from './membership.js';
+import { describeMembers, isListed, isSettled, maySpare } from './membership.js';
 import { parametersOf } from './profiles/draw.js';
 import type { RunOptions, RunResult } from './result.js';
+import { isIdle } from './safety/forgotten.js';
 import { World } from './world.js';
 
 /** Service within so many election time-outs after everything was healed, and as many TTLs. */
@@ -76,7 +78,10 @@ class Run {
       world.startLater(member, firstStartsLast && at === 0 ? startsMs + LISTENING_MS : ms);
     }
     world.clients.start();
-    await this.#runUntil(durationMs, () => world.scheduler.count >= safetyEvents && this.#inflictor.mayHeal);
+    await this.#runUntil(
+      durationMs,
+      () => (world.scheduler.count >= safetyEvents || world.lost !== undefined) && this.#inflictor.mayHeal,
+    );
     // An exception that nobody handled is known now.
     await new Promise((resolve) => setImmediate(resolve));
     this.#inflictor.heal();
@@ -84,6 +89,7 @@ class Run {
     const ttl = clients.ttlMs[1];
     const bound = LIVE_ELECTIONS * replica.electionMaxMs + LIVE_TTLS * ttl;
     const lastMs = 3 * ttl + clients.waitMs[1] + clients.coolDownMs[1] + bound;
+    await this.#demandOfMajority(bound);
     await this.#demand('a leader serves', bound, () => world.leader() !== undefined);
     // What so many clients ask for may be more than this world can do; what one asks for may not.
     world.clients.stop();
@@ -91,10 +97,16 @@ class Run {
     const probe = world.clients.probe();
     // A worker's release is repeated for as long as the lease can live.
     await this.#demand('every client has ended', bound + 30_000, () => world.clients.idle);
-    await this.#demand('a fresh client acquires, renews and releases', bound, () => probe.done);
+    // A node that has not looked at its disk since it was low sends the client away for a while.
+    await this.#demand(
+      'a fresh client acquires, renews and releases',
+      bound + ERRORS.DISK_FULL.retryDelayMs,
+      () => probe.done,
+    );
     await this.#demand('every call has ended', bound + 2_000, () => this.#idle());
     if (world.parameters.toTheLastLease)
       await this.#demand('every lease, wait and cool-down has ended', lastMs, () => this.#empty());
+    await this.#demandStableLeader();
     await this.#demand('every member has applied the same', bound, () => this.#converged());
     // One whose connection was given up without a word hears nothing for as long as the client waits.
     await this.#demand(
@@ -159,6 +171,46 @@ class Run {
     world.fault({ code: 'LIVE', text: `${text}\n${describeMembers(world.members)}` });
   }
 
+  /** LIVE: a majority needs no help of a leader that is lost, and is not held up by one that still speaks and hears nothing. */
+  async #demandOfMajority(limitMs: number): Promise<void> {
+    const world = this.#world;
+    const { members, network, lost, parameters, coverage } = world;
+    const old = lost ?? (parameters.deaf === 'leader' ? world.leader() : undefined);
+    if (old === undefined) return;
+    if (lost === undefined) {
+      if (!maySpare(members, old)) return;
+      coverage.count('leader deaf after healing');
+      for (const other of members) if (other !== old) network.cut(other.node, old.node);
+    }
+    // The end of an earlier fault may mend a link, or start it.
+    const isBack = (): boolean =>
+      old.up && members.some((other) => other !== old && !network.wire.isCut(other.node, old.node));
+    await this.#demand(
+      `another leader serves in the place of ${old.node}`,
+      limitMs,
+      () => (world.leader() !== undefined && old.replica?.context.leadership === undefined) || isBack(),
+    );
+    network.heal();
+    old.start();
+  }
+
+  /** LIVE: one follower that does not hear the leader cannot depose it. Only in runs without a fault, whose last step might. */
+  async #demandStableLeader(): Promise<void> {
+    const world = this.#world;
+    const { members, network, scheduler, parameters, coverage } = world;
+    if (parameters.deaf !== 'follower' || this.#faults.length > 0) return;
+    const leader = world.leader();
+    const follower = members.find((each) => each !== leader && maySpare(members, each));
+    if (leader?.replica === undefined || follower === undefined || !isIdle(leader.replica.context)) return;
+    coverage.count('follower deaf after healing');
+    network.cut(leader.node, follower.node);
+    await this.#runUntil(scheduler.now + 2 * parameters.replica.electionMaxMs, () => world.leader() !== leader);
+    if (world.leader() !== leader) {
+      world.fault({ code: 'LIVE', text: `${leader.node} is deposed, and only ${follower.node} does not hear it` });
+    }
+    network.heal();
+  }
+
   /** It is a member still, and has its disk. */
   #counts(member: SimMember): boolean {
     return !member.gone && isListed(this.#world.leader(), member);
@@ -166,7 +218,9 @@ class Run {
 
   /** Nothing is under way between the members. */
   #converged(): boolean {
-    const end = this.#world.leader()?.replica?.context.applied;
+    const leader = this.#world.leader()?.replica?.context;
+    if (leader === undefined || !isSettled(leader.raft)) return false;
+    const end = leader.applied;
     return this.#world.members.every((member) => {
       if (!this.#counts(member)) return true;
       const context = member.replica?.context;

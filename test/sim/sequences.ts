@@ -2,9 +2,12 @@
 import type { NodeId } from '../../src/base/ids.js';
 import type { Random } from '../../src/base/random.js';
 import { between, pick } from './chance.js';
+import { leaveToNewcomer, stallWithinRemoval } from './changes.js';
 import type { SequenceFaultKind } from './fault-kinds.js';
 import type { SimMember } from './member.js';
+import { maySpare } from './membership.js';
 import type { Step } from './observation.js';
+import { plantOldExpiry } from './old-expiry.js';
 import type { World } from './world.js';
 
 /** The disk of a member that installs a snapshot stalls for so many greatest election time-outs. */
@@ -42,7 +45,39 @@ export function inflictSequence(
       return;
     case 'followers stall':
       stallFollowers(world, random);
+      return;
+    case 'leave to a newcomer':
+      leaveToNewcomer(world);
+      return;
+    case 'stall within a removal':
+      stallWithinRemoval(world);
+      return;
+    case 'term without the log':
+      splitTermAndLog(world, member);
+      return;
+    case 'transfer before the end':
+      transferBeforeEnd(world);
+      return;
+    case 'stall before a switch':
+      stallBeforeSwitch(world);
+      return;
+    case 'second leader unheard':
+      silenceSecondLeader(world);
+      return;
+    case 'short appends':
+      shortenAppends(world);
+      return;
+    case 'old expiry':
+      expireLate(world);
   }
+}
+
+/** The leader's next step has no message: nothing comes between the planted entry and its write. */
+function expireLate(world: World): void {
+  const leader = world.leader();
+  if (leader?.replica === undefined || world.parameters.turnMs > 0) return;
+  plantOldExpiry(leader.replica.context);
+  leader.dispatch({ type: 'diskFree', bytes: leader.freeBytes });
 }
 
 /** Every machine loses its power at once, and gets it back at once: all clocks of all processes start together. */
@@ -197,6 +232,105 @@ function stallFollowers(world: World, random: Random): void {
   coverage.count('followers stalled');
   const ms = between(random, ...STALL_TTLS) * parameters.clients.ttlMs[1];
   for (const each of members) if (each !== leader && each.up) stall(world, each, ms);
+}
+
+/**
+ * A member is told to take over and is cut off before it can ask; the leader goes on without it, and is lost. Only a refused
+ * pre-vote tells the member with the longer log of that term (E3).
+ */
+function splitTermAndLog(world: World, target: SimMember): void {
+  const { members, moments, network, clients, coverage } = world;
+  const leader = world.leader();
+  if (leader === undefined || leader === target || !maySpare(members, leader)) return;
+  let end = 0;
+  const campaigns = ({ process, context: { raft } }: Step): boolean => {
+    end = raft.log.anchor.index + raft.log.entries.length;
+    return process === target.process && raft.role.type === 'candidate';
+  };
+  moments.when(patienceOf(world), campaigns, () => {
+    cutLinks(world, target.node, 'both');
+    moments.when(
+      patienceOf(world),
+      ({ process, context }) => process === leader.process && context.applied > end,
+      () => {
+        if (!maySpare(members, leader)) return;
+        coverage.count('greater term with the shorter log');
+        network.sever(target.node);
+        leader.kill({ lose: 'none', underWay: 'lost' });
+        world.lost = leader;
+      },
+    );
+  });
+  clients.transferLeadership(target.node);
+}
+
+/** Leases that were granted from now on have used nearly all their time when the next leader begins. */
+function transferBeforeEnd(world: World): void {
+  const { members, scheduler, clients, coverage, parameters } = world;
+  scheduler.after(parameters.clients.ttlMs[0], () => {
+    const target = members.find((each) => each !== world.leader());
+    if (target === undefined) return;
+    coverage.count('hand-over before long leases end');
+    clients.transferLeadership(target.node);
+  });
+}
+
+/** As {@link stallAtInstall}, a moment earlier: the next transfer's chunks would reach the disk before the switch does. */
+function stallBeforeSwitch(world: World): void {
+  const { members, moments, network, coverage, parameters } = world;
+  for (const member of members) {
+    moments.when(
+      Infinity,
+      ({ process, context }) => context.raft.persistence.install !== undefined && process === member.process,
+      () => {
+        coverage.count('disk stalled before a switch');
+        network.sever(member.node);
+        stall(world, member, STALL_ELECTIONS[1] * parameters.replica.electionMaxMs);
+      },
+    );
+  }
+}
+
+/** The first leader comes back with entries of its old term, against which the log of the second would still win (R4). */
+function silenceSecondLeader(world: World): void {
+  const { members, snares, scheduler, coverage } = world;
+  const first = world.leader();
+  if (first === undefined || members.length < 3) return;
+  const mend = cutLinks(world, first.node, 'from');
+  scheduler.after(patienceOf(world), mend);
+  shortenAppends(world);
+  snares.lay('second leader', (_effect, { process: { member }, context }) => {
+    if (context.raft.role.type !== 'leader' || member.node === first.node) return false;
+    coverage.count('second leader unheard');
+    mend();
+    scheduler.after(patienceOf(world), cutLinks(world, member.node, 'both'));
+    return true;
+  });
+}
+
+/**
+ * A leader may send fewer entries than it has. Ours sends so that its first append to fit also ends every conflict, which would
+ * hide what a follower makes of one that does not (R1, R2): so the entries of earlier terms, or none, arrive on their own first.
+ */
+function shortenAppends({ members, network, snares, scheduler, coverage }: World): void {
+  snares.lay('short appends', (effect) => {
+    if (effect.type !== 'send' || effect.message.type !== 'append') return false;
+    const { message } = effect;
+    const { from, to, prev, term } = message;
+    const entries = message.entries.filter((entry) => entry.term < term);
+    if (prev.term === term || entries.length === message.entries.length) return false;
+    if (network.wire.isCut(from.node, to.node)) {
+      // Else the whole would wait on that link, and come first.
+      scheduler.soon(() => {
+        network.sever(to.node);
+      });
+      return false;
+    }
+    if (!members.some(({ process }) => process?.member.directory === to.directory)) return false;
+    coverage.count('append cut short');
+    network.deliverLate({ ...message, entries });
+    return false;
+  });
 }
 
 /** Stalls a disk for `ms`, or until what is returned is called. */

@@ -10,7 +10,10 @@ import { ByteDisk } from './disk/byte-disk.js';
 import { ObjectDisk } from './disk/object-disk.js';
 import type { Outcome, TrialOptions } from './disk/trials.js';
 import { createEntryCodec } from './entry-codec.js';
+import { Patience } from './judges/patience.js';
+import { Promises } from './judges/promises.js';
 import { Queues } from './judges/queues.js';
+import { Replay } from './judges/replay.js';
 import { Watches } from './judges/watches.js';
 import { Machine } from './machine.js';
 import { Moments } from './moments.js';
@@ -53,24 +56,31 @@ export class World {
   /** For faults that wait for something rare. */
   readonly snares = new Snares();
   failure: RunResult['failure'];
-  /** A disk was brought back from a copy: what its member had said is not so any more, and nothing is promised. */
+  /** A copy of a directory takes part: what its member had said is not so any more, and nothing is promised. */
   unjudged = false;
   /** The safety phase is over: no more of the plan is carried out. A fault in several steps may still finish. */
   healed = false;
+  /** A leader that stays down after healing, until the others have another one. The safety phase ends with its loss. */
+  lost: SimMember | undefined;
+  /** Something that must hold does not. The first one counts. */
+  readonly fault = (fault: Fault): void => {
+    this.#fail('check', fault);
+  };
   readonly #judges: NonNullable<RunOptions['judges']>;
   readonly #paths = new Paths(this.coverage);
   readonly #memberPaths = new MemberPaths(this.coverage);
   readonly #relation: Observer;
   readonly #queues: Queues;
+  readonly #promises = new Promises(this.fault);
+  readonly #patience = new Patience(this.fault);
   readonly #watches: Watches;
   /** By incarnation. */
   readonly #safeties = new Map<string, Safety>();
+  readonly #replays = new Map<string, Replay>();
   readonly #forming = new FormingJudge(
     () => this.scheduler.now,
     (member) => this.#admitted.has(member),
-    (fault) => {
-      this.#fail('check', fault);
-    },
+    this.fault,
   );
   readonly #admitted = new Admitted();
   #runs = 0;
@@ -93,12 +103,8 @@ export class World {
         this.#watches.applied(incarnation, state);
       },
     );
-    this.#watches = new Watches((fault) => {
-      this.#fail('check', fault);
-    }, this.coverage);
-    this.#queues = new Queues((fault) => {
-      this.#fail('check', fault);
-    }, this.coverage);
+    this.#watches = new Watches(this.fault, this.coverage);
+    this.#queues = new Queues(this.fault, this.coverage);
     this.network = new SimNetwork(this.surroundings('network'), { ...parameters.network, codecs });
     const names = Array.from({ length: nodes + spares }, (_, at) => `n${at + 1}` as NodeId);
     const addresses = names.map((node) => ({ node, peerAddress: `${node}:7201` }));
@@ -141,9 +147,7 @@ export class World {
       { ...parameters.clients, codecs },
       () => this.members,
       new Resource(this.coverage),
-      (fault) => {
-        this.#fail('check', fault);
-      },
+      this.fault,
       this.#watches,
     );
   }
@@ -158,11 +162,6 @@ export class World {
         this.story.tell(line);
       },
     };
-  }
-
-  /** Something that must hold does not. The first one counts. */
-  fault(fault: Fault): void {
-    this.#fail('check', fault);
   }
 
   /** Starts a member after some milliseconds, unless it runs then. */
@@ -242,6 +241,7 @@ export class World {
   /** Nobody is asked any more. */
   finish(): void {
     this.clients.finish();
+    for (const replay of this.#replays.values()) replay.judge(this.clients.attempts.all, this.fault);
     for (const each of [this.#relation, this.clients.observer]) each.finished?.();
   }
 
@@ -261,7 +261,7 @@ export class World {
     if (this.#judges === 'relation' && by === 'check') return;
     if (this.#judges === 'checks' && by === 'relation') return;
     if (this.unjudged) {
-      this.coverage.count('broken after a roll-back');
+      this.coverage.count('broken by a copy of a directory');
       return;
     }
     this.failure ??= { ...fault, by, at: this.scheduler.now };
@@ -275,6 +275,8 @@ export class World {
         this.#relation,
         this.#watches,
         this.#queues,
+        this.#promises,
+        this.#patience,
         this.#paths,
         this.#memberPaths,
         this.clients.observer,
@@ -285,6 +287,7 @@ export class World {
         const begun = this.#forming.runs(process, this.#revision);
         if (begun !== undefined) {
           this.coverage.count(begun.ahead ? 'history begun' : 'history begun behind an older one');
+          this.#replays.set(process.genesis.incarnation, new Replay(loaded));
           this.clients.incarnationChanged(process.genesis.incarnation, begun.ahead);
         }
         this.#opened(process);
@@ -318,24 +321,20 @@ export class World {
   #safety({ genesis }: Process): Safety {
     const known = this.#safeties.get(genesis.incarnation);
     if (known !== undefined) return known;
-    const safety = new Safety(
-      (fault) => {
-        this.#fail('check', fault);
+    const safety = new Safety(this.fault, {
+      entry: (entry, command, revision) => {
+        this.#revision = Math.max(this.#revision, revision);
+        this.#replays.get(genesis.incarnation)?.committed(entry, command);
+        this.#paths.applied(command, entry.term);
       },
-      {
-        entry: (entry, command, revision) => {
-          this.#revision = Math.max(this.#revision, revision);
-          this.#paths.applied(command, entry.term);
-        },
-        expired: (domain, token, at) => {
-          this.#paths.expiryDecided(true);
-          this.clients.expired(domain, token, at);
-        },
-        outlived: () => {
-          this.#paths.expiryDecided(false);
-        },
+      expired: (domain, token, at) => {
+        this.#paths.expiryDecided(true);
+        this.clients.expired(domain, token, at);
       },
-    );
+      outlived: () => {
+        this.#paths.expiryDecided(false);
+      },
+    });
     this.#safeties.set(genesis.incarnation, safety);
     return safety;
   }

@@ -228,6 +228,11 @@ export class Clients {
     return this.#membersOperator?.idle !== false;
   }
 
+  /** The operator of the members does nothing else until this machine votes. */
+  admit(node: NodeId): void {
+    this.#membersOperator?.admit(node);
+  }
+
   /** Another history begins; `ahead`: its base is above everything that was issued before. */
   incarnationChanged(incarnation: Incarnation, ahead: boolean): void {
     this.#incarnations.push(incarnation);

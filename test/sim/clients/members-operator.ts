@@ -31,6 +31,7 @@ export class MembersOperator implements SimClient {
   #open = 0;
   #restsUntil = 0;
   #stopped = false;
+  #wanted: NodeId | undefined;
 
   /** Begins something every `everyMs`, on the average. */
   constructor(ports: ClientPorts, everyMs: number) {
@@ -61,6 +62,11 @@ export class MembersOperator implements SimClient {
     this.#restsUntil = this.#ports.surroundings.scheduler.now + ms;
   }
 
+  /** Adds and promotes this one before anything else. */
+  admit(node: NodeId): void {
+    this.#wanted = node;
+  }
+
   claims(): readonly Claim[] {
     return [];
   }
@@ -87,7 +93,8 @@ export class MembersOperator implements SimClient {
   #look(): void {
     this.#send({ type: 'getStatus' }, (reply) => {
       if (reply.type !== 'answer' || reply.answer.type !== 'getStatus' || !this.#mayCall) return;
-      this.#ask(this.#change(reply.answer.members), MOST_CALLS);
+      const { members } = reply.answer;
+      this.#ask(this.#admission(members) ?? this.#change(members), MOST_CALLS);
     });
   }
 
@@ -109,6 +116,14 @@ export class MembersOperator implements SimClient {
         this.#ask(change, calls - 1);
       });
     });
+  }
+
+  #admission(members: readonly MemberView[]): MemberChange | undefined {
+    const known = members.find(({ node }) => node === this.#wanted);
+    if (known?.voter === true) this.#wanted = undefined;
+    const node = this.#wanted;
+    if (node === undefined) return undefined;
+    return known === undefined ? { type: 'add', node, peerAddress: `${node}:7201` } : { type: 'promote', node };
   }
 
   /** What may come next, with the members as they were seen. */

@@ -61,13 +61,13 @@ export async function main(args: readonly string[], say: (line: string) => void)
 }
 
 /** The first failure of the code as it is; undefined when there is none. */
-async function findDirty({ cleanSeeds, jobs, judges }: GateOptions): Promise<string | undefined> {
+async function findDirty({ cleanSeeds, jobs }: GateOptions): Promise<string | undefined> {
   const module = await bundle(ENTRY);
   const workers = Array.from({ length: jobs }, () => new Worker(module));
   let found: string | undefined;
   try {
     await inParallel(numbers(1, cleanSeeds), jobs, async (seed, job) => {
-      const failure = (await workers[job]?.run(seed, { judges }))?.failure;
+      const failure = (await workers[job]?.run(seed))?.failure;
       if (failure !== undefined) found ??= `seed ${seed} fails without any switch (${failure.code}: ${failure.text})`;
       return found === undefined;
     });
@@ -96,7 +96,7 @@ export async function judge(
       for (const tried of [...hints, ...numbers(1, budget)]) {
         const result = await worker.run(first + tried - 1, { judges });
         const caught = catchOf(result, patched, judges);
-        if (caught !== undefined) {
+        if (caught !== undefined && (judges !== 'checks' || (each.code ?? caught) === caught)) {
           by ??= caught;
           seeds.push(tried);
           break;

@@ -13,6 +13,15 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     rule: 'A copy of a call that was passed to the leader of one term is not served in another.',
     source: 'S5; a call that was answered elsewhere would have its effect after its answer',
   },
+  {
+    name: 'expire-of-another-term',
+    area: 'lease',
+    file: 'src/lease/finish.ts',
+    text: "CommandOf<'expire'>, term: number, doing: Doing): void {\n  if (command.term !== term) return;",
+    replacement: "CommandOf<'expire'>, term: number, doing: Doing): void {\n  if (term < 0) return;",
+    rule: 'An Expire that reaches the log of another leader than its proposer does nothing.',
+    source: 'L1; research 3.5 "Expire forwarded"',
+  },
   // Renewals.
   {
     name: 'renewal-without-round',

@@ -20,6 +20,7 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     replacement: '  if (openConfigurations',
     rule: 'Only a leader says who is no member: a follower may not know the newest members yet.',
     source: 'S3',
+    code: 'LIVE',
   },
   {
     name: 'told-before-removal-is-committed',
@@ -29,6 +30,7 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     replacement: 'if (isListed(inForce(raft.configurations), keyOf(from))) return false;',
     rule: 'Who is removed is told when that is committed: until then nobody else may be able to win.',
     source: 'S3; thesis 4.2.2',
+    code: 'LIVE',
   },
   {
     name: 'members-count-when-committed',

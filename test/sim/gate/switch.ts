@@ -12,6 +12,8 @@ export interface Switch extends Patch {
   readonly source: string;
   /** The same effect is ensured at a second place too, which has to go with it. */
   readonly also?: readonly Patch[];
+  /** The one check that counts for it, where its source names one. */
+  readonly code?: 'LIVE';
   /** Caught within a few seeds: part of `npm test`. */
   readonly quick?: true;
 }

@@ -31,7 +31,7 @@ class Leader {
     this.judge.started(PROCESS);
   }
 
-  step(at: number, events: readonly unknown[] = []): void {
+  step(at: number, events: readonly unknown[] = [{ type: 'tick' }]): void {
     const queue = this.waiting.map((n) => this.#waiter(n));
     const known = new Map<string, unknown>(this.waiting.map((n, place) => [requestId(n), queue[place]]));
     for (const [n, place] of this.granted) known.set(requestId(n), place);
@@ -48,12 +48,11 @@ class Leader {
     const commit = this.end - this.behind;
     const context = {
       lease,
-      leadership: { ready: 1, term: 1, pending },
+      leadership: { ready: 1, term: 1, pending, waits: { unoffered: new Set([DOMAIN]) } },
       raft: { role: { type: 'leader', handover: undefined }, log, commit },
-      options: { tickMs: 10 },
       applied: commit,
     };
-    this.judge.stepped({ process: PROCESS, at, events, effects: [], context } as unknown as Step);
+    this.judge.stepped({ process: PROCESS, at, time: { nowMs: at }, events, effects: [], context } as unknown as Step);
   }
 
   /** A call for the nth request comes, and is held. */
@@ -142,9 +141,10 @@ describe('FREE', () => {
     const leader = two(1);
     change(leader);
     leader.step(100);
-    leader.step(500);
+    leader.step(120);
+    leader.step(125, []);
     expect(leader.faults).toEqual([]);
-    leader.step(600);
+    leader.step(130);
     expect(leader.faults).toEqual(codes);
   });
 

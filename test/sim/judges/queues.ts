@@ -13,9 +13,8 @@ import type { Event } from '../../../src/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 
-/** A domain is offered at the next tick at the latest; in true milliseconds, on top of some ticks. */
-const OFFER_MS = 400;
-const OFFER_TICKS = 5;
+/** A domain that could not be offered is offered again at the first tick after so many milliseconds of the leader's clock. */
+const OFFER_MS = 20;
 
 /** An acquire at a process. */
 interface Held {
@@ -62,7 +61,8 @@ export class Queues implements Observer {
     this.#seen.delete(run);
   }
 
-  stepped({ process, at, events, effects, context }: Step): void {
+  stepped(step: Step): void {
+    const { process, at, events, effects, context } = step;
     const seen = this.#seen.get(process.run);
     if (seen === undefined) return;
     seen.step++;
@@ -87,7 +87,7 @@ export class Queues implements Observer {
     }
     if (leadership?.ready !== undefined) {
       if (!began) this.#checkGrants(process, seen, context, at);
-      this.#checkFree(seen, context, at);
+      this.#checkFree(seen, step);
       seen.appended = seen.appended.filter(({ end }) => end > context.applied);
     }
     if (changed) seen.waiting = waitersOf(lease);
@@ -119,23 +119,35 @@ export class Queues implements Observer {
     }
   }
 
-  #checkFree(seen: Seen, context: Readonly<Context>, at: number): void {
-    const { lease, leadership, raft, options } = context;
+  #checkFree(seen: Seen, { context, at, time, events }: Step): void {
+    const { lease, leadership, raft } = context;
     if (lease.queues.size === 0 && seen.free.size === 0) return;
     const { role, log, commit } = raft;
-    const quiet = log.anchor.index + log.entries.length === commit;
-    const busy = role.type !== 'leader' || role.handover !== undefined || lease.holding || !quiet;
+    const loaded = log.anchor.index + log.entries.length > commit && leadership?.waits.unoffered.size !== 0;
+    const busy =
+      role.type !== 'leader' ||
+      role.handover !== undefined ||
+      lease.holding ||
+      loaded ||
+      leadership?.waits.found !== undefined;
     const names = new Set<Domain>();
     for (const { requestId, domain } of busy ? [] : waitersOf(lease)) {
       if (!isFree(lease, domain) || isEnding(leadership, requestId)) continue;
       if (isCalledFor(seen, requestId, seen.step)) names.add(domain);
     }
+    for (const { command } of leadership?.pending.values() ?? []) {
+      if (command.type === 'acquire' && lease.requests.known.has(command.requestId)) names.delete(command.domain);
+    }
     for (const name of seen.free.keys()) if (!names.has(name)) seen.free.delete(name);
     for (const name of names) {
       const since = seen.free.get(name);
-      if (since === undefined) seen.free.set(name, at);
-      else if (at - since > OFFER_MS + OFFER_TICKS * options.tickMs) {
-        this.#fault('FREE', at, `${name} is free since ${since.toFixed(2)}, and a call for one of its waiters is held`);
+      if (since === undefined) seen.free.set(name, time.nowMs);
+      else if (time.nowMs - since > OFFER_MS && events.some(({ type }) => type === 'tick')) {
+        this.#fault(
+          'FREE',
+          at,
+          `${name} is free for ${(time.nowMs - since).toFixed(2)} ms, and a call for one of its waiters is held`,
+        );
       }
     }
   }

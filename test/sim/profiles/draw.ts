@@ -11,6 +11,7 @@ import { endings } from './endings.js';
 import { forming } from './forming.js';
 import { members } from './members.js';
 import { snapshots } from './snapshots.js';
+import { takeover } from './takeover.js';
 import { transfer } from './transfer.js';
 
 /** In 16 seeds; the rest are runs about everything. */
@@ -26,12 +27,15 @@ const PROFILES = [
 
 /** In 1 000 seeds: in how many the members change. Drawn apart from the profiles above. */
 const MEMBERS = 90;
+/** Likewise: in how many leases are long. */
+const TAKEOVER = 4;
 
 /** The parameters of `seed`: those drawn, or what the profile of the seed makes of them. */
 export function parametersOf(seed: number): Parameters {
   const drawn = drawParameters(seed);
   const own = stream(seed, 'members');
   if (chance(own, MEMBERS)) return members(own, drawn);
+  if (chance(stream(seed, 'takeover'), TAKEOVER)) return takeover(drawn);
   const random = stream(seed, 'profile');
   switch (weighted(random, PROFILES)) {
     case 'everything':

@@ -14,7 +14,9 @@ const NODES = [
   [2, 2],
   [3, 6],
   [4, 1],
-  [5, 1],
+  [5, 0.6],
+  [6, 0.2],
+  [7, 0.2],
 ] as const;
 
 /** The most machines that there are. */
@@ -43,7 +45,8 @@ export function members(random: Random, drawn: Parameters): Parameters {
   const { replica, clients, network } = drawn;
   const { electionMaxMs } = replica;
   const nodes = weighted(random, NODES);
-  const spares = nextInt(random, nodes === 1 ? 2 : 1, Math.min(4, MOST_MACHINES - nodes));
+  const room = Math.min(4, MOST_MACHINES - nodes);
+  const spares = nextInt(random, nodes === 1 ? 2 : Math.min(1, room), room);
   const machines = Array.from({ length: nodes + spares });
   const short = chance(random, 600);
   return {
@@ -74,11 +77,17 @@ export function members(random: Random, drawn: Parameters): Parameters {
     startsMs: 20,
     firstStartsLast: true,
     durationMs: between(random, 8, 20) * electionMaxMs,
-    // A change has many steps.
-    safetyEvents: 2 * drawn.safetyEvents,
+    // A change has many steps, each with messages to everybody.
+    safetyEvents: (nodes > 5 ? 4 : 2) * drawn.safetyEvents,
     toTheLastLease: false,
     faultEveryMs: between(random, 0.5, 3) * electionMaxMs,
     faultMs: [0.1 * electionMaxMs, 3 * electionMaxMs],
     faultWeights: FAULTS,
+    onceFaults: [
+      ['leave to a newcomer', 500, 0.05],
+      ['stall within a removal', 500, 0.05],
+    ],
+    // A deaf leader might begin a change that needs its own vote.
+    deaf: 'nobody',
   };
 }

@@ -45,5 +45,6 @@ export function transfer(random: Random, drawn: Parameters): Parameters {
     faultEveryMs: between(random, 0.5, 1.5) * electionMaxMs,
     faultMs: [0.3 * electionMaxMs, 3 * electionMaxMs],
     faultWeights: FAULTS,
+    onceFaults: [...drawn.onceFaults, ['stall before a switch', 500, 0]],
   };
 }

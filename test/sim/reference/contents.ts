@@ -13,6 +13,7 @@ import type {
   ListCall,
   NotGrantedReason,
 } from '../../../src/base/api.js';
+import { sameMetadata } from './lease-compare.js';
 import type { LeaseModel } from './lease-model.js';
 import type { Live } from './lease-state.js';
 import { isSame } from './limits.js';
@@ -166,6 +167,6 @@ function sameView(live: Live | undefined, view: LeaseView | undefined): boolean 
     live.holder === view.holder &&
     live.ttlMs === view.ttlMs &&
     live.grantedAtUnixMs === view.grantedAtUnixMs &&
-    live.metadata.length === view.metadata.length
+    sameMetadata(live.metadata, view.metadata)
   );
 }

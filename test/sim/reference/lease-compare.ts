@@ -186,8 +186,13 @@ function sameAsked(own: Waiter | Live, other: Waiter | Lease): boolean {
     own.coolDownMs === other.coolDownMs &&
     own.owner === other.owner &&
     own.principal === other.principal &&
-    own.metadata.length === other.metadata.length
+    sameMetadata(own.metadata, other.metadata)
   );
+}
+
+/** The same pairs in the same order. */
+export function sameMetadata(own: Lease['metadata'], other: Lease['metadata']): boolean {
+  return own.length === other.length && own.every((pair, at) => pair[0] === other[at]?.[0] && pair[1] === other[at][1]);
 }
 
 function sameLease(own: Live | undefined, lease: Lease | undefined): boolean {

@@ -1,5 +1,6 @@
 /** What the relation knows of one leadership, from the apply of its no-op: its clock, who waits, what is closed. */
 import type { Command } from '../../../src/lease/commands.js';
+import { isPlanted } from '../old-expiry.js';
 import type { Calls, OpenCall } from './calls.js';
 import { subjectOf } from './calls.js';
 import { CoolDowns } from './cool-downs.js';
@@ -64,6 +65,7 @@ export class Reign {
 
   /** An entry that this leader appended by itself at `index`: a call asked for it, or its clock did. */
   proposed(command: Command, index: number, leases: LeaseModel, moment: Moment, holdMs: number): void {
+    if (isPlanted(command)) return;
     const subject = subjectOf(command);
     const { step, nowMs } = moment;
     this.waits.proposed(command, index, leases, moment, this.#fail);

@@ -77,12 +77,15 @@ export class Waits {
   /** Names that are free though a call for a waiter of theirs is held: the step and the time since when. */
   readonly #free = new Map<string, { readonly step: number; readonly at: number }>();
   #quietAt = -Infinity;
+  /** A leader gets to know the waiters that it found by and by, one at each tick at least. */
+  #ticksToAll: number;
 
   /** Everybody who waits is attached for the grace. */
   constructor(term: number, leases: LeaseModel, nowMs: number, graceMs: number, step: number) {
     this.#term = term;
     this.#readyAt = nowMs;
     this.#graceMs = graceMs;
+    this.#ticksToAll = leases.waiting.length;
     for (const waiter of leases.waiting) this.#join(waiter, nowMs, step, false);
   }
 
@@ -265,7 +268,8 @@ export class Waits {
       this.#quietAt = nowMs;
       this.#free.clear();
     }
-    for (const place of this.#places.values()) this.#checkOverdue(place, moment, fail);
+    if (moment.ticked && this.#ticksToAll > 0) this.#ticksToAll--;
+    if (this.#ticksToAll === 0) for (const place of this.#places.values()) this.#checkOverdue(place, moment, fail);
     this.#checkFree(leases, moment, fail);
     if (this.leavings.size > 200) {
       for (const [requestId, { index }] of this.leavings) {

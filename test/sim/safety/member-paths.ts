@@ -54,6 +54,8 @@ export class MemberPaths implements Observer {
     }
     if (outgoing.length === 0) return;
     this.#count('joint configuration begun');
+    this.#count(`change with ${voters.length} voters`);
+    this.#count(`change with ${outgoing.length} voters`);
     if (!isNamed(voters, member)) this.#count('leader about to leave');
     if (raft.log.anchor.index > before.index) this.#count('joint configuration behind a compacted one');
     const replaced = outgoing.some(

@@ -16,6 +16,8 @@ import type { NodeView } from '../../scenario/invariants.js';
 import { viewOf } from '../../scenario/node-view.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 import { keyOf } from '../reference/members.js';
+import { forgottenCall } from './forgotten.js';
+import { MembersJudge } from './members.js';
 import { Shadow } from './shadow.js';
 
 /** Facts of the log, told when the first member applies an entry. */
@@ -29,14 +31,14 @@ export interface Facts {
 }
 
 /** What of a core is compared with what was last seen of it. */
-type Look = readonly (string | number)[];
+type Look = readonly [term: number, ...more: (string | number)[]];
 
 /** Messages by which a leader learns of its followers. */
 const CHANGES: ReadonlySet<string> = new Set(['appendReply']);
 /** Messages that say something of the sender's disk. */
 const SPEAKS: ReadonlySet<string> = new Set(['vote', 'voteReply', 'appendReply']);
 
-/** How many entries may lie between two comparisons of whole states at most. */
+/** Whole states are compared after each step that has applied up to a multiple of this. */
 const HASH_EVERY = 5;
 
 /** See the head of the file. One for each incarnation. */
@@ -44,6 +46,7 @@ export class Safety implements Observer {
   readonly #report: Report;
   readonly #facts: Facts;
   readonly #invariants = new Invariants();
+  readonly #members: MembersJudge;
   readonly #shadows = new Map<string, Shadow>();
   #disks: readonly Shadow[] = [];
   /** What was last looked at of each process. */
@@ -56,6 +59,7 @@ export class Safety implements Observer {
   constructor(report: Report, facts: Facts) {
     this.#report = report;
     this.#facts = facts;
+    this.#members = new MembersJudge(report);
   }
 
   started(process: Process, loaded: Loaded, context: Readonly<Context>): void {
@@ -89,13 +93,26 @@ export class Safety implements Observer {
     this.#observeApplied(step, before);
     let view: NodeView | undefined;
     const see = (): NodeView => (view ??= viewOf(context.raft, { member, run, applied: context.applied }));
+    const termBefore = this.#looked.get(run)?.[0] ?? 0;
     if (this.#hasChanged(step)) this.#invariants.observe([see()], this.#disks);
     for (const effect of effects) {
       if (effect.type === 'send' && SPEAKS.has(effect.message.type)) {
         this.#invariants.sent(effect.message, shadow, see());
+        if (effect.message.term < termBefore) {
+          this.#report({
+            code: 'MONO',
+            text: `${member.node} speaks in term ${effect.message.term} after ${termBefore}`,
+          });
+        }
       } else if (effect.type === 'persist') shadow.submitted(effect.write);
-      else if (effect.type === 'cut') shadow.cutSubmitted(effect.cut.meta.index, effect.cut.keepFrom);
+      else if (effect.type === 'cut') {
+        shadow.cutSubmitted(effect.cut.meta.index, effect.cut.keepFrom);
+        this.#invariants.saved(member, effect.cut.meta);
+      }
     }
+    this.#members.stepped(step, this.#shadows);
+    const forgotten = forgottenCall(context);
+    if (forgotten !== undefined) this.#report({ code: 'BOUND', text: `${member.node}: ${forgotten}` });
     const fault = this.#invariants.faults[0];
     if (fault !== undefined) {
       const [code = 'NOCRASH', ...text] = fault.split(': ');
@@ -121,11 +138,6 @@ export class Safety implements Observer {
   /** Whether something was promised from this member's disk. */
   knows(member: Member): boolean {
     return this.#shadows.has(keyOf(member));
-  }
-
-  /** The hash of the state at this index, as far as a member was seen at it. */
-  hashAt(index: number): string | undefined {
-    return this.#hashes.get(index);
   }
 
   /** Compares a whole state with those that others had at the same index. */
@@ -167,14 +179,15 @@ export class Safety implements Observer {
       this.#invariants.applied(member, run, entry);
       if (entry.index <= this.#seen) continue;
       this.#seen = entry.index;
+      this.#members.committed(entry);
       const command = entry.kind === 'command' ? context.codec.decode(entry.payload) : undefined;
       const revision = revisionAt(genesis.history, entry.index);
       this.#facts.entry(entry, command, revision);
-      if (command?.type !== 'expire' || command.term !== entry.term) continue;
+      if (command?.type !== 'expire') continue;
       for (const { domain, token } of command.leases) {
         // Another entry may have ended it before: the state says why it is over.
         if (leaseOf(context.lease, domain)?.token === token) {
-          this.#facts.outlived();
+          if (command.term === entry.term) this.#facts.outlived();
           continue;
         }
         if (finishedLease(context.lease, { domain, token })?.finishedAt === revision)
