@@ -2,7 +2,6 @@
 import { sameMember } from '../../src/raft/member.js';
 import type { Configuration } from '../../src/raft/types.js';
 import { membershipOf } from '../../src/raft/view.js';
-import type { SimMember } from './member.js';
 import { maySpare, names } from './membership.js';
 import type { Step } from './observation.js';
 import type { World } from './world.js';

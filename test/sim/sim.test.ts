@@ -26,7 +26,8 @@ describe('the simulated cluster', () => {
     TIMEOUT_MS,
   );
 
-  it.each([1, 2, 3, 4, 5, 6])(
+  // In the last two a judge once demanded more than is promised.
+  it.each([1, 2, 3, 4, 6460, 8746])(
     'does the same again in seed %i',
     async (seed) => {
       const text = await simulate('--seed', String(seed));

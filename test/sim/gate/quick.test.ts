@@ -12,5 +12,6 @@ it('the quick switches are caught', async () => {
   );
   const text = lines.join('\n');
   expect(code, text).toBe(0);
+  expect(text).not.toContain('relation');
   expect(text).toMatch(/(\d+) of \1 switches caught/);
 }, 240_000);

@@ -63,7 +63,8 @@ export class Patience implements Observer {
     const { leadership, lease } = context;
     if (leadership?.ready === undefined) return;
     const known = this.#seen.get(process.run);
-    const seen: Seen = known?.leadership === leadership ? known : { leadership, waits: new Map(), closed: new Map(), handoverAt: 0 };
+    const seen: Seen =
+      known?.leadership === leadership ? known : { leadership, waits: new Map(), closed: new Map(), handoverAt: 0 };
     if (seen !== known) this.#seen.set(process.run, seen);
     const { role } = context.raft;
     if (role.type === 'leader' && role.handover !== undefined) seen.handoverAt = time.nowMs;

@@ -278,7 +278,7 @@ export class Takeover implements Observer {
   }
 }
 
-function sameTokens(left: ReadonlyMap<Domain, Lease>, right: ReadonlyMap<Domain, Lease>): boolean {
+function sameTokens(left: Context['lease']['leases'], right: ReadonlyMap<Domain, Lease>): boolean {
   for (const { domain, token } of left.values()) if (right.get(domain)?.token !== token) return false;
   return left.size === right.size;
 }

@@ -80,7 +80,8 @@ async function runMany(module: string, options: SimOptions, say: (line: string) 
     const short = shortcomings(totals, LISTED);
     for (const line of short) say(`Not enough: ${line}`);
     const failures = totals.failures.sort((left, right) => left.seed - right.seed);
-    for (const { seed, failure } of failures.slice(1)) say(`seed ${seed} failed too: ${failure?.code ?? ''} ${failure?.text.split('\n', 1).join('') ?? ''}`);
+    for (const { seed, failure } of failures.slice(1))
+      say(`seed ${seed} failed too: ${failure?.code ?? ''} ${failure?.text.split('\n', 1).join('') ?? ''}`);
     const [first] = failures;
     if (first !== undefined) {
       const [worker] = workers;
