@@ -8,7 +8,10 @@ import { BenchCluster, quantile } from './cluster.js';
 /** Clients that acquire, release and pause, so that the machine is not full before the member comes. */
 const CLIENTS = 4;
 const PAUSE_MS = 10;
+/** Before each member: the machine's speed drifts, so both sides of the ratio are taken in turn. */
 const BEFORE_MS = 10_000;
+/** Load that is not counted, after filling and after a removal: what they leave behind would flatter the ratio. */
+const SETTLE_MS = 5_000;
 
 /** @typedef {import('../../dist/client/channel.js').Channel} Channel */
 
@@ -22,12 +25,15 @@ export async function benchCatchUp(count = 200_000, runs = 5) {
   try {
     await fill(channel, 'catchup', 0, count);
     await cluster.untilEqual();
-    const before = await acquireDuring(channel, () => sleep(BEFORE_MS));
+    /** @type {number[]} */
+    const before = [];
     /** @type {number[]} */
     const during = [];
     /** @type {number[]} */
     const took = [];
     for (let run = 0; run < runs; run++) {
+      await acquireDuring(channel, () => sleep(SETTLE_MS));
+      before.push(...(await acquireDuring(channel, () => sleep(BEFORE_MS))));
       const node = await cluster.newcomer(`n${4 + run}`);
       const { name, peerAddress } = node;
       try {
@@ -65,7 +71,7 @@ export async function benchCatchUp(count = 200_000, runs = 5) {
  */
 function rowOf(when, times) {
   const [p50, p99] = [0.5, 0.99].map((share) => quantile(times, share).toFixed(1));
-  return { when, acquires: times.length, 'p50 ms': p50, 'p99 ms': p99 };
+  return { when, acquires: times.length, 'p50 ms': p50, 'p99 ms': p99, 'worst ms': Math.max(...times).toFixed(0) };
 }
 
 /**

@@ -6,7 +6,7 @@ import { SNAPSHOT_CHUNK_BYTES } from '../base/limits.js';
 import type { StateRecord } from '../lease/types.js';
 
 /** Leases, waiters and finished requests a second. What a chunk costs goes by their number, hardly by their bytes. */
-export const PACED_ITEMS_PER_SECOND = 16_000;
+export const PACED_ITEMS_PER_SECOND = 8_000;
 /** Bytes of a chunk while the transfer keeps its pace: about a millisecond of work. */
 export const PACED_CHUNK_BYTES = 16 * 1024;
 
