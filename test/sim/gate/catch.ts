@@ -18,8 +18,8 @@ export function patchedFunctions(each: Switch): ReadonlySet<string> {
 
 /**
  * What caught the switch, for the table; undefined when `result` is no catch. A check always is, the reference
- * relation only where it was asked for. An assertion of the product is one only in another function than the changed one: what a patch breaks beside itself
- * would not be there in a real mistake.
+ * relation only where it was asked for. An assertion of the product is one only in another function than the changed one:
+ * what a patch breaks beside itself would not be there in a real mistake.
  */
 export function catchOf(
   result: RunResult,
