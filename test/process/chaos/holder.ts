@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Client, Lease } from '../../../src/client/index.js';
 import { nextInt } from '../../../src/base/random.js';
 import type { Random } from '../../../src/base/random.js';
+import { askResource } from './ask-resource.js';
 import { now } from './clock.js';
 import { codeOf } from './codes.js';
 import type { ClientEvent } from './events.js';
@@ -18,6 +19,9 @@ const KINDS = [
   { kind: 'pooled', domains: 1, share: 5, slots: POOL_SLOTS, coolDownMs: 0 },
   { kind: 'cooled', domains: 2, share: 3, slots: 1, coolDownMs: 2_000 },
 ] as const;
+
+/** How long the resource may take to answer, in milliseconds. */
+const RESOURCE_MS = 20_000;
 
 /** What a holder needs. */
 export interface HolderPorts {
@@ -140,13 +144,7 @@ class Tenure {
     const { domain, token, cluster, incarnation } = this.#lease;
     const body = JSON.stringify({ domain, token: token.toString(), cluster, incarnation });
     const from = now();
-    let status: 'applied' | 'stale' | 'rejected' | 'failed' = 'failed';
-    try {
-      const response = await fetch(`${this.#ports.resource}/${path}`, { method: 'POST', body });
-      if (response.ok) ({ status } = (await response.json()) as { status: typeof status });
-    } catch {
-      // The resource is being restarted: whether it wrote is unknown.
-    }
+    const status = await askResource(`${this.#ports.resource}/${path}`, body, RESOURCE_MS);
     this.#ports.notebook.note({ type: 'wrote', from, at: now(), ...this.#facts, status });
   }
 }
