@@ -115,7 +115,7 @@ describe('disks that are not what they should be', () => {
     expect(three.log).toMatch(/CURRENT: is missing/);
   });
 
-  it('a second process on a copy of a directory is refused by the others, which say so and go on', async () => {
+  it('a second process on a copy of a directory raises an alarm, and the first goes on serving', async () => {
     await using cluster = await ProcessCluster.started();
     const [one, ...others] = cluster.nodes;
     if (one === undefined) throw new Error('nodes expected');

@@ -1,4 +1,5 @@
 /** A running core as the invariants look at it, the same in both worlds. */
+import { termAt } from '../../src/raft/log.js';
 import { entriesBetween } from '../../src/raft/raft.js';
 import type { Raft } from '../../src/raft/raft.js';
 import * as view from '../../src/raft/view.js';
@@ -64,9 +65,7 @@ class CoreView implements NodeView {
   }
 
   termAt(index: number): number | undefined {
-    const { anchor, entries } = this.#raft.log;
-    if (index <= anchor.index) return index === anchor.index ? anchor.term : undefined;
-    return entries[index - anchor.index - 1]?.term;
+    return termAt(this.#raft.log, index);
   }
 
   entries(from: number, to: number): readonly Entry[] {

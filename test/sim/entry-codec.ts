@@ -2,6 +2,7 @@
 import type { Command } from '../../src/lease/commands.js';
 import type { EntryCodec } from '../../src/replica/ports.js';
 import { entryCodec } from '../../src/wire/command.js';
+import { deepFreeze } from '../scenario/freeze.js';
 
 /** Remembers only what was decoded: the command that a leader encoded is still held against what its bytes say. */
 export function createEntryCodec(): EntryCodec {
@@ -10,7 +11,7 @@ export function createEntryCodec(): EntryCodec {
     ...entryCodec,
     decode: (bytes) => {
       let command = commands.get(bytes);
-      if (command === undefined) commands.set(bytes, (command = entryCodec.decode(bytes)));
+      if (command === undefined) commands.set(bytes, (command = deepFreeze(entryCodec.decode(bytes))));
       return command;
     },
   };

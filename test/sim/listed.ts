@@ -97,6 +97,7 @@ export const LISTED: readonly string[] = [
   'proposal lost its leader',
   'stall noticed',
   'leader deaf after healing',
+  'leader replaced after healing',
   'follower deaf after healing',
   'greater term with the shorter log',
   'disk stalled before a switch',

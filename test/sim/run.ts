@@ -98,11 +98,8 @@ class Run {
     // A worker's release is repeated for as long as the lease can live.
     await this.#demand('every client has ended', bound + 30_000, () => world.clients.idle);
     // A node that has not looked at its disk since it was low sends the client away for a while.
-    await this.#demand(
-      'a fresh client acquires, renews and releases',
-      bound + ERRORS.DISK_FULL.retryDelayMs,
-      () => probe.done,
-    );
+    const awayMs = world.coverage.counts.has('disk low') ? ERRORS.DISK_FULL.retryDelayMs : 0;
+    await this.#demand('a fresh client acquires, renews and releases', bound + awayMs, () => probe.done);
     await this.#demand('every call has ended', bound + 2_000, () => this.#idle());
     if (world.parameters.toTheLastLease)
       await this.#demand('every lease, wait and cool-down has ended', lastMs, () => this.#empty());
@@ -190,6 +187,7 @@ class Run {
       limitMs,
       () => (world.leader() !== undefined && old.replica?.context.leadership === undefined) || isBack(),
     );
+    if (!isBack()) coverage.count('leader replaced after healing');
     network.heal();
     old.start();
   }

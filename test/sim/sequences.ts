@@ -1,6 +1,7 @@
 /** Faults of several steps, each of which waits for the moment at which it does the most harm. */
 import type { NodeId } from '../../src/base/ids.js';
 import type { Random } from '../../src/base/random.js';
+import { lastIndexOf } from '../../src/raft/log.js';
 import { between, pick } from './chance.js';
 import { leaveToNewcomer, stallWithinRemoval } from './changes.js';
 import type { SequenceFaultKind } from './fault-kinds.js';
@@ -244,7 +245,7 @@ function splitTermAndLog(world: World, target: SimMember): void {
   if (leader === undefined || leader === target || !maySpare(members, leader)) return;
   let end = 0;
   const campaigns = ({ process, context: { raft } }: Step): boolean => {
-    end = raft.log.anchor.index + raft.log.entries.length;
+    end = lastIndexOf(raft.log);
     return process === target.process && raft.role.type === 'candidate';
   };
   moments.when(patienceOf(world), campaigns, () => {

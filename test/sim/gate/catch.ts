@@ -40,7 +40,8 @@ export function thrownIn(stack: string): string | undefined {
     if (name === undefined || place === undefined || /\/base\/assert\.[jt]s/.test(place)) continue;
     // The bundler numbers names that two files share; methods are shown behind their class.
     const bare = name.slice(name.lastIndexOf('.') + 1).replace(/\$\d+$/, '');
-    if (bare !== 'assert') return bare;
+    // A callback, and the built-in function that calls it, count as the function around them.
+    if (bare !== 'assert' && bare !== '<anonymous>' && place !== '<anonymous>') return bare;
   }
   return undefined;
 }

@@ -51,6 +51,8 @@ describe('a catch', () => {
     expect(thrownIn(STACK)).toBe('cutEntries');
     expect(thrownIn(STACK.replace('at assert', 'at new AssertionFailed'))).toBe('cutEntries');
     expect(thrownIn('    at Renewer.#answered (/fencepost/src/client/renewer.ts:1:1)')).toBe('#answered');
+    expect(thrownIn(STACK.replace('cutEntries$1', 'Array.<anonymous>'))).toBe('cutLog');
+    expect(thrownIn(STACK.replace(/cutEntries.*/, 'Array.map (<anonymous>)'))).toBe('cutLog');
     expect(thrownIn('no stack')).toBeUndefined();
   });
 

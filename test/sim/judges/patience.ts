@@ -5,6 +5,7 @@
  */
 import type { RequestId } from '../../../src/base/ids.js';
 import type { CoolDown, Waiter } from '../../../src/lease/types.js';
+import { entryAt, lastIndexOf } from '../../../src/raft/log.js';
 import type { Leadership } from '../../../src/replica/state.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 import { isIdle } from '../safety/forgotten.js';
@@ -84,7 +85,7 @@ function followWaits(step: Step, { leadership, waits }: Seen, found: boolean, fa
   const { time, events, context } = step;
   const { nowMs } = time;
   const { lease, raft } = context;
-  const now = { at: nowMs, end: raft.log.anchor.index + raft.log.entries.length };
+  const now = { at: nowMs, end: lastIndexOf(raft.log) };
   for (const queue of lease.queues.values()) {
     for (const waiter of queue) {
       if (waits.has(waiter.requestId)) continue;
@@ -131,7 +132,7 @@ function judgeLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
   const index = (lease.leases.get(now)?.token ?? 0) - genesis.history.base + genesis.history.start;
   if (!wait.found && index > (wait.called?.end ?? 0))
     fail('FAIR', `${now} is handed to ${requestId}, whose last call had ended`);
-  const entry = raft.log.entries[index - raft.log.anchor.index - 1];
+  const entry = entryAt(raft.log, index);
   // Its own call gets a domain that is free.
   if (entry === undefined || codec.decode(entry.payload).type === 'acquire') return;
   for (const { waiter, called, from } of others) {

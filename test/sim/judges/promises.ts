@@ -1,14 +1,14 @@
 /**
  * What a leader's answer promises must hold whatever comes next, and not only in this run, where the leader mostly stays
- * (contracts 3 and 4). CQ: a majority was asked after the call came, and has answered: nobody else led before it.
+ * (contracts 3 and 4). CQ: the leader has asked a majority after the call came, and heard it in that term since.
  * EARLY: whoever took over at this moment, with any part of the leader's log, would leave the holder its safe time.
- * ONCE: no copy of a call is served that was meant for an earlier leadership, for its node passes it to the next one too.
+ * ONCE: no copy of a call is answered that was meant for an earlier leadership, for its node passes it to the next one too.
  * HOLD: nothing is granted while holders of the history before may be within theirs.
  */
 import type { Answer, Call, LeaseRef } from '../../../src/base/api.js';
 import { CLOCK_DRIFT } from '../../../src/base/limits.js';
 import type { Lease } from '../../../src/lease/types.js';
-import type { Configuration, Member } from '../../../src/raft/types.js';
+import type { Configuration, Member, Message } from '../../../src/raft/types.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { CallResult } from '../../../src/replica/types.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
@@ -33,15 +33,15 @@ interface Seen {
   /** Every one that it went by, the newest last. */
   readonly configurations: Configuration[];
   term: number;
+  /** By directory: when it last spoke to a member as leader, and the last such step that it can have had an answer to. */
+  readonly asked: Map<string, { readonly term: number; readonly step: number }>;
+  readonly answered: Map<string, number>;
 }
 
 /** See the head of the file. */
 export class Promises implements Observer {
   readonly #report: Report;
   readonly #seen = new Map<number, Seen>();
-  /** By directory: the last step in which a leader spoke to it, and the last such step that it can have answered. */
-  readonly #asked = new Map<string, number>();
-  readonly #answered = new Map<string, number>();
   /** By incarnation: the time of its first step. */
   readonly #begun = new Map<string, number>();
   #step = 0;
@@ -51,7 +51,7 @@ export class Promises implements Observer {
   }
 
   started({ run }: Process): void {
-    this.#seen.set(run, { calls: new Map(), configurations: [], term: 0 });
+    this.#seen.set(run, { calls: new Map(), configurations: [], term: 0, asked: new Map(), answered: new Map() });
   }
 
   ended({ run }: Process): void {
@@ -72,6 +72,7 @@ export class Promises implements Observer {
         const came = { call: event.call, at, step: this.#step, configurations: configurations.length, late };
         calls.set(`${event.type === 'call' ? '' : event.from} ${event.id}`, came);
       } else if (event.type === 'forwardResult' && event.result.type === 'answer') calls.delete(` ${event.id}`);
+      else if (event.type === 'message') noteReply(seen, event.message);
     }
     seen.term = context.raft.hard.term;
     const newest = context.raft.configurations.at(-1)?.configuration;
@@ -80,11 +81,8 @@ export class Promises implements Observer {
       if (effect.type === 'answer') this.#judge(step, seen, ` ${effect.id}`, effect.result);
       else if (effect.type === 'forwardResult') this.#judge(step, seen, `${effect.to} ${effect.id}`, effect.result);
       else if (effect.type === 'send') {
-        const { type, from, to } = effect.message;
-        if (type === 'append' || type === 'heartbeat') this.#asked.set(to.directory, this.#step);
-        else if (type === 'appendReply' || type === 'heartbeatReply') {
-          this.#answered.set(from.directory, this.#asked.get(from.directory) ?? 0);
-        }
+        const { type, to, term } = effect.message;
+        if (type === 'append' || type === 'heartbeat') seen.asked.set(to.directory, { term, step: this.#step });
       }
     }
   }
@@ -118,15 +116,21 @@ export class Promises implements Observer {
   }
 
   /** By any configuration that the leader went by since the call came. */
-  #isConfirmed(leader: Member, { configurations }: Seen, came: Came): boolean {
+  #isConfirmed(leader: Member, { configurations, answered }: Seen, came: Came): boolean {
     const heard = ({ directory }: Member): boolean =>
-      directory === leader.directory || (this.#answered.get(directory) ?? 0) >= came.step;
+      directory === leader.directory || (answered.get(directory) ?? 0) >= came.step;
     const isMajority = (half: readonly Member[]): boolean =>
       half.length === 0 || 2 * half.filter(heard).length > half.length;
     return configurations
       .slice(Math.max(0, came.configurations - 1))
       .some(({ voters, outgoing }) => isMajority(voters) && isMajority(outgoing));
   }
+}
+
+function noteReply({ asked, answered }: Seen, { type, from, term }: Message): void {
+  if (type !== 'appendReply' && type !== 'heartbeatReply') return;
+  const question = asked.get(from.directory);
+  if (question?.term === term) answered.set(from.directory, question.step);
 }
 
 /** The leases of which the answer tells its caller that it holds them. */

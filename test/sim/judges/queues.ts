@@ -15,6 +15,9 @@ import type { Observer, Process, Report, Step } from '../observation.js';
 
 /** A domain that could not be offered is offered again at the first tick after so many milliseconds of the leader's clock. */
 const OFFER_MS = 20;
+/** While a new leader is still getting to know who waits, after so many on top of some ticks. */
+const FOUND_MS = 400;
+const FOUND_TICKS = 5;
 
 /** An acquire at a process. */
 interface Held {
@@ -124,12 +127,8 @@ export class Queues implements Observer {
     if (lease.queues.size === 0 && seen.free.size === 0) return;
     const { role, log, commit } = raft;
     const loaded = log.anchor.index + log.entries.length > commit && leadership?.waits.unoffered.size !== 0;
-    const busy =
-      role.type !== 'leader' ||
-      role.handover !== undefined ||
-      lease.holding ||
-      loaded ||
-      leadership?.waits.found !== undefined;
+    const busy = role.type !== 'leader' || role.handover !== undefined || lease.holding || loaded;
+    const limitMs = leadership?.waits.found === undefined ? OFFER_MS : FOUND_MS + FOUND_TICKS * context.options.tickMs;
     const names = new Set<Domain>();
     for (const { requestId, domain } of busy ? [] : waitersOf(lease)) {
       if (!isFree(lease, domain) || isEnding(leadership, requestId)) continue;
@@ -142,7 +141,7 @@ export class Queues implements Observer {
     for (const name of names) {
       const since = seen.free.get(name);
       if (since === undefined) seen.free.set(name, time.nowMs);
-      else if (time.nowMs - since > OFFER_MS && events.some(({ type }) => type === 'tick')) {
+      else if (time.nowMs - since > limitMs && events.some(({ type }) => type === 'tick')) {
         this.#fault(
           'FREE',
           at,

@@ -1,6 +1,7 @@
 /**
- * LINEAR, for what the search by domain leaves out (queues, slots, cool-downs, lists, limits): the committed log is the order,
+ * REPLAY, for what LINEAR's search by domain leaves out (queues, slots, cool-downs, lists, limits): the committed log is the order,
  * and every answer that reached a client says what a single lease table says at that revision. No member's state is looked at.
+ * The table is that of the reference relation, so an answer that deviates in a harmless way is rejected too.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from '../../../src/lease/commands.js';
@@ -46,7 +47,7 @@ export class Replay {
     );
     for (const { client, call, answer, revision } of told.sort((left, right) => left.revision - right.revision)) {
       const fail = (text: string): void => {
-        report({ code: 'LINEAR', text: `the answer to ${client} at ${revision} ${text}` });
+        report({ code: 'REPLAY', text: `the answer to ${client} at ${revision} ${text}` });
       };
       while (table.revision < revision) {
         const next = this.#log.get(table.index + 1);

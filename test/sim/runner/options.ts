@@ -82,7 +82,7 @@ export function gateOptions(args: readonly string[]): GateOptions {
         only: { type: 'string' },
         'max-seeds': { type: 'string', default: '5000' },
         'clean-seeds': { type: 'string', default: '300' },
-        // The relation would notice nearly any change, harmful or not: a switch has to break a property.
+        // The relation would notice nearly any change, harmful or not: a check or an assertion has to.
         judges: { type: 'string', default: 'checks' },
         jobs: { type: 'string' },
       },

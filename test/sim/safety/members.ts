@@ -9,7 +9,7 @@ export class MembersJudge {
   readonly #report: Report;
   /** The learners of the newest committed configuration, each with the index that added it. */
   #added = new Map<string, number>();
-  /** Processes that were told, and have heard of no leader since. */
+  /** Processes that were told, and have heard of no leader since; within a step of several events they may have. */
   readonly #told = new Set<number>();
 
   constructor(report: Report) {
