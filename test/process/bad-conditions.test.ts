@@ -125,11 +125,19 @@ describe('disks that are not what they should be', () => {
     await cp(one.dataDir, clone.dataDir, { recursive: true });
     cluster.start(one);
     await cluster.untilAllServe();
+    // To a member, the first process is the one that it admitted first.
+    await until('both others have admitted the first', () =>
+      others.every(({ name }) => new RegExp(`"peer":"${name}".*connected to a peer`).test(one.log)),
+    );
     await cluster.configure(clone);
     cluster.start(clone);
     try {
       const alarm = 'two processes run with the data directory';
       await until('a member raises the alarm', () => others.some(({ log }) => log.includes(alarm)));
+      // Who is refused is told why. The first loses its place only if it stalls for half a second, and is told that too.
+      const stalled = (): boolean => one.log.includes('silent, and replaced by a newer process');
+      await until('the copy is refused', () => clone.log.includes(alarm) || stalled());
+      expect(one.log.includes(alarm) && !stalled(), one.log).toBe(false);
       const { answer } = await cluster.answered(one, acquireOf('beside-a-clone'));
       expect(answer.outcome.type).toBe('granted');
     } finally {

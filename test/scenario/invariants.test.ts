@@ -110,6 +110,34 @@ describe('invariants', () => {
     expect(codes({ views, disks: [...disks, disk('C', '[1 2]')] })).toEqual(['LC']);
   });
 
+  it('LC: a log is no rival if it ends with the same term, or has the entry in its state', () => {
+    const views = [view('A', '[1 1:x 3]', { ...leader, commit: 2 })];
+    const beside = (rival: DiskView) => codes({ views, disks: [disk('A', '[1 1:x]'), disk('B', '[1 1:x]'), rival] });
+    const compacted = { ...disk('C', '[1 1:x 2]'), termAt: (index: number) => (index === 3 ? 2 : undefined) };
+    expect(beside(disk('C', '[1]', 2))).toEqual([]);
+    expect(beside({ ...compacted, cut: 2 })).toEqual([]);
+    expect(beside({ ...disk('C', '[1 2 2]'), cut: 1 })).toEqual(['LC']);
+  });
+
+  it.each([
+    ['{A,B} learners {C}', 2, []],
+    ['{A,B}', 2, ['SMS']],
+    ['{A,B} learners {C2}', 2, ['SMS']],
+    ['{A,B} learners {C}', 1, ['SMS']],
+    // The first configuration is in no entry.
+    ['{A,B,C}', 0, []],
+  ])('SMS: a snapshot with %s as of entry %i', (text, configurationIndex, expected) => {
+    const log = '[1 1:{A,B}]';
+    const committed = parseConfiguration('{A,B} learners {C}');
+    const entries = parseLog(log, 0).map((entry) =>
+      entry.index === 2 ? { ...entry, configuration: committed } : entry,
+    );
+    const invariants = new Invariants();
+    invariants.observe([view('A', log, { commit: 2, entries: () => entries })], [disk('A', log), disk('B', log)]);
+    invariants.saved(member('A'), { index: 2, term: 1, configuration: parseConfiguration(text), configurationIndex });
+    expect(invariants.faults.map((fault) => fault.split(':')[0])).toEqual(expected);
+  });
+
   it('SMS: another entry committed or applied at one index, one skipped', () => {
     const disks = ['A', 'B', 'C'].map((name) => disk(name, '[1 1:x]'));
     const first = { views: [view('A', '[1 1:x]', { commit: 2 })], disks };
@@ -135,6 +163,15 @@ describe('invariants', () => {
     );
     const counting = view('A', '[1]', { ...leader, matches: [{ member: member('B'), match: 1 }] });
     expect(codes({ views: [counting], disks: some })).toEqual(['CQ']);
+  });
+
+  it('CQ: a configuration committed without its own majorities, whichever is in force behind it', () => {
+    const log = '[1 1:{A,D}->{A,E} 1]';
+    const on = (...names: string[]) =>
+      codes({ views: [view('A', log, { commit: 3 })], disks: names.map((name) => disk(name, log)) });
+    expect(on('A', 'B', 'D', 'E')).toEqual([]);
+    expect(on('A', 'B', 'D')).toEqual(['CQ']);
+    expect(on('A', 'B', 'E')).toEqual(['CQ']);
   });
 
   it('MONO: term, commit, applied or a match goes back', () => {

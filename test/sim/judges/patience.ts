@@ -38,6 +38,10 @@ interface Seen {
   readonly closed: Map<CoolDown, number>;
   /** When it was handing over last. */
   handoverAt: number;
+  /** Steps with a tick, after the one in which it began to serve. */
+  ticks: number;
+  /** How many of them it may need to look at all that it found. */
+  readonly ticksToFind: { readonly waits: number; readonly coolDowns: number };
 }
 
 type Fail = (code: string, text: string) => void;
@@ -64,21 +68,31 @@ export class Patience implements Observer {
     const { leadership, lease } = context;
     if (leadership?.ready === undefined) return;
     const known = this.#seen.get(process.run);
-    const seen: Seen =
-      known?.leadership === leadership ? known : { leadership, waits: new Map(), closed: new Map(), handoverAt: 0 };
+    const seen = known?.leadership === leadership ? known : begin(step, leadership);
+    const ticked = events.some(({ type }) => type === 'tick');
     if (seen !== known) this.#seen.set(process.run, seen);
+    else if (ticked) seen.ticks++;
     const { role } = context.raft;
     if (role.type === 'leader' && role.handover !== undefined) seen.handoverAt = time.nowMs;
     if (lease.queues.size + lease.coolDowns.size + seen.waits.size + seen.closed.size === 0) return;
     const fail: Fail = (code, text) => {
       this.#report({ code, text: `${at.toFixed(2)}: at ${process.member.node} ${text}` });
     };
-    // What is due at a tick is proposed in it, once the leader has looked at all that it found.
-    const due = events.some(({ type }) => type === 'tick') && isIdle(context) && time.nowMs > seen.handoverAt + LATE_MS;
+    // What is due at a tick is proposed in it, once the leader has had the ticks to look at all that it found.
+    const due = ticked && isIdle(context) && time.nowMs > seen.handoverAt + LATE_MS;
     followWaits(step, seen, seen !== known, fail);
-    if (due && leadership.waits.found === undefined) judgeOverdue(step, seen, fail);
-    followCoolDowns(step, seen, due && leadership.coolingFound === undefined, fail);
+    if (due && seen.ticks > seen.ticksToFind.waits) judgeOverdue(step, seen, fail);
+    followCoolDowns(step, seen, due && seen.ticks > seen.ticksToFind.coolDowns, fail);
   }
+}
+
+/**
+ * A tick looks at `timedPerTick` cool-downs, and at one whole queue at least: no more is sure, for a queue may grow before its
+ * turn. Queues and cool-downs that begin later are timed at once, and stand behind those that were found.
+ */
+function begin({ context: { lease, options } }: Step, leadership: Leadership): Seen {
+  const ticksToFind = { waits: lease.queues.size, coolDowns: Math.ceil(lease.coolDowns.size / options.timedPerTick) };
+  return { leadership, waits: new Map(), closed: new Map(), handoverAt: 0, ticks: 0, ticksToFind };
 }
 
 function followWaits(step: Step, { leadership, waits }: Seen, found: boolean, fail: Fail): void {

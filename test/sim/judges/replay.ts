@@ -38,7 +38,7 @@ export class Replay {
     const asked = attempts.flatMap(({ call }) => (call.type === 'changeLimits' ? [stateChange(call.change)] : []));
     for (const [index, { command }] of this.#log) {
       if (command?.type !== 'limits' || asked.some((change) => isDeepStrictEqual(change, command.change))) continue;
-      report({ code: 'PHANTOM', text: `entry ${index} changes the limits as nobody asked` });
+      report({ code: 'REPLAY', text: `entry ${index} changes the limits as nobody asked` });
     }
     const told = attempts.flatMap(({ client, call, reply, answeredBy }) =>
       reply?.type === 'answer' && answeredBy?.incarnation === this.#incarnation

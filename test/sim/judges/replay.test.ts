@@ -1,0 +1,66 @@
+import { describe, expect, it } from 'vitest';
+import type { Command } from '../../../src/lease/commands.js';
+import type { Entry } from '../../../src/raft/types.js';
+import type { Loaded } from '../../../src/replica/types.js';
+import { STATE_LIMITS } from '../../../src/base/limits.js';
+import type { Attempt } from '../clients/attempts.js';
+import { Replay } from './replay.js';
+import { HISTORY, TTL_MS, acquireOf, attempt, ref } from './told.js';
+
+/** An empty table; the first entry has revision 101. */
+const FIRST = {
+  genesis: { incarnation: HISTORY, history: { base: 100, start: 0 } },
+  snapshot: { index: 0 },
+  summary: { forgotten: 0, holding: false, limits: STATE_LIMITS },
+  records: [],
+} as unknown as Loaded;
+
+/** Token 102 lives at 102 and 103. */
+const LOG: readonly (Command | undefined)[] = [
+  undefined,
+  { ...acquireOf(1, 101), owner: '', principal: '', atUnixMs: 1 },
+  undefined,
+  { type: 'release', ...ref(102), owner: '', detached: [], atUnixMs: 2 },
+];
+
+function faults(log: typeof LOG, ...attempts: readonly Attempt[]): string[] {
+  const replay = new Replay(FIRST);
+  for (const [at, command] of log.entries()) replay.committed({ index: at + 1, term: 1 } as Entry, command);
+  const found: string[] = [];
+  replay.judge(attempts, ({ code, text }) => found.push(`${code}: ${text}`));
+  return found;
+}
+
+/** A client was told at `revision` that token 102 lives. */
+function lives(revision: number, incarnation: string = HISTORY): Attempt {
+  const reply = { type: 'answer', answer: { type: 'renew', results: [{ type: 'live', ttlMs: TTL_MS }] } };
+  const sent = attempt({ type: 'renew', leases: [ref(102)] }, 0);
+  return { ...sent, reply, answeredBy: { incarnation, revision } } as unknown as Attempt;
+}
+
+describe('REPLAY', () => {
+  it('holds each answer against the table at its revision, in whatever order they came', () => {
+    expect(faults(LOG, lives(104), lives(103), lives(102), lives(101))).toEqual([
+      'REPLAY: the answer to c1 at 101 says that d 102 lives',
+      'REPLAY: the answer to c1 at 104 says that d 102 lives',
+    ]);
+  });
+
+  it('an answer from beyond the committed log', () => {
+    expect(faults(LOG.slice(0, 3), lives(103))).toEqual([]);
+    expect(faults(LOG.slice(0, 2), lives(103))).toEqual([
+      'REPLAY: the answer to c1 at 103 is of an entry that nobody applied',
+    ]);
+  });
+
+  it('leaves out answers of another history, and those that reached nobody', () => {
+    expect(faults(LOG, lives(104, 'b'.repeat(32)), { ...lives(104), reply: undefined })).toEqual([]);
+  });
+
+  it('a change of the limits is one that was asked for, answered or not', () => {
+    const log = [{ type: 'limits', change: { queue: 3 }, by: '' }] as const;
+    const asks = (queueLimit: number): Attempt => attempt({ type: 'changeLimits', change: { queueLimit } }, 0);
+    expect(faults(log, asks(4), asks(3))).toEqual([]);
+    expect(faults(log, asks(4))).toEqual(['REPLAY: entry 1 changes the limits as nobody asked']);
+  });
+});
