@@ -81,6 +81,8 @@ export type FaultKind =
   /** The next leader with entries that are not committed, until another one leads. */
   | 'isolate busy leader'
   | SequenceFaultKind
+  /** The one of `plots/` that the parameters name. */
+  | 'plot'
   /** An operator hands leadership over. */
   | 'transfer'
   /** A minority of the disks may be lost for good or damaged, or come back as they once were. */

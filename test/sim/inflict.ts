@@ -8,6 +8,7 @@ import type { PlannedFault } from './faults.js';
 import type { SimMember } from './member.js';
 import { isQuiet, maySpare } from './membership.js';
 import { NetworkFaults } from './network/faults.js';
+import { Stage } from './plots/stage.js';
 import type { CrashHow } from './ports.js';
 import { Traps } from './traps.js';
 import { inflictSequence } from './sequences.js';
@@ -136,6 +137,11 @@ export class Inflictor {
       case 'short appends':
       case 'old expiry':
         inflictSequence(world, kind, member, ms, random);
+        return;
+      case 'plot':
+        void new Stage(world, random, (other) => {
+          this.inflict({ ...fault, kind: other });
+        }).play();
         return;
       case 'transfer':
         this.#count('hand-over asked for');

@@ -1,3 +1,5 @@
+import { PLOTS } from './plots/plots.js';
+
 /** The faults and rare paths that must occur in every 2 000 seeds: a counter at zero is a path that nothing proves. */
 export const LISTED: readonly string[] = [
   // Processes, machines and disks.
@@ -214,4 +216,5 @@ export const LISTED: readonly string[] = [
   'at the end of a lease: renew',
   'at the end of a lease: replace',
   'at the end of a lease: repeat and release',
+  ...PLOTS.map(({ name }) => name),
 ];

@@ -2,6 +2,7 @@
  * The parameters of one run, drawn from its seed: each run is another kind of world (swarm testing). Small limits make
  * rare paths common. There is one distribution, for clean runs and for the detection gate alike.
  */
+import type { Domain } from '../../src/base/ids.js';
 import type { Random } from '../../src/base/random.js';
 import { STATE_LIMITS } from '../../src/base/limits.js';
 import { WATCH_LIMITS } from '../../src/base/limits.js';
@@ -12,6 +13,7 @@ import { between, chance, skewed, skewedInt, stream, weighted } from './chance.j
 import { FAULT_WEIGHTS } from './fault-kinds.js';
 import type { FaultKind } from './fault-kinds.js';
 import type { NetworkParameters } from './network/parameters.js';
+import type { Plot } from './plots/stage.js';
 
 /** What a replica is run with but for who it is. */
 export type ReplicaParameters = Omit<ReplicaOptions, 'self' | 'addresses' | 'seed' | 'limits'>;
@@ -31,6 +33,8 @@ export interface ClientParameters {
   /** Sessions that speak the protocol themselves. */
   readonly raws: number;
   readonly domains: number;
+  /** More of them, which are judged alike, and which only a plot asks for. */
+  readonly reserved?: readonly Domain[];
   readonly ttlMs: readonly [number, number];
   /** Milliseconds between two acts of one client, at least and at most. */
   readonly pauseMs: readonly [number, number];
@@ -100,6 +104,8 @@ export interface Parameters {
   readonly faultWeights: readonly (readonly [FaultKind, number])[];
   /** Faults that come once at most: in how many of 1 000 runs, and within which first part of the safety phase. */
   readonly onceFaults: readonly (readonly [kind: FaultKind, perMille: number, part: number])[];
+  /** What the fault `plot` plays. */
+  readonly plot?: Plot;
   /** When all else is healed: the leader hears nobody until there is another, or a follower does not hear it for a while. */
   readonly deaf: 'leader' | 'follower' | 'nobody';
 }

@@ -25,6 +25,6 @@ export interface RunOptions {
   readonly without?: ReadonlySet<number>;
   /** Keep the trace though the run is clean. */
   readonly trace?: boolean;
-  /** Which judges look at the run. Default: all. */
-  readonly judges?: 'all' | 'checks' | 'relation';
+  /** Which judges look at the run. Default: all. `checks`: not the relation; `harm`: of them only those of `harm.ts`. */
+  readonly judges?: 'all' | 'checks' | 'harm' | 'relation';
 }

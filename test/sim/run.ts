@@ -80,7 +80,8 @@ class Run {
     world.clients.start();
     await this.#runUntil(
       durationMs,
-      () => (world.scheduler.count >= safetyEvents || world.lost !== undefined) && this.#inflictor.mayHeal,
+      () =>
+        (world.scheduler.count >= safetyEvents || world.lost !== undefined || world.played) && this.#inflictor.mayHeal,
     );
     // An exception that nobody handled is known now.
     await new Promise((resolve) => setImmediate(resolve));

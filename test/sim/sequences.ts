@@ -8,7 +8,7 @@ import type { SequenceFaultKind } from './fault-kinds.js';
 import type { SimMember } from './member.js';
 import { maySpare } from './membership.js';
 import type { Step } from './observation.js';
-import { plantOldExpiry } from './old-expiry.js';
+import { plantExpiry } from './old-expiry.js';
 import type { World } from './world.js';
 
 /** The disk of a member that installs a snapshot stalls for so many greatest election time-outs. */
@@ -73,12 +73,10 @@ export function inflictSequence(
   }
 }
 
-/** The leader's next step has no message: nothing comes between the planted entry and its write. */
 function expireLate(world: World): void {
   const leader = world.leader();
   if (leader?.replica === undefined || world.parameters.turnMs > 0) return;
-  plantOldExpiry(leader.replica.context);
-  leader.dispatch({ type: 'diskFree', bytes: leader.freeBytes });
+  plantExpiry(leader, [...leader.replica.context.lease.leases.values()], 'the term before');
 }
 
 /** Every machine loses its power at once, and gets it back at once: all clocks of all processes start together. */
@@ -313,7 +311,7 @@ function silenceSecondLeader(world: World): void {
  * A leader may send fewer entries than it has. Ours sends so that its first append to fit also ends every conflict, which would
  * hide what a follower makes of one that does not (R1, R2): so the entries of earlier terms, or none, arrive on their own first.
  */
-function shortenAppends({ members, network, snares, scheduler, coverage }: World): void {
+export function shortenAppends({ members, network, snares, scheduler, coverage }: World): void {
   snares.lay('short appends', (effect) => {
     if (effect.type !== 'send' || effect.message.type !== 'append') return false;
     const { message } = effect;

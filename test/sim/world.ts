@@ -10,8 +10,8 @@ import { ByteDisk } from './disk/byte-disk.js';
 import { ObjectDisk } from './disk/object-disk.js';
 import type { Outcome, TrialOptions } from './disk/trials.js';
 import { createEntryCodec } from './entry-codec.js';
+import { HARM } from './harm.js';
 import { Patience } from './judges/patience.js';
-import { Promises } from './judges/promises.js';
 import { Queues } from './judges/queues.js';
 import { Replay } from './judges/replay.js';
 import { Watches } from './judges/watches.js';
@@ -62,6 +62,8 @@ export class World {
   healed = false;
   /** A leader that stays down after healing, until the others have another one. The safety phase ends with its loss. */
   lost: SimMember | undefined;
+  /** The plot of the run has come to its end, and so does the safety phase. */
+  played = false;
   /** Something that must hold does not. The first one counts. */
   readonly fault = (fault: Fault): void => {
     this.#fail('check', fault);
@@ -71,7 +73,6 @@ export class World {
   readonly #memberPaths = new MemberPaths(this.coverage);
   readonly #relation: Observer;
   readonly #queues: Queues;
-  readonly #promises = new Promises(this.fault);
   readonly #patience = new Patience(this.fault);
   readonly #watches: Watches;
   /** By incarnation. */
@@ -260,6 +261,7 @@ export class World {
   #fail(by: NonNullable<RunResult['failure']>['by'], fault: Fault): void {
     if (this.#judges === 'relation' && by === 'check') return;
     if (this.#judges === 'checks' && by === 'relation') return;
+    if (this.#judges === 'harm' && (by === 'relation' || !HARM.has(fault.code))) return;
     if (this.unjudged) {
       this.coverage.count('broken by a copy of a directory');
       return;
@@ -275,7 +277,6 @@ export class World {
         this.#relation,
         this.#watches,
         this.#queues,
-        this.#promises,
         this.#patience,
         this.#paths,
         this.#memberPaths,
@@ -288,7 +289,7 @@ export class World {
         if (begun !== undefined) {
           this.coverage.count(begun.ahead ? 'history begun' : 'history begun behind an older one');
           this.#replays.set(process.genesis.incarnation, new Replay(loaded));
-          this.clients.incarnationChanged(process.genesis.incarnation, begun.ahead);
+          this.clients.incarnationChanged(process.genesis.incarnation, begun.ahead, this.parameters.holdMs);
         }
         this.#opened(process);
         this.#safety(process).started(process, loaded, context);

@@ -7,8 +7,7 @@ import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Random } from '../../../src/base/random.js';
 import { createRandom, nextUint32 } from '../../../src/base/random.js';
 import { between, chance, pick, skewed } from '../chance.js';
-import { judge } from '../../support/history/judge.js';
-import { historyOf } from '../judges/history.js';
+import { historyOf, judgeHistory } from '../judges/history.js';
 import { Holds } from '../judges/holds.js';
 import { Library } from '../judges/library.js';
 import { Takeover } from '../judges/takeover.js';
@@ -68,7 +67,7 @@ export class Clients {
   readonly #paths: ClientPaths;
   readonly #domains: readonly Domain[];
   readonly #slots: ReadonlyMap<Domain, number>;
-  readonly #places: readonly Place[];
+  readonly #places: Place[];
   readonly #operator: RawClient | undefined;
   readonly #membersOperator: MembersOperator | undefined;
   /** All but the watchers, which go on until everything that happens has happened. */
@@ -105,13 +104,13 @@ export class Clients {
         this.#look();
       });
     });
-    this.#tokens = new Tokens(report, coverage);
+    this.#tokens = new Tokens(report, coverage, (client) => rawPlaces.some(({ name }) => name === client));
     this.#waits = new Waits(report, coverage);
     this.#paths = new ClientPaths(coverage);
     this.#takeover = new Takeover(
       report,
       coverage,
-      places,
+      [...places, ...(parameters.reserved ?? [])],
       {
         granted: (incarnation, lease, at) => {
           this.#tokens.granted(incarnation, lease.domain, lease.token, lease.requestId, at);
@@ -183,6 +182,13 @@ export class Clients {
     return probe.client;
   }
 
+  /** One more client machine, which is judged, disturbed and stopped like the others. `rate`: of its clocks; else drawn. */
+  join<C extends SimClient>(name: string, make: (ports: ClientPorts) => C, rate?: number): C {
+    const place = this.#place(name, make, rate);
+    this.#places.push(place);
+    return place.client;
+  }
+
   /** A client's process stands still, and what arrives waits for it. */
   pause(random: Random, ms: number): void {
     const { client, machine } = pick(random, this.#places);
@@ -233,8 +239,9 @@ export class Clients {
     this.#membersOperator?.admit(node);
   }
 
-  /** Another history begins; `ahead`: its base is above everything that was issued before. */
-  incarnationChanged(incarnation: Incarnation, ahead: boolean): void {
+  /** Another history begins; `ahead`: its base is above everything that was issued before; `holdMs`: see `Holds`. */
+  incarnationChanged(incarnation: Incarnation, ahead: boolean, holdMs = 0): void {
+    this.#holds.begins(incarnation, holdMs);
     this.#incarnations.push(incarnation);
     this.#tokens.begins(incarnation, ahead);
   }
@@ -287,31 +294,18 @@ export class Clients {
   #judgeHistory(incarnation: Incarnation): void {
     const grants = this.#takeover.grantsOf(incarnation);
     const history = historyOf(incarnation, this.attempts.all, grants);
-    const granted = grants && new Map([...grants].map(([requestId, { token }]) => [requestId, token]));
-    this.#surroundings.coverage.count(granted === undefined ? 'history judged without its log' : 'history judged');
-    const verdict = judge(history, granted === undefined ? undefined : { granted });
-    switch (verdict.type) {
-      case 'holds':
-        return;
-      case 'unknown':
-        this.#report({ code: 'LINEAR', text: `the history of ${verdict.domain} could not be judged` });
-        return;
-      case 'violated':
-        for (const fault of verdict.faults) {
-          const [code = 'LINEAR', ...text] = fault.split(': ');
-          this.#report({ code, text: text.join(': ') });
-        }
-    }
+    this.#surroundings.coverage.count(grants === undefined ? 'history judged without its log' : 'history judged');
+    for (const fault of judgeHistory(history, grants)) this.#report(fault);
   }
 
-  #place<C extends SimClient>(name: string, make: (ports: ClientPorts) => C): Place<C> {
+  #place<C extends SimClient>(name: string, make: (ports: ClientPorts) => C, rate?: number): Place<C> {
     const { scheduler, random, coverage, trace } = this.#surroundings;
     // A stream for each machine.
     const own = createRandom(nextUint32(random));
     const surroundings = { scheduler, random: own, coverage, trace };
     const machine = new Machine(
       scheduler,
-      drawRate(own),
+      rate ?? drawRate(own),
       between(own, 0, 1e6),
       START_UNIX_MS + between(own, -WALL_ERROR_MS, WALL_ERROR_MS),
     );

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { RunResult } from '../result.js';
 import { root } from '../runner/bundle.js';
 import { patchedFunction } from '../runner/patch.js';
+import type { Judges } from '../runner/worker.js';
 import { patchesOf } from './switch.js';
 import type { Switch } from './switch.js';
 
@@ -21,11 +22,7 @@ export function patchedFunctions(each: Switch): ReadonlySet<string> {
  * relation only where it was asked for. An assertion of the product is one only in another function than the changed one:
  * what a patch breaks beside itself would not be there in a real mistake.
  */
-export function catchOf(
-  result: RunResult,
-  patched: ReadonlySet<string>,
-  judges: 'all' | 'checks' | 'relation',
-): string | undefined {
+export function catchOf(result: RunResult, patched: ReadonlySet<string>, judges: Judges): string | undefined {
   const { failure } = result;
   if (failure === undefined || NO_CATCH.includes(failure.code)) return undefined;
   if (judges === 'relation') return failure.by === 'relation' ? `relation ${failure.code}` : undefined;

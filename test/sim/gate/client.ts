@@ -93,6 +93,7 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     replacement: 'if (known) giveBack();',
     rule: 'An attempt whose outcome is unknown is withdrawn.',
     source: 'design 9',
+    code: 'ORPHAN',
   },
   {
     name: 'released-lease-renewed',

@@ -57,6 +57,7 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     replacement: "apartMs < 0 ? clocksApart('two members', apartMs) : clockFault(clock, options.floor);",
     rule: 'No history begins while the clocks of two members are too far apart.',
     source: 'F1',
+    code: 'FORM',
   },
   {
     name: 'half-made-database-kept',

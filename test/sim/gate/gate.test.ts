@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { RunResult } from '../result.js';
 import { catchOf, patchedFunctions, thrownIn } from './catch.js';
 import { compileFaults } from './compiles.js';
-import { patchesOf } from './switch.js';
+import { isOwnPromise, patchesOf } from './switch.js';
 import { SWITCHES } from './switches.js';
 
 describe('the switches', () => {
@@ -10,9 +10,10 @@ describe('the switches', () => {
     expect(new Set(SWITCHES.map(({ name }) => name)).size).toBe(SWITCHES.length);
   });
 
-  it('are as many of each area as the issue asks for', () => {
-    const of = (...areas: string[]): number => SWITCHES.filter(({ area }) => areas.includes(area)).length;
-    expect(SWITCHES.length).toBeGreaterThanOrEqual(55);
+  it('are as many of each area as the issue asks for, without those that need do no harm', () => {
+    const harmful = SWITCHES.filter((each) => !isOwnPromise(each));
+    const of = (...areas: string[]): number => harmful.filter(({ area }) => areas.includes(area)).length;
+    expect(harmful.length).toBeGreaterThanOrEqual(55);
     expect(of('lease', 'client')).toBeGreaterThanOrEqual(14);
     expect(of('storage')).toBeGreaterThanOrEqual(8);
     expect(of('forming')).toBeGreaterThanOrEqual(5);

@@ -5,7 +5,7 @@ import { gateOptions, UsageError } from '../runner/options.js';
 import type { GateOptions } from '../runner/options.js';
 import { inParallel, numbers, Worker } from '../runner/pool.js';
 import { catchOf, patchedFunctions } from './catch.js';
-import { patchesOf } from './switch.js';
+import { isOwnPromise, patchesOf } from './switch.js';
 import type { Switch } from './switch.js';
 import { SWITCHES } from './switches.js';
 import { readWitnesses, recordWitness } from './witnesses.js';
@@ -82,7 +82,8 @@ export async function judge(
   each: Switch,
   options: Pick<GateOptions, 'judges' | 'maxSeeds' | 'quick' | 'witnesses'>,
 ): Promise<Verdict> {
-  const { judges, maxSeeds, quick, witnesses } = options;
+  const { maxSeeds, quick, witnesses } = options;
+  const judges = options.judges === 'harm' && isOwnPromise(each) ? 'checks' : options.judges;
   const worker = new Worker(await bundle(ENTRY, patchesOf(each)));
   const patched = patchedFunctions(each);
   const beside = new Map<string, number>();
@@ -96,7 +97,7 @@ export async function judge(
       for (const tried of [...hints, ...numbers(1, budget)]) {
         const result = await worker.run(first + tried - 1, { judges });
         const caught = catchOf(result, patched, judges);
-        if (caught !== undefined && (judges !== 'checks' || (each.code ?? caught) === caught)) {
+        if (caught !== undefined && (options.judges !== 'harm' || (each.code ?? caught) === caught)) {
           by ??= caught;
           seeds.push(tried);
           break;
@@ -127,6 +128,14 @@ function report(verdicts: readonly Verdict[], { judges, witnesses }: GateOptions
   const sorted = [...verdicts].sort((a, b) => order.indexOf(a.switch.name) - order.indexOf(b.switch.name));
   for (const verdict of sorted) say(line(verdict));
   const caught = verdicts.filter(({ by }) => by !== undefined);
+  if (judges === 'harm') {
+    const own = caught.filter((verdict) => isOwnPromise(verdict.switch)).length;
+    const asserted = caught.filter(({ by }) => by?.startsWith('assertion')).length;
+    say(
+      `${caught.length - asserted - own} by the harm done, ${asserted} by an assertion, ${own} by the check of their own promise`,
+    );
+  }
+  say(`median seed ${median(caught.map(({ seeds }) => median(seeds)))}`);
   say(`${caught.length} of ${verdicts.length} switches caught`);
   if (judges === 'relation') return caught.length >= RELATION_CATCHES ? 0 : 1;
   return caught.length === verdicts.length ? 0 : 1;

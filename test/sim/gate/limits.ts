@@ -13,6 +13,7 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     replacement: '  if (change.queue === -1) setLimits(state, after);\n',
     rule: 'The entry sets the limits at its revision, on every member.',
     source: SOURCE,
+    code: 'REPLAY',
   },
   {
     name: 'limits-taken-when-proposed',
@@ -22,6 +23,7 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     replacement: 'change: { ...context.lease.limits, ...stateChange(call.change) }, by',
     rule: 'A change is of what is in force when its entry is applied, not of what its proposer saw.',
     source: SOURCE,
+    code: 'REPLAY',
   },
   {
     name: 'lowered-limit-blocks-who-waits',
@@ -31,6 +33,7 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     replacement: 'if (queue === undefined || state.holding || queue.length > state.limits.queue) return;',
     rule: 'Whoever waits is granted in its turn, however far a limit was lowered meanwhile.',
     source: SOURCE,
+    code: 'REPLAY',
   },
   {
     name: 'old-limit-kept-for-waiters',
@@ -40,6 +43,7 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     replacement: 'const after = { ...before, ...change, waitersPerPrincipal: before.waitersPerPrincipal };',
     rule: 'Every limit that the entry names is in force from its revision on.',
     source: SOURCE,
+    code: 'REPLAY',
   },
   {
     name: 'limits-of-genesis-after-a-snapshot',
@@ -67,5 +71,6 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     replacement: 'counts.prefixes.get(prefix) ?? { leases: 0, waiters: 0 * below(state, prefix).waiters }',
     rule: 'What lies below a prefix counts against its quota, also when it was there before the quota.',
     source: SOURCE,
+    code: 'REPLAY',
   },
 ];

@@ -117,6 +117,7 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     replacement: '',
     rule: 'Who was told that it is no member campaigns no more.',
     source: 'M16; S3',
+    code: 'MEMBER',
   },
   {
     name: 'promoted-without-the-log',
@@ -126,6 +127,7 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     replacement: 'if (lag <= CAUGHT_UP_ENTRIES) return undefined;',
     rule: 'A learner votes once it has what the leader has.',
     source: 'thesis 4.2.1; issue 6',
+    code: 'MEMBER',
   },
   {
     name: 'removal-that-loses-the-majority',

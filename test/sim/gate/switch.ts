@@ -1,4 +1,5 @@
 /** One protective rule that can be taken out of the production code, to see whether the simulator notices. */
+import { HARM } from '../harm.js';
 import type { Patch } from '../runner/patch.js';
 
 /** Removes one condition or one effect; what is left compiles. */
@@ -12,10 +13,18 @@ export interface Switch extends Patch {
   readonly source: string;
   /** The same effect is ensured at a second place too, which has to go with it. */
   readonly also?: readonly Patch[];
-  /** The one check that counts for it, where its source names one. */
-  readonly code?: 'LIVE';
+  /**
+   * The one check that counts for it, in the place of all of `harm.ts`: where its source names one, or where the rule is a
+   * promise of its own, like the order of a queue, without which leases are as safe as before.
+   */
+  readonly code?: string;
   /** Caught within a few seeds: part of `npm test`. */
   readonly quick?: true;
+}
+
+/** Whether it is caught by a check that is none of `harm.ts`. */
+export function isOwnPromise({ code }: Switch): boolean {
+  return code !== undefined && !HARM.has(code);
 }
 
 /** Everything that a switch changes. */

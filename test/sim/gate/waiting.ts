@@ -12,6 +12,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'if (isDetached(context, attachment) && left < 0) detached.push(requestId);',
     rule: 'Those in front of the first waiter who is not detached are passed over.',
     source: 'design 7, Hand-over',
+    code: 'FAIR',
   },
   {
     name: 'passed-over-loses-its-place',
@@ -34,6 +35,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: "    return { type: 'released', released: true, ended: undefined };",
     rule: 'The entry that frees a domain hands it over.',
     source: 'design 7, Hand-over',
+    code: 'REPLAY',
     quick: true,
   },
   {
@@ -44,6 +46,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'return queue.toReversed().find(({ requestId }) => !passed.has(requestId));',
     rule: 'First come first served.',
     source: 'design 7',
+    code: 'FAIR',
   },
   {
     name: 'later-waiter-offered-first',
@@ -57,6 +60,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     if (attachment === undefined || attachment.ending`,
     rule: 'A leader proposes the calls that it holds for a free domain in queue order.',
     source: 'design 7, Hand-over',
+    code: 'FAIR',
   },
   {
     name: 'free-domain-not-offered-to-a-call',
@@ -66,6 +70,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: '  lookAgain(context, leadership, attachment);\n',
     rule: 'A call for a waiter that finds its domain free is proposed.',
     source: 'design 7, Hand-over',
+    code: 'FREE',
   },
   {
     name: 'freed-domain-not-offered-to-held-calls',
@@ -75,6 +80,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: '',
     rule: 'A leader that applies an entry which leaves a domain free proposes the calls that it holds for it.',
     source: 'design 7, Hand-over',
+    code: 'FREE',
   },
   // Waits.
   {
@@ -86,6 +92,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
       "    if (found?.type !== 'live' || found.lease.ttlMs > 0) continue;\n    endLease(state, found.lease, 'left_queue', doing);",
     rule: 'A grant made between an EndWait and its apply is released.',
     source: 'F7',
+    code: 'REPLAY',
   },
   {
     name: 'granted-while-an-end-wait-is-open',
@@ -104,6 +111,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'if (time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     rule: 'A request for which a call is held does not leave its queue before its wait is over.',
     source: 'design 8',
+    code: 'WAIT',
   },
   {
     name: 'silent-waiter-kept',
@@ -113,6 +121,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'if (calls.size < 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     rule: 'A waiter for whom nobody has called during the grace leaves its queue.',
     source: 'design 8',
+    code: 'WAIT',
   },
   {
     name: 'wait-never-over',
@@ -122,6 +131,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'return time.nowMs >= 2 * waitUntil && (calls.size > 0 || seen);',
     rule: 'When wait_ms is over comes EndWait.',
     source: 'design 8',
+    code: 'WAIT',
   },
   {
     name: 'wait-cut-short',
@@ -131,6 +141,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'waitUntil: from + waitMs / 2,',
     rule: 'A wait lasts for wait_ms, counted from the queueing entry, by a new leader from its no-op.',
     source: 'design 8',
+    code: 'WAIT',
   },
   {
     name: 'found-waiter-passed-over-at-once',
@@ -140,6 +151,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'return calls.size === 0 && (seen || time.nowMs >= silentSince);',
     rule: 'A waiter of whom a new leader has seen no call counts as attached until the grace is over.',
     source: 'design 7, Hand-over',
+    code: 'FAIR',
   },
   {
     name: 'found-waiter-ended-at-once',
@@ -149,6 +161,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'return begin(context, leadership, waiter, true, found.from);',
     rule: 'A waiter of whom a new leader has seen no call gets no EndWait until the grace is over.',
     source: 'design 7, Hand-over',
+    code: 'FAIR',
   },
   {
     name: 'held-for-ever',
@@ -158,6 +171,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'if (served === offered || context.time.nowMs < 2 * served.holdUntil) continue;',
     rule: 'A call is held for a bounded time, then answered that its request is queued.',
     source: 'design 8',
+    code: 'WAIT',
   },
   {
     name: 'late-call-of-a-waiter-not-confirmed',
@@ -177,6 +191,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'if (lease.coolDownMs > lease.ttlMs * 1_000) {',
     rule: 'After an expiry a domain stays closed for as long as its lease asked for.',
     source: 'design 7, Cool-down',
+    code: 'COOL',
   },
   {
     name: 'cool-down-after-a-release',
@@ -188,6 +203,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
 `,
     rule: 'A domain cools down after an expiry, not after a release.',
     source: 'design 7, Cool-down',
+    code: 'COOL',
   },
   {
     name: 'cool-down-cut-short',
@@ -197,6 +213,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'until: from + ms / 2,',
     rule: 'The leader measures the whole cool-down.',
     source: 'design 7, Cool-down',
+    code: 'COOL',
   },
   {
     name: 'cool-downs-not-taken-over',
@@ -206,6 +223,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: '  if (nowMs < 0) takeOverCoolDowns(context, leadership);\n',
     rule: 'A new leader measures every cool-down anew.',
     source: 'design 7, Cool-down',
+    code: 'COOL',
   },
   {
     name: 'closed-domain-granted',
@@ -225,6 +243,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'return slotDomain(name, slots.taken.lastIndexOf(false));',
     rule: 'Of several free slots the lowest is granted.',
     source: 'F12; design 7, Slots',
+    code: 'REPLAY',
   },
   {
     name: 'slot-granted-twice',
@@ -243,6 +262,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: 'if (counting !== undefined) return slots === 1;',
     rule: 'The number of slots is fixed by the first acquire for good.',
     source: 'F12',
+    code: 'REPLAY',
   },
   {
     name: 'quota-not-given-back',

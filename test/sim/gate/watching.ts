@@ -11,6 +11,7 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     replacement: 'const from = startRevision === ZERO_REVISION ? next(applied) : next(startRevision);',
     rule: 'A watch begins with the revision that was asked for.',
     source: 'design 8, Watch',
+    code: 'WATCH_GAP',
   },
   {
     name: 'watch-compacted-in-silence',
@@ -20,6 +21,7 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     replacement: 'if (watcher.from < ring.oldest && watcher.from < 0) {',
     rule: 'What the ring no longer has is never passed over in silence.',
     source: 'design 8, Watch',
+    code: 'WATCH_GAP',
   },
   {
     name: 'watch-complete-ahead-of-what-was-sent',
@@ -29,6 +31,7 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     replacement: 'const complete = appliedRevision(context);',
     rule: 'The header of a message says up to where everything was sent.',
     source: 'design 8, Watch',
+    code: 'WATCH_GAP',
   },
   {
     name: 'watch-goes-on-without-a-leader',
@@ -38,6 +41,7 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     replacement: 'noLeader(context);',
     rule: 'A watch ends when its node has known no leader for an election time-out.',
     source: 'design 8, Watch',
+    code: 'WATCH_LEADERLESS',
   },
   {
     name: 'watch-told-of-another-prefix',
@@ -47,6 +51,7 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     replacement: 'number >= skip && (prefix.length > 1 || domain.startsWith(prefix))',
     rule: 'A watcher is told of the domains below its prefix only.',
     source: 'design 8, Watch',
+    code: 'WATCH_EXTRA',
   },
   {
     name: 'watch-closed-and-kept',
@@ -56,6 +61,7 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     replacement: 'if (watcher?.ready === true) dropWatcher(watching, watcher);',
     rule: 'A node keeps nothing of a watcher whose stream is closed, whatever was under way to it.',
     source: 'design 8, Watch; research/peers 3F',
+    code: 'WATCH_KEPT',
   },
   {
     name: 'watch-closed-and-counted-on',

@@ -2,9 +2,11 @@
 import type { AcquireAnswer, LeaseRef } from '../../../src/base/api.js';
 import { slotOf } from '../../../src/base/domain.js';
 import type { Incarnation, RequestId } from '../../../src/base/ids.js';
+import { judge } from '../../support/history/judge.js';
 import { eachLease } from '../../support/history/operations.js';
 import type { JudgedCall, Operation, Outcome } from '../../support/history/operations.js';
 import type { Attempt } from '../clients/attempts.js';
+import type { Fault } from '../observation.js';
 import { safeHoldMs } from './holds.js';
 
 /**
@@ -41,6 +43,26 @@ export function historyOf(
     }
   }
   return history;
+}
+
+/** What is wrong with such a history. One that the checker cannot decide is wrong too. */
+export function judgeHistory(
+  history: readonly Operation[],
+  grants: ReadonlyMap<RequestId, LeaseRef> | undefined,
+): Fault[] {
+  const granted = grants && new Map([...grants].map(([requestId, { token }]) => [requestId, token]));
+  const verdict = judge(history, granted && { granted });
+  switch (verdict.type) {
+    case 'holds':
+      return [];
+    case 'unknown':
+      return [{ code: 'LINEAR', text: `the history of ${verdict.domain} could not be judged` }];
+    case 'violated':
+      return verdict.faults.map((fault) => {
+        const [code = 'LINEAR', ...text] = fault.split(': ');
+        return { code, text: text.join(': ') };
+      });
+  }
 }
 
 /** The call as it is judged, about one domain or slot; undefined when it is not judged here. */

@@ -1,7 +1,7 @@
 /**
  * Who may act as holder, by the five rules of `lease.proto`, in true time: OVERLAP (two holders of one domain within
- * one incarnation), EARLY (a lease ended by time before its holder's safe deadline) and DEADLINE (a client claims a
- * lease that the rules have taken from it). Sound while every clock runs within the drift that contract 3 allows.
+ * one incarnation, or across a hold), EARLY (a lease ended by time before its holder's safe deadline) and DEADLINE (a client
+ * claims a lease that the rules have taken from it). Sound while every clock runs within the drift that contract 3 allows.
  */
 import type { AttemptObserver, Attempt, Told } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
@@ -9,6 +9,9 @@ import type { Report } from '../observation.js';
 
 /** True milliseconds of rounding that are no fault. */
 const ROUNDING_MS = 0.01;
+
+/** A hold of so many TTLs outlasts a lease (design 3). */
+const HOLD_TTLS = 1.02;
 
 /** How long after a deadline its holder is asked whether it still claims the lease: with and without slack, in true milliseconds. */
 const AFTER_MS = [2, 30] as const;
@@ -56,6 +59,8 @@ export class Holds implements AttemptObserver {
   readonly #withdrawn = new Map<string, number>();
   readonly #expired = new Map<string, number>();
   readonly #ids = new Map<string, Hold>();
+  /** By incarnation. */
+  readonly #outwaited = new Map<string, readonly Hold[]>();
   readonly #lookAt: (at: number) => void;
 
   /** `lookAt`: everybody is to be asked at that moment what they claim; a claim past its deadline shows then. */
@@ -63,6 +68,15 @@ export class Holds implements AttemptObserver {
     this.#report = report;
     this.#coverage = coverage;
     this.#lookAt = lookAt;
+  }
+
+  /** A history begins that holds grants back for `holdMs`: earlier leases for which that is enough overlap none of its own (F14). */
+  begins(incarnation: string, holdMs: number): void {
+    const earlier = [...this.#holds.values()].flat();
+    this.#outwaited.set(
+      incarnation,
+      earlier.filter(({ ttlMs }) => HOLD_TTLS * ttlMs <= holdMs),
+    );
   }
 
   sent({ call, sentAt }: Attempt): void {
@@ -184,7 +198,8 @@ export class Holds implements AttemptObserver {
     const expiredAt = this.#expired.get(`${domain} ${token}`);
     if (expiredAt !== undefined && expiredAt < until - ROUNDING_MS && receivedAt < hold.over)
       this.#early(hold, expiredAt);
-    for (const other of holds) {
+    const outwaited = this.#outwaited.get(incarnation)?.filter((other) => other.domain === domain) ?? [];
+    for (const other of [...holds, ...outwaited]) {
       if (other === hold || Math.max(hold.from, other.from) >= Math.min(endOf(hold), endOf(other))) continue;
       this.#fault('OVERLAP', receivedAt, `${domain} is held by ${textOf(hold)} and by ${textOf(other)}`);
     }

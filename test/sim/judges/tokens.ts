@@ -28,6 +28,7 @@ interface Request {
 export class Tokens implements AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
+  readonly #isRaw: (client: string) => boolean;
   /** By domain; tokens rise, unless one fell and was reported. */
   readonly #told = new Map<string, ToldGrant[]>();
   readonly #owners = new Map<string, string>();
@@ -37,7 +38,9 @@ export class Tokens implements AttemptObserver {
   /** Incarnations that began behind an older one: nothing is promised between them and what came before. */
   readonly #behind = new Set<string>();
 
-  constructor(report: Report, coverage: Coverage) {
+  /** `isRaw`: whether a client makes its requests itself. Who uses the library is promised once-only whatever that sends. */
+  constructor(report: Report, coverage: Coverage, isRaw: (client: string) => boolean = () => true) {
+    this.#isRaw = isRaw;
     this.#report = report;
     this.#coverage = coverage;
   }
@@ -47,8 +50,9 @@ export class Tokens implements AttemptObserver {
     if (!ahead) this.#behind.add(incarnation);
   }
 
-  sent({ call }: Attempt): void {
-    if (call.type === 'acquire' && call.seenRevision === 0) this.#request(call.requestId).unseen = true;
+  sent({ call, client }: Attempt): void {
+    if (call.type === 'acquire' && call.seenRevision === 0 && this.#isRaw(client))
+      this.#request(call.requestId).unseen = true;
   }
 
   told(attempt: Told): void {

@@ -10,6 +10,7 @@ import { elections } from './elections.js';
 import { endings } from './endings.js';
 import { forming } from './forming.js';
 import { members } from './members.js';
+import { plotted } from './plotted.js';
 import { snapshots } from './snapshots.js';
 import { takeover } from './takeover.js';
 import { transfer } from './transfer.js';
@@ -29,6 +30,8 @@ const PROFILES = [
 const MEMBERS = 90;
 /** Likewise: in how many leases are long. */
 const TAKEOVER = 4;
+/** Likewise: in how many a plot is played. */
+const PLOTTED = 90;
 
 /** The parameters of `seed`: those drawn, or what the profile of the seed makes of them. */
 export function parametersOf(seed: number): Parameters {
@@ -36,6 +39,8 @@ export function parametersOf(seed: number): Parameters {
   const own = stream(seed, 'members');
   if (chance(own, MEMBERS)) return members(own, drawn);
   if (chance(stream(seed, 'takeover'), TAKEOVER)) return takeover(drawn);
+  const ofPlot = stream(seed, 'plotted');
+  if (chance(ofPlot, PLOTTED)) return plotted(ofPlot, drawn);
   const random = stream(seed, 'profile');
   switch (weighted(random, PROFILES)) {
     case 'everything':

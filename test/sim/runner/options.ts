@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import type { Judges } from './worker.js';
 
 /** What the judges of a run may be. */
-const JUDGES = ['all', 'checks', 'relation'] as const;
+const JUDGES = ['all', 'checks', 'harm', 'relation'] as const;
 
 /** `npm run sim -- …` */
 export interface SimOptions {
@@ -82,8 +82,8 @@ export function gateOptions(args: readonly string[]): GateOptions {
         only: { type: 'string' },
         'max-seeds': { type: 'string', default: '5000' },
         'clean-seeds': { type: 'string', default: '300' },
-        // The relation would notice nearly any change, harmful or not: a check or an assertion has to.
-        judges: { type: 'string', default: 'checks' },
+        // The relation would notice nearly any change, harmful or not: so would a check that restates the rule.
+        judges: { type: 'string', default: 'harm' },
         jobs: { type: 'string' },
       },
     }),

@@ -31,7 +31,7 @@ export interface Facts {
 }
 
 /** What of a core is compared with what was last seen of it. */
-type Look = readonly [term: number, ...more: (string | number)[]];
+type Look = readonly (string | number)[];
 
 /** Messages by which a leader learns of its followers. */
 const CHANGES: ReadonlySet<string> = new Set(['appendReply']);
@@ -93,17 +93,10 @@ export class Safety implements Observer {
     this.#observeApplied(step, before);
     let view: NodeView | undefined;
     const see = (): NodeView => (view ??= viewOf(context.raft, { member, run, applied: context.applied }));
-    const termBefore = this.#looked.get(run)?.[0] ?? 0;
     if (this.#hasChanged(step)) this.#invariants.observe([see()], this.#disks);
     for (const effect of effects) {
       if (effect.type === 'send' && SPEAKS.has(effect.message.type)) {
         this.#invariants.sent(effect.message, shadow, see());
-        if (effect.message.term < termBefore) {
-          this.#report({
-            code: 'MONO',
-            text: `${member.node} speaks in term ${effect.message.term} after ${termBefore}`,
-          });
-        }
       } else if (effect.type === 'persist') shadow.submitted(effect.write);
       else if (effect.type === 'cut') {
         shadow.cutSubmitted(effect.cut.meta.index, effect.cut.keepFrom);

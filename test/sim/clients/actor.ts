@@ -1,0 +1,84 @@
+/** A client machine that does what a plot tells it, and nothing else: single calls, or leases through the production client. */
+import type { Call } from '../../../src/base/api.js';
+import type { Domain, NodeId } from '../../../src/base/ids.js';
+import type { Reply } from '../../../src/client/channel.js';
+import { createClient } from '../../../src/client/client.js';
+import type { Client } from '../../../src/client/client.js';
+import { FencepostError } from '../../../src/client/errors.js';
+import type { Lease } from '../../../src/client/lease.js';
+import type { Claim } from '../judges/holds.js';
+import { endpointOf, openChannel, simChannels } from './channel.js';
+import type { ChannelPorts } from './channel.js';
+import type { ClientPorts, SimClient } from './client-ports.js';
+import { ClientProcess } from './process.js';
+import { clientSurroundings, UPTIME_SLACK_MS } from './surroundings.js';
+import { simWatches } from './watching.js';
+
+/** Milliseconds: no plot holds a call up for longer. */
+const CALL_MS = 8_000;
+
+/** See the head of the file. */
+export class Actor implements SimClient {
+  /** Its process is killed when it stops. */
+  readonly idle = true;
+  readonly leaked = 0;
+  readonly ports: ClientPorts;
+  readonly #channels: ChannelPorts;
+  readonly #client: Client;
+  readonly #leases: Lease[] = [];
+
+  constructor(ports: ClientPorts) {
+    const { surroundings, machine, servers, links, attempts, codecs, name, parameters } = ports;
+    const process = new ClientProcess(machine, surroundings.scheduler, surroundings.random);
+    this.ports = ports;
+    this.#channels = { surroundings, process, links, attempts, client: name, life: name, servers, codecs };
+    this.#client = createClient(
+      { endpoints: servers().map(({ node }) => endpointOf(node)), holder: name },
+      clientSurroundings(process, surroundings.random),
+      simChannels(this.#channels),
+      simWatches(this.#channels, parameters.window),
+    );
+  }
+
+  /** Sends one call to one node, once. */
+  call(node: NodeId, call: Call): Promise<Reply> {
+    return new Promise((resolve) => openChannel(this.#channels, node).send(call, CALL_MS, resolve));
+  }
+
+  /** A lease that the production client keeps; undefined when it got none. */
+  async hold(domain: Domain, ttlMs: number): Promise<Lease | undefined> {
+    try {
+      const lease = await this.#client.acquire(domain, { ttlMs, waitMs: 0 });
+      this.#leases.push(lease);
+      return lease;
+    } catch (error) {
+      if (error instanceof FencepostError) return undefined;
+      throw error;
+    }
+  }
+
+  start(): void {
+    // It waits to be told.
+  }
+
+  stop(): void {
+    this.#channels.process.end();
+    this.ports.attempts.killed(this.ports.name);
+  }
+
+  claims(): readonly Claim[] {
+    if (!this.#channels.process.runs) return [];
+    const now = { client: this.ports.name, at: this.ports.surroundings.scheduler.now, slackMs: UPTIME_SLACK_MS };
+    return this.#leases
+      .filter((lease) => lease.isHeld())
+      .map(({ incarnation, domain, token }) => ({ ...now, incarnation, domain, token: Number(token) }));
+  }
+
+  halt(why: 'stopped' | 'asleep'): void {
+    this.#channels.process.halt(why);
+  }
+
+  goOn(why: 'stopped' | 'asleep'): void {
+    this.#channels.process.goOn(why);
+  }
+}
