@@ -59,7 +59,7 @@ describe('invariants', () => {
     ]);
   });
 
-  it('ES and DUR: two votes in a term, and one spoken of before it is durable', () => {
+  it('ES and SYNC: two votes in a term, and one spoken of before it is durable', () => {
     const grant = (to: string): Message => {
       return { type: 'voteReply', from: member('B'), to: member(to), term: 1, granted: true, attempt: 1 };
     };
@@ -70,10 +70,10 @@ describe('invariants', () => {
     expect(invariants.faults).toEqual(['ES: B votes twice in term 1']);
     const early = new Invariants();
     early.sent(grant('A'), disk('B', '[]', 0), view('B', '[]'));
-    expect(early.faults).toEqual(['DUR: B speaks of its vote in term 1 before it is durable']);
+    expect(early.faults).toEqual(['SYNC: B speaks of its vote in term 1 before it is durable']);
   });
 
-  it('DUR: an entry acknowledged, or taken for stable, before it is durable', () => {
+  it('SYNC: an entry acknowledged, or taken for stable, before it is durable', () => {
     const invariants = new Invariants();
     const base = {
       type: 'appendReply',
@@ -85,8 +85,8 @@ describe('invariants', () => {
       diskLow: false,
     } as const;
     invariants.sent({ ...base, result: { type: 'proved', index: 2 } }, disk('B', '[1]'), view('B', '[1 1:x]'));
-    expect(invariants.faults).toEqual(['DUR: B acknowledges 2 in term 1 before it is durable']);
-    expect(codes({ views: [view('B', '[1 1:x]', { stable: 2 })], disks: [disk('B', '[1]')] })).toEqual(['DUR']);
+    expect(invariants.faults).toEqual(['SYNC: B acknowledges 2 in term 1 before it is durable']);
+    expect(codes({ views: [view('B', '[1 1:x]', { stable: 2 })], disks: [disk('B', '[1]')] })).toEqual(['SYNC']);
   });
 
   it('LM: other content or another past at one index and term, falling terms, a leader that cuts', () => {
@@ -153,7 +153,7 @@ describe('invariants', () => {
     expect(invariants.faults.at(-1)).toBe('SMS: C applies 3 after 1');
   });
 
-  it('CQ: committed without a majority of each half; counted and not there', () => {
+  it('CQ: committed without a majority of each half; SYNC: counted and not there', () => {
     const some = [disk('A', '[1]'), disk('B', '[]'), disk('C', '[]')];
     expect(codes({ views: [view('A', '[1]', { commit: 1 })], disks: some })).toEqual(['CQ']);
     const joint = parseConfiguration('{A,B,C}->{C,D,E}');
@@ -162,7 +162,7 @@ describe('invariants', () => {
       ['CQ'],
     );
     const counting = view('A', '[1]', { ...leader, matches: [{ member: member('B'), match: 1 }] });
-    expect(codes({ views: [counting], disks: some })).toEqual(['CQ']);
+    expect(codes({ views: [counting], disks: some })).toEqual(['SYNC']);
   });
 
   it('CQ: a configuration committed without its own majorities, whichever is in force behind it', () => {

@@ -181,7 +181,7 @@ export class Invariants {
     const disk = entryOf(disks, view.member);
     const stableTerm = view.termAt(stable);
     if (disk !== undefined && stable > disk.cut && stable > anchor.index && disk.termAt(stable) !== stableTerm) {
-      fault('DUR', ` takes ${stable} for durable, which is not on its disk`);
+      fault('SYNC', ` takes ${stable} for durable, which is not on its disk`);
     }
     if (stable > last) fault('ORDER', `: stable ${stable} > last ${last}`);
   }
@@ -278,7 +278,7 @@ export class Invariants {
       // A directory that was wiped is on no disk: what it had acknowledged is gone, and no fault of the leader's.
       if (disk !== undefined && term !== undefined && match > disk.cut && disk.termAt(match) !== term) {
         this.#fault(
-          'CQ',
+          'SYNC',
           `leader ${memberText(view.member)} counts ${memberText(member)} up to ${match}, which is not durable there`,
         );
       }
@@ -297,7 +297,7 @@ export class Invariants {
       const { term, vote } = disk.hard;
       if (term < message.term || (term === message.term && (vote === undefined || key(vote) !== key(candidate)))) {
         this.#fault(
-          'DUR',
+          'SYNC',
           `${memberText(message.from)} speaks of its vote in term ${message.term} before it is durable`,
         );
       }
@@ -307,7 +307,7 @@ export class Invariants {
       const term = view.termAt(index);
       if (disk.hard.term < message.term || (index > disk.cut && term !== undefined && disk.termAt(index) !== term)) {
         this.#fault(
-          'DUR',
+          'SYNC',
           `${memberText(message.from)} acknowledges ${index} in term ${message.term} before it is durable`,
         );
       }

@@ -18,14 +18,15 @@ export function patchedFunctions(each: Switch): ReadonlySet<string> {
 }
 
 /**
- * What caught the switch, for the table; undefined when `result` is no catch. A check always is, the reference
- * relation only where it was asked for. An assertion of the product is one only in another function than the changed one:
- * what a patch breaks beside itself would not be there in a real mistake.
+ * What caught the switch, for the table; undefined when `result` is no catch. Any of the `judges` that
+ * the run had is one. An assertion of the product is one only in another function than the changed one: what a patch breaks
+ * beside itself would not be there in a real mistake. Any other exception is none, for a judge may have thrown it.
  */
 export function catchOf(result: RunResult, patched: ReadonlySet<string>, judges: Judges): string | undefined {
   const { failure } = result;
   if (failure === undefined || NO_CATCH.includes(failure.code)) return undefined;
   if (judges === 'relation') return failure.by === 'relation' ? `relation ${failure.code}` : undefined;
+  if (failure.by === 'check' && failure.code === 'NOCRASH') return undefined;
   if (failure.by !== 'assertion') return failure.by === 'check' ? failure.code : `relation ${failure.code}`;
   const where = thrownIn(failure.text);
   return where === undefined || patched.has(where) ? undefined : `assertion in ${where}`;

@@ -64,6 +64,7 @@ describe('a catch', () => {
     expect(catchOf(failed('assertion', 'NOCRASH', STACK), patched, 'all')).toBe('assertion in cutEntries');
     expect(catchOf(failed('assertion', 'NOCRASH', STACK), new Set(['cutEntries']), 'all')).toBeUndefined();
     expect(catchOf(failed('assertion', 'NOCRASH', 'no stack'), patched, 'all')).toBeUndefined();
+    expect(catchOf(failed('check', 'NOCRASH', STACK), patched, 'all')).toBeUndefined();
     expect(catchOf(failed('check', 'HUNG', ''), patched, 'all')).toBeUndefined();
     expect(catchOf({ ...failed('check', 'ES', ''), failure: undefined }, patched, 'all')).toBeUndefined();
   });

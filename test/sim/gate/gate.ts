@@ -11,7 +11,7 @@ import { SWITCHES } from './switches.js';
 import { readWitnesses, recordWitness } from './witnesses.js';
 
 /** The relation alone has to reject runs of so many switches. */
-const RELATION_CATCHES = 15;
+export const RELATION_CATCHES = 15;
 /** A switch that was caught within so many seeds is run from two more seeds on, for the median of three. */
 const REPEAT_WITHIN = 40;
 /** The first seeds of the three series, far apart. */
@@ -135,7 +135,7 @@ function report(verdicts: readonly Verdict[], { judges, witnesses }: GateOptions
       `${caught.length - asserted - own} by the harm done, ${asserted} by an assertion, ${own} by the check of their own promise`,
     );
   }
-  say(`median seed ${median(caught.map(({ seeds }) => median(seeds)))}`);
+  say(`median of that column: ${median(caught.map(({ seeds }) => median(seeds)))}`);
   say(`${caught.length} of ${verdicts.length} switches caught`);
   if (judges === 'relation') return caught.length >= RELATION_CATCHES ? 0 : 1;
   return caught.length === verdicts.length ? 0 : 1;

@@ -15,10 +15,11 @@ export interface Switch extends Patch {
   readonly also?: readonly Patch[];
   /**
    * The one check that counts for it, in the place of all of `harm.ts`: where its source names one, or where the rule is a
-   * promise of its own, like the order of a queue, without which leases are as safe as before.
+   * promise of its own, like the order of a queue, of which those checks know nothing.
    */
-  readonly code?: string;
-  /** Caught within a few seeds: part of `npm test`. */
+  readonly code?:
+    'LIVE' | 'FAIR' | 'FREE' | 'WAIT' | 'COOL' | 'REPLAY' | 'ORPHAN' | 'MEMBER' | 'FORM' | `WATCH_${string}`;
+  /** Part of `npm test`. */
   readonly quick?: true;
 }
 

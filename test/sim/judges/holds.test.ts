@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Incarnation } from '../../../src/base/ids.js';
 import { requestId } from '../../client/world.js';
 import { Coverage } from '../coverage.js';
 import { Holds } from './holds.js';
@@ -34,6 +35,18 @@ describe('holds', () => {
     grant(holds, 1, 10, 0, 5);
     grant(holds, 2, 11, 930, 935, { client: 'c2' });
     expect(codes).toEqual(['OVERLAP']);
+  });
+
+  it.each([
+    [1_020, ['OVERLAP']],
+    [1_019, []],
+  ])('judge the holder of an earlier history only where the hold covers its TTL: %i ms', (holdMs, expected) => {
+    const { codes, holds } = judging();
+    const incarnation = 'b'.repeat(32) as Incarnation;
+    grant(holds, 1, 10, 0, 5);
+    holds.begins(incarnation, holdMs);
+    grant(holds, 2, 11, 930, 935, { client: 'c2', incarnation });
+    expect(codes).toEqual(expected);
   });
 
   it('reckon with the rate of the holder’s clock', () => {

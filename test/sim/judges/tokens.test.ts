@@ -11,9 +11,13 @@ const LATER = 'b'.repeat(32) as Incarnation;
 function judging(): { readonly codes: string[]; readonly coverage: Coverage; readonly tokens: Tokens } {
   const codes: string[] = [];
   const coverage = new Coverage();
-  const tokens = new Tokens((fault) => {
-    codes.push(fault.code);
-  }, coverage);
+  const tokens = new Tokens(
+    (fault) => {
+      codes.push(fault.code);
+    },
+    coverage,
+    (client) => client !== 'library',
+  );
   tokens.begins(HISTORY, true);
   return { codes, coverage, tokens };
 }
@@ -75,6 +79,13 @@ describe('tokens', () => {
     tokens.granted(LATER, DOMAIN, 15, requestId(2), 9);
     expect(codes).toEqual(['ONCE']);
     expect(coverage.counts.get('id without seen_revision granted again')).toBe(1);
+  });
+
+  it('are granted once to a request of the library, even if it sends no revision', () => {
+    const { codes, tokens } = judging();
+    grant(tokens, 1, 10, 0, 5, { client: 'library', seenRevision: 0 });
+    tokens.granted(HISTORY, DOMAIN, 12, requestId(1), 6);
+    expect(codes).toEqual(['ONCE']);
   });
 
   it('are not granted to a request that was withdrawn before', () => {

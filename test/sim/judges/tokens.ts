@@ -39,7 +39,7 @@ export class Tokens implements AttemptObserver {
   readonly #behind = new Set<string>();
 
   /** `isRaw`: whether a client makes its requests itself. Who uses the library is promised once-only whatever that sends. */
-  constructor(report: Report, coverage: Coverage, isRaw: (client: string) => boolean = () => true) {
+  constructor(report: Report, coverage: Coverage, isRaw: (client: string) => boolean) {
     this.#isRaw = isRaw;
     this.#report = report;
     this.#coverage = coverage;

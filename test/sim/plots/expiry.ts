@@ -29,7 +29,7 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
       await stage.send(leader, renew);
       for (const member of members) member.kill({ lose: 'unsynced', underWay: 'lost' });
       resume();
-      for (const member of members) member.start();
+      for (const member of members) if (!member.gone) member.start();
       await stage.acquire(await stage.leader());
     },
   },
@@ -51,7 +51,10 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
       await stage.beat();
       const before = await stage.given(leader.replica?.context.lease.leases.get(DOMAIN));
       await stage.given(stage.call(leader, renew));
-      plantExpiry(await stage.leader(), [before], 'this term');
+      const now = await stage.leader();
+      // Where the Checkpoint was lost with its leader there was no Void, and this Expire would be a valid one.
+      const voided = (now.replica?.context.lease.leases.get(DOMAIN)?.version ?? 0) > before.version;
+      if (voided) plantExpiry(now, [before], 'this term');
       await stage.call(leader, stage.request());
     },
   },

@@ -50,6 +50,30 @@ export const LEADER_PLOTS: readonly Plot[] = [
     },
   },
   {
+    // P3. The candidate or its voter forgets the election, and takes part in another of the same term.
+    name: 'power lost behind a vote',
+    async play(stage, old) {
+      const candidate = stage.other(old);
+      const forgetful = stage.other(old);
+      const away = stage.other(old, forgetful);
+      void stage.handOver(old, candidate);
+      await stage.step(old, ({ effects }) =>
+        effects.some((effect) => effect.type === 'send' && effect.message.type === 'timeoutNow'),
+      );
+      stage.cut(stage.others(old), [old]);
+      const resume = stage.stall([forgetful]);
+      await stage.beat();
+      stage.cut([away], [forgetful]);
+      forgetful.kill({ lose: 'unsynced', underWay: 'lost' });
+      resume();
+      await stage.step(old, ({ context }) => context.leadership === undefined);
+      stage.world.network.sever(old.node);
+      stage.world.network.mend(forgetful.node, old.node);
+      stage.world.startLater(forgetful, 0);
+      await stage.leader(away);
+    },
+  },
+  {
     // R1, R2, P9, P11. One of the two has answers to that tail waiting for its disk.
     name: 'minority back with a dead tail',
     needs: ({ replica }) => ({ ...sameMachines(5), replica: { ...replica, logKeepBytes: 1_000_000 } }),
@@ -83,6 +107,7 @@ export const LEADER_PLOTS: readonly Plot[] = [
       const ahead = stage.other(leader);
       const slow = stage.other(leader, ahead);
       let unheard: Message | undefined;
+      // It never springs: it keeps the newest.
       snares.lay('unheard answers', (effect, { process }) => {
         if (process === ahead.process && effect.type === 'send' && effect.message.type === 'appendReply') {
           unheard = effect.message;
@@ -107,7 +132,10 @@ export const LEADER_PLOTS: readonly Plot[] = [
         events.some((event) => event.type === 'chunk' && event.chunk.total !== undefined),
       );
       network.deliverLate(await stage.given(unheard));
-      await stage.beat();
+      // What it commits by that answer now depends on the follower alone.
+      await stage.step(leader, () => true);
+      leader.kill({ lose: 'none', underWay: 'lost' });
+      await stage.leader(leader);
     },
   },
 ];

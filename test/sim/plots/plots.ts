@@ -4,5 +4,5 @@ import { HOLDER_PLOTS } from './holders.js';
 import { LEADER_PLOTS } from './leaders.js';
 import type { Plot } from './stage.js';
 
-/** All of them; each is drawn as often as the others. */
+/** All of them; each is played as often as the others. */
 export const PLOTS: readonly Plot[] = [...LEADER_PLOTS, ...EXPIRY_PLOTS, ...HOLDER_PLOTS, ...FORMING_PLOTS];

@@ -81,10 +81,11 @@ export class Stage {
   }
 
   /** Right behind the next step of `member` that passes `test`. */
-  step(member: SimMember, test: (step: Step) => boolean): Promise<void> {
-    return new Promise((resolve) => {
+  async step(member: SimMember, test: (step: Step) => boolean): Promise<void> {
+    await new Promise<void>((resolve) => {
       this.world.moments.when(Infinity, (step) => step.process === member.process && test(step), resolve);
     });
+    await this.given(true);
   }
 
   /** `leader` hands to its disk such an entry about {@link DOMAIN}. */

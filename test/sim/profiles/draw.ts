@@ -5,6 +5,7 @@
 import { chance, stream, weighted } from '../chance.js';
 import { drawParameters } from '../parameters.js';
 import type { Parameters } from '../parameters.js';
+import { PLOTS } from '../plots/plots.js';
 import { hardOnDisks } from './disks.js';
 import { elections } from './elections.js';
 import { endings } from './endings.js';
@@ -30,8 +31,8 @@ const PROFILES = [
 const MEMBERS = 90;
 /** Likewise: in how many leases are long. */
 const TAKEOVER = 4;
-/** Likewise: in how many a plot is played. */
-const PLOTTED = 90;
+/** Of the others, the multiples of this play the plots, in turn: drawn, one of them might not come in a thousand seeds. */
+const PLOT_EVERY = 11;
 
 /** The parameters of `seed`: those drawn, or what the profile of the seed makes of them. */
 export function parametersOf(seed: number): Parameters {
@@ -39,8 +40,8 @@ export function parametersOf(seed: number): Parameters {
   const own = stream(seed, 'members');
   if (chance(own, MEMBERS)) return members(own, drawn);
   if (chance(stream(seed, 'takeover'), TAKEOVER)) return takeover(drawn);
-  const ofPlot = stream(seed, 'plotted');
-  if (chance(ofPlot, PLOTTED)) return plotted(ofPlot, drawn);
+  const plot = seed % PLOT_EVERY === 0 ? PLOTS[(seed / PLOT_EVERY) % PLOTS.length] : undefined;
+  if (plot !== undefined) return plotted(stream(seed, 'plotted'), drawn, plot);
   const random = stream(seed, 'profile');
   switch (weighted(random, PROFILES)) {
     case 'everything':

@@ -1,16 +1,15 @@
 /** One of `plots/` is played among the usual clients: with the product's time-outs, on a fast network, mostly as the only fault. */
 import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Random } from '../../../src/base/random.js';
-import { between, chance, pick } from '../chance.js';
+import { between, chance } from '../chance.js';
 import type { Parameters } from '../parameters.js';
-import { PLOTS } from '../plots/plots.js';
 import { DOMAIN, QUEUE, TTL_MS } from '../plots/stage.js';
+import type { Plot } from '../plots/stage.js';
 import { sameMachines } from './alike.js';
 
 /** `drawn` as such a run. */
-export function plotted(random: Random, drawn: Parameters): Parameters {
+export function plotted(random: Random, drawn: Parameters, plot: Plot): Parameters {
   const { replica, network, disk, clients } = drawn;
-  const plot = pick(random, PLOTS);
   const latencyMs = [0.05, between(random, 0.2, 3)] as const;
   const parameters: Parameters = {
     ...drawn,

@@ -106,8 +106,7 @@ export class Safety implements Observer {
     this.#members.stepped(step, this.#shadows);
     const forgotten = forgottenCall(context);
     if (forgotten !== undefined) this.#report({ code: 'BOUND', text: `${member.node}: ${forgotten}` });
-    const fault = this.#invariants.faults[0];
-    if (fault !== undefined) {
+    for (const fault of this.#invariants.faults.splice(0)) {
       const [code = 'NOCRASH', ...text] = fault.split(': ');
       this.#report({ code, text: text.join(': ') });
     }
