@@ -8,7 +8,7 @@ import type { PlannedFault } from './faults.js';
 import type { SimMember } from './member.js';
 import { isQuiet, maySpare } from './membership.js';
 import { NetworkFaults } from './network/faults.js';
-import { Stage } from './plots/stage.js';
+import { playPlot } from './plots/plots.js';
 import type { CrashHow } from './ports.js';
 import { Traps } from './traps.js';
 import { inflictSequence } from './sequences.js';
@@ -139,9 +139,9 @@ export class Inflictor {
         inflictSequence(world, kind, member, ms, random);
         return;
       case 'plot':
-        void new Stage(world, random, (other) => {
+        playPlot(world, random, (other) => {
           this.inflict({ ...fault, kind: other });
-        }).play();
+        });
         return;
       case 'transfer':
         this.#count('hand-over asked for');

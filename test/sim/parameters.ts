@@ -13,7 +13,6 @@ import { between, chance, skewed, skewedInt, stream, weighted } from './chance.j
 import { FAULT_WEIGHTS } from './fault-kinds.js';
 import type { FaultKind } from './fault-kinds.js';
 import type { NetworkParameters } from './network/parameters.js';
-import type { Plot } from './plots/stage.js';
 
 /** What a replica is run with but for who it is. */
 export type ReplicaParameters = Omit<ReplicaOptions, 'self' | 'addresses' | 'seed' | 'limits'>;
@@ -104,8 +103,8 @@ export interface Parameters {
   readonly faultWeights: readonly (readonly [FaultKind, number])[];
   /** Faults that come once at most: in how many of 1 000 runs, and within which first part of the safety phase. */
   readonly onceFaults: readonly (readonly [kind: FaultKind, perMille: number, part: number])[];
-  /** What the fault `plot` plays. */
-  readonly plot?: Plot;
+  /** The name of what the fault `plot` plays. */
+  readonly plot?: string;
   /** When all else is healed: the leader hears nobody until there is another, or a follower does not hear it for a while. */
   readonly deaf: 'leader' | 'follower' | 'nobody';
 }

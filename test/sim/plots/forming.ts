@@ -34,7 +34,7 @@ export const FORMING_PLOTS: readonly Plot[] = [
       first.wiped = true;
       first.start();
       await stage.wait(ASKED_MS);
-      for (const member of members) await stage.call(member, stage.request());
+      for (const member of members) await stage.send(member, stage.request());
     },
   },
 ];

@@ -52,7 +52,7 @@ function lastHeardLate(name: string, type: 'acquire' | 'renew'): Plot {
     needs: ({ rates }) => ({ rates: rates.map(() => 1.01) }),
     async play(stage, leader) {
       const { holder, world } = stage;
-      void holder.hold(DOMAIN, TTL_MS);
+      stage.begin(holder.hold(DOMAIN, TTL_MS));
       await stage.step(leader, ({ events }) =>
         events.some((event) => (event.type === 'call' || event.type === 'forwarded') && isIt(event.call)),
       );

@@ -56,7 +56,7 @@ export const LEADER_PLOTS: readonly Plot[] = [
       const candidate = stage.other(old);
       const forgetful = stage.other(old);
       const away = stage.other(old, forgetful);
-      void stage.handOver(old, candidate);
+      stage.begin(stage.handOver(old, candidate));
       await stage.step(old, ({ effects }) =>
         effects.some((effect) => effect.type === 'send' && effect.message.type === 'timeoutNow'),
       );

@@ -53,14 +53,20 @@ export class Stage {
     this.#caller = world.clients.join('caller', (ports) => new Actor(ports));
   }
 
-  /** Plays the plot of the run once a leader serves; the safety phase ends with it. */
-  async play(): Promise<void> {
-    const plot = await this.given(this.world.parameters.plot);
+  /** Plays `plot` once a leader serves; the safety phase ends with it. */
+  async play(plot: Plot): Promise<void> {
     const leader = await this.leader();
     await this.beat();
     await plot.play(this, leader);
     this.world.coverage.count(plot.name);
     this.world.played = true;
+  }
+
+  /** Nobody waits for `work`; what it throws fails the run. */
+  begin(work: Promise<unknown>): void {
+    work.catch((error: unknown) => {
+      this.world.threw(error);
+    });
   }
 
   /** Goes on with what `coming` brings, unless that is nothing, or comes after healing. */
@@ -132,7 +138,7 @@ export class Stage {
 
   /** An operator hands leadership over; returns who serves then. */
   handOver(from: SimMember, to = this.other(from)): Promise<SimMember> {
-    void this.call(from, { type: 'transferLeadership', to: to.node });
+    this.begin(this.call(from, { type: 'transferLeadership', to: to.node }));
     return this.leader(from);
   }
 
@@ -145,7 +151,7 @@ export class Stage {
   /** Sends calls one after the other, and waits for no answer. */
   async send(at: SimMember, ...calls: readonly Call[]): Promise<void> {
     for (const call of calls) {
-      void this.call(at, call);
+      this.begin(this.call(at, call));
       await this.beat();
     }
   }
@@ -179,7 +185,7 @@ export class Stage {
   /** So many entries are proposed, each of which finishes a request. */
   async fillLog(at: SimMember, entries: number): Promise<void> {
     for (let left = entries; left > 0; left--) {
-      void this.call(at, { type: 'withdraw', domain: DOMAIN, requestId: requestId(this.#random) });
+      this.begin(this.call(at, { type: 'withdraw', domain: DOMAIN, requestId: requestId(this.#random) }));
     }
     await this.beat();
   }

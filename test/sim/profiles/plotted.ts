@@ -14,7 +14,7 @@ export function plotted(random: Random, drawn: Parameters, plot: Plot): Paramete
   const parameters: Parameters = {
     ...drawn,
     ...sameMachines(3),
-    plot,
+    plot: plot.name,
     replica: {
       ...replica,
       tickMs: 50,
