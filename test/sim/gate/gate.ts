@@ -11,7 +11,7 @@ import { SWITCHES } from './switches.js';
 import { readWitnesses, recordWitness } from './witnesses.js';
 
 /** The relation alone has to reject runs of so many switches. */
-export const RELATION_CATCHES = 15;
+const RELATION_CATCHES = 15;
 /** A switch that was caught within so many seeds is run from two more seeds on, for the median of three. */
 const REPEAT_WITHIN = 40;
 /** The first seeds of the three series, far apart. */

@@ -1,11 +1,17 @@
 /** The quick version of `npm run sim:gate`: some switches, each with the seed that caught it last. */
 import { afterEach, expect, it } from 'vitest';
 import { removeBundles } from '../runner/bundle.js';
-import { inParallel } from '../runner/pool.js';
-import { judge, main, RELATION_CATCHES } from './gate.js';
+import { judge, main } from './gate.js';
+import type { Switch } from './switch.js';
 import { SWITCHES } from './switches.js';
 
 afterEach(removeBundles);
+
+function named(name: string): Switch {
+  const found = SWITCHES.find((each) => each.name === name);
+  if (found === undefined) throw new Error(`no switch is named ${name}`);
+  return found;
+}
 
 it('the quick switches are caught', async () => {
   const lines: string[] = [];
@@ -22,19 +28,33 @@ it('the quick switches are caught', async () => {
 }, 240_000);
 
 it('a check that restates the rule is no catch: a wrong deadline counts once there are two holders', async () => {
-  const [wrong] = SWITCHES.filter(({ name }) => name === 'deadline-from-receipt');
-  expect.assert(wrong !== undefined);
+  const wrong = named('deadline-from-receipt');
   const options = { maxSeeds: 2_000, quick: true, witnesses: true };
   expect(await judge(wrong, { ...options, judges: 'checks' })).toMatchObject({ by: 'DEADLINE' });
   expect(await judge(wrong, { ...options, judges: 'harm' })).toMatchObject({ by: 'OVERLAP' });
 }, 240_000);
 
-it(`the relation alone rejects runs of ${RELATION_CATCHES} switches`, async () => {
-  let caught = 0;
-  await inParallel(SWITCHES, 2, async (each) => {
-    const { by } = await judge(each, { judges: 'relation', maxSeeds: 2, quick: true, witnesses: false });
-    if (by !== undefined) caught++;
-    return caught < RELATION_CATCHES;
-  });
-  expect(caught).toBeGreaterThanOrEqual(RELATION_CATCHES);
-}, 240_000);
+it.each([
+  'vote-before-durable',
+  'second-vote',
+  'campaign-before-durable',
+  'vote-reset-on-step-down',
+  'no-noop',
+  'heartbeat-commits-beyond-match',
+  'append-answered-before-durable',
+  'renewal-without-round',
+  'round-taken-as-confirmed',
+  'repeated-grant-is-no-renewal',
+  'served-before-the-noop',
+  'read-without-round',
+  'early-withdrawal-forgotten',
+  'release-of-another-token',
+  'last-come-first-served',
+])(
+  'the relation alone rejects a run of %s',
+  async (name) => {
+    const verdict = await judge(named(name), { judges: 'relation', maxSeeds: 40, quick: true, witnesses: false });
+    expect(verdict.by).toBe('relation REL');
+  },
+  240_000,
+);
