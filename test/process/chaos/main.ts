@@ -65,6 +65,8 @@ function report({ violations, counts, faults, skipped, kept, tookMs }: ChaosResu
   const wrong = [...violations];
   if (counts.grants === 0 || counts.writes === 0 || counts.observed === 0)
     wrong.push('nothing was granted, written or observed: this run says nothing');
+  if (violations.length === 0 && counts.searched <= counts.undecided)
+    wrong.push(`linearizability was decided for ${counts.searched} calls and not for ${counts.undecided}`);
   if (process.env['FENCEPOST_FORBID_SKIPS'] === '1')
     wrong.push(...skipped.map((text) => `nothing may be skipped here: ${text}`));
   const never = [...faults].filter(([, count]) => count === 0).map(([name]) => name);
