@@ -26,8 +26,8 @@ describe('the simulated cluster', () => {
     TIMEOUT_MS,
   );
 
-  // 11 plays a plot. In the last two a judge once demanded more than is promised.
-  it.each([1, 2, 3, 11, 6460, 8746])(
+  // 11 plays a plot. In the last three a judge once demanded more than is promised.
+  it.each([1, 2, 3, 11, 6460, 8746, 23179])(
     'does the same again in seed %i',
     async (seed) => {
       const text = await simulate('--seed', String(seed));

@@ -33,6 +33,7 @@ interface Wait {
 /** One leadership, since it serves. */
 interface Seen {
   readonly leadership: Leadership;
+  readonly early: readonly RequestId[];
   readonly waits: Map<RequestId, Wait>;
   /** Since when. */
   readonly closed: Map<CoolDown, number>;
@@ -50,6 +51,8 @@ type Fail = (code: string, text: string) => void;
 export class Patience implements Observer {
   readonly #report: Report;
   readonly #seen = new Map<number, Seen>();
+  /** Who calls while a leader does not serve yet: such a call may end within the step in which it begins to. */
+  readonly #early = new WeakMap<Leadership, readonly RequestId[]>();
 
   constructor(report: Report) {
     this.#report = report;
@@ -66,9 +69,17 @@ export class Patience implements Observer {
   stepped(step: Step): void {
     const { process, at, time, events, context } = step;
     const { leadership, lease } = context;
-    if (leadership?.ready === undefined) return;
+    if (leadership === undefined) return;
+    if (leadership.ready === undefined) {
+      const held = [...leadership.served.values()];
+      this.#early.set(
+        leadership,
+        held.flatMap(({ call }) => (call.type === 'acquire' ? [call.requestId] : [])),
+      );
+      return;
+    }
     const known = this.#seen.get(process.run);
-    const seen = known?.leadership === leadership ? known : begin(step, leadership);
+    const seen = known?.leadership === leadership ? known : begin(step, leadership, this.#early.get(leadership) ?? []);
     const ticked = events.some(({ type }) => type === 'tick');
     if (seen !== known) this.#seen.set(process.run, seen);
     else if (ticked) seen.ticks++;
@@ -90,12 +101,12 @@ export class Patience implements Observer {
  * A tick looks at `timedPerTick` cool-downs, and at one whole queue at least: no more is sure, for a queue may grow before its
  * turn. Queues and cool-downs that begin later are timed at once, and stand behind those that were found.
  */
-function begin({ context: { lease, options } }: Step, leadership: Leadership): Seen {
+function begin({ context: { lease, options } }: Step, leadership: Leadership, early: Seen['early']): Seen {
   const ticksToFind = { waits: lease.queues.size, coolDowns: Math.ceil(lease.coolDowns.size / options.timedPerTick) };
-  return { leadership, waits: new Map(), closed: new Map(), handoverAt: 0, ticks: 0, ticksToFind };
+  return { leadership, early, waits: new Map(), closed: new Map(), handoverAt: 0, ticks: 0, ticksToFind };
 }
 
-function followWaits(step: Step, { leadership, waits }: Seen, found: boolean, fail: Fail): void {
+function followWaits(step: Step, { leadership, early, waits }: Seen, found: boolean, fail: Fail): void {
   const { time, events, context } = step;
   const { nowMs } = time;
   const { lease, raft } = context;
@@ -103,7 +114,7 @@ function followWaits(step: Step, { leadership, waits }: Seen, found: boolean, fa
   for (const queue of lease.queues.values()) {
     for (const waiter of queue) {
       if (waits.has(waiter.requestId)) continue;
-      const called = found ? undefined : now;
+      const called = found && !early.includes(waiter.requestId) ? undefined : now;
       waits.set(waiter.requestId, { waiter, from: nowMs, found, open: false, called, heldAt: nowMs, silentMs: 0 });
     }
   }
