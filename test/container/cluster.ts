@@ -39,7 +39,7 @@ export class ContainerCluster {
     const tmpfs = ['type=tmpfs', 'device=tmpfs', 'o=size=128m,uid=65532,gid=65532'];
     await docker('volume', 'create', ...tmpfs.flatMap((option) => ['--opt', option]), volume);
     // A tmpfs is emptied when the last container that has it stops.
-    const neighbour = await this.#network.container('neighbour');
+    const neighbour = this.#network.container('neighbour');
     await neighbour
       .withEntrypoint(['node', '--eval', 'setTimeout(() => {}, 3_600_000)'])
       .withBindMounts([{ source: volume, target: DATA }])
@@ -140,7 +140,7 @@ export class ContainerCluster {
   }
 
   async #create(node: string): Promise<void> {
-    const container = await this.#network.container(node);
+    const container = this.#network.container(node);
     await container
       .withEnvironment({
         FENCEPOST_CLUSTER: 'attacked',

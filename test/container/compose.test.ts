@@ -3,7 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { freePorts, until } from '../process/cluster.js';
+import { until } from '../process/cluster.js';
+import { freePorts } from '../support/ports.js';
 import { buildImage, docker, ENGINE_MISSING, IMAGE, inspect, output, RUN, works } from './engine.js';
 import { sweep } from './sweep.js';
 

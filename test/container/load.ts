@@ -139,7 +139,7 @@ export class Load {
   async #runInside(name: string, programs: string, file: string, order: WorkerOrder | ResourceOrder): Promise<void> {
     // From there the bundle finds the packages and the proto files of the image.
     const target = `${PACKAGE}/node_modules/.programs`;
-    const container = await this.#network.container(name);
+    const container = this.#network.container(name);
     await container
       .withUser(String(userInfo().uid))
       .withBindMounts([

@@ -1,15 +1,14 @@
 /** An internal Docker network, from which no packet leaves the machine, and the ways into it for clients outside. */
 import { isIPv4 } from 'node:net';
 import { release } from 'node:os';
-import { containerOn, TESTCONTAINERS_MISSING } from '../servers/containers.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
+import { containerOn } from './containers.js';
 import { docker, ENGINE_MISSING, IMAGE, inspect, RUN } from './engine.js';
 import { sweep } from './sweep.js';
 
 /** Why there can be no such network here; undefined when there can. */
 export const NETWORK_MISSING =
   ENGINE_MISSING ??
-  TESTCONTAINERS_MISSING ??
   ((await docker('info', '--format', '{{.KernelVersion}} {{.SecurityOptions}}').then(
     (text) => text.startsWith(`${release()} `) && !text.includes('rootless'),
   ))

@@ -6,8 +6,8 @@ import { Client, credentials, Metadata, Server, ServerCredentials } from '@grpc/
 import type { ChannelOptions, ServerUnaryCall, ServiceError } from '@grpc/grpc-js';
 import { grpcFencing } from '../../src/guard/grpc.js';
 import type { fencedCall, FencedLease, Outcome } from '../../src/guard/grpc.js';
-import { textOf } from '../servers/http.js';
-import type { HttpService, Listening } from '../servers/http.js';
+import { textOf } from './http-frameworks.js';
+import type { HttpService, Listening } from './http-frameworks.js';
 
 /** What goes either way. */
 export interface Message {

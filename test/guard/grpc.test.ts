@@ -5,7 +5,7 @@ import { fencedCall, fencingMetadata, outcomeFrom } from '../../src/guard/grpc.j
 import type { FencedLease, Outcome } from '../../src/guard/grpc.js';
 import { memoryFence } from '../../src/guard/memory.js';
 import { GrpcCaller, startGrpc } from './grpc-service.js';
-import type { Listening } from '../servers/http.js';
+import type { Listening } from './http-frameworks.js';
 
 const LEASE: FencedLease = { domain: 'a', token: 5n, cluster: 'prod', incarnation: 'one' };
 const DONE: Outcome<unknown> = { status: 'applied', value: undefined, earlierIncarnation: undefined };

@@ -1,8 +1,8 @@
 /** The kit over HTTP: every operation is a request of the client to a service of each framework, in front of two stores. */
-import { describe, it } from 'vitest';
+import { describe } from 'vitest';
 import { fencedFetch } from '../../src/guard/http.js';
-import { HTTP } from '../servers/http.js';
-import type { HttpFramework } from '../servers/http.js';
+import { HTTP } from './http-frameworks.js';
+import type { HttpFramework } from './http-frameworks.js';
 import { builtModule } from './killed.js';
 import { freshLevelStore, memoryStore } from './served-store.js';
 import { CRASH_BEGINS, IN_PROCESS_SKIPS, ServiceStore } from './service-store.js';
@@ -27,7 +27,7 @@ const CRASH = `
     fencedFetch(lease)('http://127.0.0.1:' + server.address().port, { method: 'POST' });
   });`;
 
-function transportOf(start: NonNullable<HttpFramework['start']>): Transport {
+function transportOf(start: HttpFramework['start']): Transport {
   return {
     crash: CRASH,
     async start(service) {
@@ -46,10 +46,6 @@ function transportOf(start: NonNullable<HttpFramework['start']>): Transport {
 }
 
 describe.each(HTTP)('$name', ({ name, start }) => {
-  if (start === undefined) {
-    it.skip('passes the conformance kit');
-    return;
-  }
   const transport = transportOf(start);
   // The adapters are thin, and what races is behind them: all rounds in front of one.
   const options = name === HTTP[0]?.name ? {} : { rounds: 100 };

@@ -6,14 +6,14 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expressFencing, fencedFetch, FencedRequestError, fencingHeaders, nodeFencing } from '../../src/guard/http.js';
 import type { FencedLease, Outcome } from '../../src/guard/http.js';
 import { memoryFence } from '../../src/guard/memory.js';
-import { HTTP } from '../servers/http.js';
-import type { Listening } from '../servers/http.js';
+import { HTTP } from './http-frameworks.js';
+import type { Listening } from './http-frameworks.js';
 
 const LEASE: FencedLease = { domain: 'a', token: 5n, cluster: 'prod', incarnation: 'one' };
 const POST = { method: 'POST' };
 
 describe.each(HTTP)('a service of $name', ({ start }) => {
-  describe.skipIf(start === undefined)('answers', () => {
+  describe('answers', () => {
     const guard = memoryFence({});
     let service: Listening;
     let handled: readonly FencedLease[][];
@@ -25,7 +25,6 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
       early = false;
       outcome = { status: 'applied', value: undefined, earlierIncarnation: undefined };
       guard.reset(LEASE);
-      if (start === undefined) return;
       service = await start({
         domains: ({ searchParams }) => searchParams.getAll('domain'),
         handle: (_, leases) => {
@@ -176,39 +175,35 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
     });
   });
 
-  it.skipIf(start === undefined)(
-    'answers a repetition before the fence is looked at, and a new key after it',
-    async () => {
-      const counter = { value: 0 };
-      const guard = memoryFence(counter);
-      const answers = new Map<unknown, string>();
-      if (start === undefined) throw new Error('skipped');
-      await using service = await start({
-        domains: () => ['a'],
-        guard,
-        handle: async (url, leases) => {
-          const key = url.searchParams.get('key');
-          return guard.run(leases, (act) =>
-            act((owned) => {
-              owned.value++;
-              answers.set(key, `stored ${owned.value}`);
-            }),
-          );
-        },
-        replay: (headers) => answers.get(headers['idempotency-key']),
-      });
-      const send = async (lease: FencedLease, key: string) => {
-        const headers = { ...fencingHeaders(lease), 'Idempotency-Key': key };
-        const response = await fetch(`${service.url}/?key=${key}`, { ...POST, headers });
-        return [response.status, (await response.text()).slice(0, 8)];
-      };
-      expect(await send(LEASE, 'first')).toEqual([200, 'done']);
-      expect(await send({ ...LEASE, token: 6n }, 'second')).toEqual([200, 'done']);
-      expect(await send(LEASE, 'first')).toEqual([200, 'stored 1']);
-      expect(await send(LEASE, 'third')).toEqual([412, '{"type":']);
-      expect(counter.value).toBe(2);
-    },
-  );
+  it('answers a repetition before the fence is looked at, and a new key after it', async () => {
+    const counter = { value: 0 };
+    const guard = memoryFence(counter);
+    const answers = new Map<unknown, string>();
+    await using service = await start({
+      domains: () => ['a'],
+      guard,
+      handle: async (url, leases) => {
+        const key = url.searchParams.get('key');
+        return guard.run(leases, (act) =>
+          act((owned) => {
+            owned.value++;
+            answers.set(key, `stored ${owned.value}`);
+          }),
+        );
+      },
+      replay: (headers) => answers.get(headers['idempotency-key']),
+    });
+    const send = async (lease: FencedLease, key: string) => {
+      const headers = { ...fencingHeaders(lease), 'Idempotency-Key': key };
+      const response = await fetch(`${service.url}/?key=${key}`, { ...POST, headers });
+      return [response.status, (await response.text()).slice(0, 8)];
+    };
+    expect(await send(LEASE, 'first')).toEqual([200, 'done']);
+    expect(await send({ ...LEASE, token: 6n }, 'second')).toEqual([200, 'done']);
+    expect(await send(LEASE, 'first')).toEqual([200, 'stored 1']);
+    expect(await send(LEASE, 'third')).toEqual([412, '{"type":']);
+    expect(counter.value).toBe(2);
+  });
 });
 
 describe('the client', () => {

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mysqlFence } from '../../src/guard/mysql.js';
-import { freePorts } from '../process/cluster.js';
+import { freePorts } from '../support/ports.js';
 import { MARIADB } from '../servers/mariadb.js';
 import { D, FencedDatabase, lease } from './mysql-database.js';
 

@@ -5,6 +5,7 @@ import type { FencedLease, RedisFence } from '../../src/guard/redis.js';
 import { until } from '../process/cluster.js';
 import { newIoredis, REDIS_DRIVERS, REDIS_MISSING, RedisServer } from '../servers/redis.js';
 import type { RedisConnection } from '../servers/redis.js';
+import { freePort } from '../support/ports.js';
 
 const lease = (token: number, domain = 'orders/eu'): FencedLease => ({
   domain,
@@ -21,7 +22,9 @@ else
     let redis: RedisConnection;
     let fence: RedisFence;
     beforeAll(async () => {
-      server = await RedisServer.start(['--cluster-enabled', 'yes', '--cluster-announce-ip', '127.0.0.1']);
+      // The default bus port, 10 000 above the client port, may be in use.
+      const bus = ['--cluster-port', String(await freePort())];
+      server = await RedisServer.start([...bus, '--cluster-enabled', 'yes', '--cluster-announce-ip', '127.0.0.1']);
       const admin = newIoredis(server.port, { enableReadyCheck: false });
       await admin.call('CLUSTER', ['ADDSLOTSRANGE', '0', '16383']);
       await until('the cluster to serve', async () =>

@@ -4,7 +4,7 @@ import type { NodeId } from '../../src/base/ids.js';
 import { createHttpServer } from '../../src/node/http-server.js';
 import { createLog } from '../../src/node/log.js';
 import { Monitor } from '../../src/node/monitor.js';
-import { freePorts } from '../process/cluster.js';
+import { freePorts } from '../support/ports.js';
 import { probe } from '../process/http.js';
 import { acquireOf } from '../replica/helpers.js';
 import { scene } from '../replica/queue-kit.js';

@@ -8,7 +8,7 @@ import { createLog } from '../../src/node/log.js';
 import { Node } from '../../src/node/node.js';
 import type { Ending } from '../../src/node/node.js';
 import { nodeFiles } from '../../src/storage/files.js';
-import { freePort } from '../transport/harness.js';
+import { freePort } from '../support/ports.js';
 import { configOf } from './config-kit.js';
 
 const directories: string[] = [];

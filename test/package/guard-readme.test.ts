@@ -5,7 +5,7 @@ import { join, relative, resolve } from 'node:path';
 import { startTestServer } from 'fencepost/testing';
 import type { TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../process/cluster.js';
+import { freePorts } from '../support/ports.js';
 import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../servers/dynamodb.js';
 import { MARIADB, MariadbServer } from '../servers/mariadb.js';
 import { POSTGRES, PostgresServer } from '../servers/postgres.js';
@@ -86,7 +86,7 @@ describe('README of the guards', () => {
     const express = join(modules, 'express');
     await mkdir(express);
     const [main, types] = ['express/index.js', '@types/express/index.d.ts'].map((file) =>
-      relative(express, join(NPM, file)),
+      relative(express, resolve('node_modules', file)),
     );
     await writeFile(join(express, 'package.json'), JSON.stringify({ name: 'express', main, types }));
     const codes = staged.flatMap(({ code, stage }) => (stage === undefined ? [] : [programOf(code, stage)]));

@@ -10,7 +10,8 @@ import { describe, expect, it } from 'vitest';
 import type { AcquireCall, Call } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import { freePorts, ProcessCluster, until } from './cluster.js';
+import { ProcessCluster, until } from './cluster.js';
+import { freePorts } from '../support/ports.js';
 import type { ProcessNode } from './cluster.js';
 import { PLAIN } from '../support/answers.js';
 

@@ -2,7 +2,6 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,6 +11,7 @@ import type { Answer, Call, GetStatusAnswer, Header } from '../../src/base/api.j
 import { METHOD_OF } from '../../src/wire/public.js';
 import { requestOf } from '../../src/wire/public-request.js';
 import type { PublicResponse } from '../../src/wire/public-answer.js';
+import { freePorts } from '../support/ports.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 /** Only a broken run waits for so long, on the busiest machine, in milliseconds. */
@@ -305,28 +305,4 @@ export async function patchedPackage(...patches: Patch[]): Promise<{ readonly pa
     await writeFile(target, parts.join(replacement));
   }
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
-}
-
-/** Ports that nobody listens on now. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = await Promise.all(
-    Array.from(
-      { length: count },
-      () =>
-        new Promise<ReturnType<typeof createServer>>((done, fail) => {
-          const server = createServer();
-          server.once('error', fail);
-          server.listen(0, '127.0.0.1', () => {
-            done(server);
-          });
-        }),
-    ),
-  );
-  const ports = servers.map((server) => {
-    const address = server.address();
-    if (address === null || typeof address === 'string') throw new Error('a listening server has a port');
-    return address.port;
-  });
-  await Promise.all(servers.map((server) => new Promise((done) => server.close(done))));
-  return ports;
 }

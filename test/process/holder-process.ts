@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Program } from './chaos/children.js';
 import type { ResourceOrder } from './chaos/orders.js';
-import { freePorts } from './cluster.js';
+import { freePorts } from '../support/ports.js';
 import { bundle, TalkingChild } from './talking-child.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');

@@ -8,7 +8,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { LeaseView } from '../../src/base/api.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import { freePorts, ProcessCluster, type ProcessNode, until } from './cluster.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
+import { freePorts } from '../support/ports.js';
 
 const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');
 /** Notices a loss after a third of it at the latest; the node allows three times its election time-out. */

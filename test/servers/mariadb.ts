@@ -10,7 +10,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type * as mysql2 from 'mysql2/promise';
-import { freePorts } from '../process/cluster.js';
+import { freePorts } from '../support/ports.js';
 
 export type { Pool, PoolConnection, PoolOptions } from 'mysql2/promise';
 

@@ -11,7 +11,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type * as pg from 'pg';
-import { freePorts } from '../process/cluster.js';
+import { freePorts } from '../support/ports.js';
 
 export type { Pool, PoolClient } from 'pg';
 

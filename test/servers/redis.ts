@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path';
 import type * as ioredis from 'ioredis';
 import type * as nodeRedis from 'redis';
 import type { RedisClient } from '../../src/guard/redis.js';
-import { freePorts } from '../process/cluster.js';
+import { freePorts } from '../support/ports.js';
 
 const NPM = resolve('test/servers/node_modules');
 /** Also for programs that are bundled elsewhere; tests run in the root. */

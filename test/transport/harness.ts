@@ -1,6 +1,4 @@
 /** Members on loopback, with what they reported. */
-import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import type { Heartbeat, Member, MemberAddress, Message } from '../../src/raft/types.js';
 import type { SnapshotReader } from '../../src/replica/ports.js';
@@ -8,6 +6,7 @@ import type { Event, FormRequest, FormResponse, Hello } from '../../src/replica/
 import type { PeerTls } from '../../src/transport/peer-tls.js';
 import type { Transport } from '../../src/transport/transport.js';
 import { createTransport } from '../../src/transport/transport.js';
+import { freePort } from '../support/ports.js';
 
 export const INCARNATION = 'a'.repeat(32) as Incarnation;
 
@@ -19,14 +18,6 @@ export const member = (name: string, directory = 1): Member => ({
   node: name as NodeId,
   directory: hex(directory) as DirectoryId,
 });
-
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 /** Waits until `condition` gives something other than undefined and false; fails after 20 s naming `what`. */
 export async function until<T>(what: string, condition: () => T | undefined | false): Promise<T> {

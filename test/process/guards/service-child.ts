@@ -8,7 +8,7 @@
  */
 import type { Outcome } from '../../../src/guard/types.js';
 import { startGrpc } from '../../guard/grpc-service.js';
-import { HTTP } from '../../servers/http.js';
+import { HTTP } from '../../guard/http-frameworks.js';
 import { orderOf } from '../chaos/orders.js';
 import { STORES } from './stores.js';
 import type { StoreKind } from './stores.js';

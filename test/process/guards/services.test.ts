@@ -1,10 +1,10 @@
 /** Services that others reach with the headers or the metadata of a lease: in front of stores that they own. */
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect } from 'vitest';
 import { fencedCall } from '../../../src/guard/grpc.js';
 import { GrpcCaller } from '../../guard/grpc-service.js';
-import { HTTP } from '../../servers/http.js';
+import { HTTP } from '../../guard/http-frameworks.js';
 import { bundle, TalkingChild } from '../talking-child.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';
@@ -59,15 +59,9 @@ async function startGrpc(kind: StoreKind, directory: string): Promise<RunningRes
 
 const STORE_OF: Readonly<Record<string, StoreKind>> = { express: 'LevelDB', fastify: 'LevelDB' };
 
-for (const { name, start } of HTTP) {
+for (const { name } of HTTP) {
   const kind = STORE_OF[name] ?? 'in-process';
-  const title = `HTTP by ${name}, ${kind}`;
-  if (start !== undefined) describeStaleHolder(title, ({ home }) => startHttp(name, kind, home));
-  else {
-    describe(title, () => {
-      it.skip('a worker that was stopped past its TTL');
-    });
-  }
+  describeStaleHolder(`HTTP by ${name}, ${kind}`, ({ home }) => startHttp(name, kind, home));
 }
 
 for (const kind of ['in-process', 'LevelDB'] as const) {

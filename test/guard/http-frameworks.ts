@@ -1,12 +1,11 @@
-/** The web frameworks that this machine has, from `npm ci --prefix test/servers`, and Node's own server. */
+/** One guarded service on each supported web framework and on Node's own server. */
 import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
-import type express from 'express';
+import express from 'express';
 import type { Request, Response } from 'express';
-import type { fastify, FastifyReply, FastifyRequest } from 'fastify';
-import { resolve } from 'node:path';
+import { fastify } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { expressFencing, fastifyFencing, nodeFencing } from '../../src/guard/http.js';
 import type { Applied, FencedLease, FenceReader, Outcome } from '../../src/guard/http.js';
 
@@ -29,31 +28,16 @@ export interface Listening extends AsyncDisposable {
 
 /** A framework. */
 export interface HttpFramework {
-  /** For the names of tests; says what is missing when it is. */
   readonly name: string;
-  /** Starts a service; undefined when the framework is not there. */
-  readonly start: ((service: HttpService) => Promise<Listening>) | undefined;
+  readonly start: (service: HttpService) => Promise<Listening>;
 }
-
-/** Also for programs that are bundled elsewhere; tests run in the root. */
-const require = createRequire(resolve('test/servers/package.json'));
 
 /** Node's own first. Each answers with the value, or 500 to what failed. With `?lose` the answer is lost once it is done. */
 export const HTTP: readonly HttpFramework[] = [
   { name: 'node:http', start: startNode },
-  optional('express', (loaded, service) => startExpress(loaded as typeof express, service)),
-  optional('fastify', (loaded, service) => startFastify(loaded as { fastify: typeof fastify }, service)),
+  { name: 'express', start: startExpress },
+  { name: 'fastify', start: startFastify },
 ];
-
-function optional(name: string, start: (loaded: unknown, service: HttpService) => Promise<Listening>): HttpFramework {
-  let loaded: unknown;
-  try {
-    loaded = require(name);
-  } catch {
-    return { name: `${name} (missing: npm ci --prefix test/servers)`, start: undefined };
-  }
-  return { name, start: (service) => start(loaded, service) };
-}
 
 function urlOf(request: { readonly url?: string | undefined }): URL {
   return new URL(request.url ?? '', 'http://localhost');
@@ -89,7 +73,7 @@ async function startNode(service: HttpService): Promise<Listening> {
   return listening(server);
 }
 
-async function startExpress(express: () => express.Express, service: HttpService): Promise<Listening> {
+async function startExpress(service: HttpService): Promise<Listening> {
   const fencing = expressFencing<Request, Response>({
     ...service,
     domains: (request) => service.domains(urlOf(request)),
@@ -113,12 +97,12 @@ async function startExpress(express: () => express.Express, service: HttpService
   return listening(createServer(app));
 }
 
-async function startFastify(module: { fastify: typeof fastify }, service: HttpService): Promise<Listening> {
+async function startFastify(service: HttpService): Promise<Listening> {
   const fencing = fastifyFencing<FastifyRequest, FastifyReply>({
     ...service,
     domains: (request) => service.domains(urlOf(request)),
   });
-  const app = module.fastify({ forceCloseConnections: true });
+  const app = fastify({ forceCloseConnections: true });
   app.addHook('onRequest', async (request, reply) => {
     const replayed = service.replay?.(request.headers);
     return replayed === undefined ? undefined : reply.send(replayed);

@@ -1,0 +1,20 @@
+import { createServer } from 'node:net';
+import { once } from 'node:events';
+import { expect, it, vi } from 'vitest';
+import { freePort, freePorts } from './ports.js';
+
+it('gives no port twice, also to a second copy of the module, as another test process has', async () => {
+  vi.resetModules();
+  const other = await import('./ports.js');
+  expect(other.freePorts).not.toBe(freePorts);
+  const ports = (await Promise.all([freePorts(150), other.freePorts(150)])).flat();
+  expect(new Set(ports).size).toBe(300);
+  expect(Math.max(...ports)).toBeLessThan(32_768);
+});
+
+it('skips a port that has a listener', async () => {
+  const taken = (await freePort()) + 1;
+  await using server = createServer().listen(taken, '127.0.0.1');
+  await once(server, 'listening');
+  expect(await freePorts(3)).not.toContain(taken);
+});
