@@ -8,13 +8,13 @@ const ROOT = resolve(import.meta.dirname, '../../..');
 function chaos(...args: string[]): Promise<{ readonly code: number; readonly text: string }> {
   return new Promise((done) => {
     const script = resolve(ROOT, 'scripts/chaos.js');
-    execFile(process.execPath, [script, ...args], { cwd: ROOT, timeout: 170_000 }, (error, text, errors) => {
+    execFile(process.execPath, [script, ...args], { cwd: ROOT, timeout: 1_100_000 }, (error, text, errors) => {
       done({ code: error === null ? 0 : Number(error.code ?? -1), text: text + errors });
     });
   });
 }
 
-it('a short run of real processes under random faults violates nothing', async () => {
+it('a short run of real processes injects every kind of fault and violates nothing', async () => {
   const { code, text } = await chaos('--minutes', '0.25');
   expect(code, text).toBe(0);
   expect(text).toMatch(/^verdict after \d+ s: nothing violated$/m);
@@ -23,6 +23,7 @@ it('a short run of real processes under random faults violates nothing', async (
   for (const count of [grants, claims, writes]) expect(Number(count), text).toBeGreaterThan(0);
   const made = [...text.matchAll(/^ +(\d+) {2}\S/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
   expect(made, text).toBeGreaterThan(3);
+  expect(text, 'a fault with a count of zero').not.toMatch(/^ +0 {2}\S/m);
 });
 
 it('wrong arguments end with 2', async () => {

@@ -16,7 +16,7 @@ export interface FaultPorts {
 /** Something that is done to the run, and undone. */
 export interface Fault {
   readonly name: string;
-  /** Ends when everything is as before. False: there was no occasion, and nothing was done. */
+  /** Ends when everything is as before. False: the fault could not be injected now, and is tried again later. */
   readonly strike: (ports: FaultPorts) => Promise<boolean>;
 }
 

@@ -6,9 +6,6 @@ import { now } from './clock.js';
 import { runChaos } from './run.js';
 import type { ChaosResult } from './run.js';
 
-/** In a run this long every fault must have happened, in minutes. */
-const LONG = 5;
-
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '5' },
@@ -36,7 +33,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   });
 }
 
-console.log(`chaos: ${minutes} minutes, ${nodes} nodes, seed ${seed}`);
+console.log(`chaos: at least ${minutes} minutes, ${nodes} nodes, seed ${seed}`);
 const here = import.meta.dirname;
 const result = await runChaos({
   seed,
@@ -69,10 +66,6 @@ function report({ violations, counts, faults, skipped, kept, tookMs }: ChaosResu
     wrong.push(`linearizability was decided for ${counts.searched} calls and not for ${counts.undecided}`);
   if (process.env['FENCEPOST_FORBID_SKIPS'] === '1')
     wrong.push(...skipped.map((text) => `nothing may be skipped here: ${text}`));
-  const never = [...faults].filter(([, count]) => count === 0).map(([name]) => name);
-  // The first violation ends a run: it has not come to all of them then.
-  if (minutes >= LONG && interruptedAt === undefined && violations.length === 0 && never.length > 0)
-    wrong.push(`never happened: ${never.join(', ')}`);
   for (const text of wrong.slice(0, 20)) console.log(`VIOLATION  ${text}`);
   if (kept !== undefined) console.log(`the traces are in ${kept}`);
   console.log(

@@ -8,8 +8,6 @@ import type { Fault, FaultPorts } from './fault.js';
 
 /** A node gets this long to end, to open its directory, to find a leader; in milliseconds. */
 const LIMIT_MS = 120_000;
-/** With little traffic a disk may take longer to fill than is worth waiting, in milliseconds. */
-const FILL_MS = 20_000;
 
 /** The kinds of faults; those of `disk` need a disk of their own. */
 export const NODE_FAULTS: readonly Fault[] = [
@@ -130,16 +128,20 @@ async function fillDisk(ports: FaultPorts): Promise<boolean> {
   // One that is starting may refuse a full disk in other words.
   await untilState(ports, node);
   stage.nodes.allow(node, 74);
-  disk.fill();
-  const filled = await until(`the disk of ${node.name} to be full`, () => node.child === undefined, FILL_MS).then(
-    () => true,
-    () => false,
+  await until(
+    `${node.name} to exit on a full disk`,
+    () => {
+      // A compaction can free space, which is then taken away too.
+      disk.fill();
+      return node.child === undefined;
+    },
+    LIMIT_MS,
+    () => node.log.slice(-2_000),
   );
   await pause(0, 1_000);
   disk.empty();
-  stage.nodes.allow(node);
-  if (filled) stage.nodes.start(node);
-  return filled;
+  stage.nodes.start(node);
+  return true;
 }
 
 /** Until the node shows a state, as it does once it has read its directory, or has ended. */

@@ -8,12 +8,12 @@ import { ZERO_REVISION } from '../../../src/base/revision.js';
 import { until } from '../cluster.js';
 import { CLIENT_FAULTS, CONNECTION_FAULTS } from './client-faults.js';
 import { now } from './clock.js';
-import { Deck } from './deck.js';
 import type { Fault, FaultPorts } from './fault.js';
 import { Judge } from './judge.js';
 import type { Counts } from './judge.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { DISK_FAULTS, NODE_FAULTS } from './node-faults.js';
+import { FaultSchedule } from './schedule.js';
 import { Stage } from './stage.js';
 import type { StageSettings } from './stage.js';
 import { PLAIN } from '../../support/answers.js';
@@ -23,12 +23,14 @@ import { PLAIN } from '../../support/answers.js';
  * states to be equal. Seconds are enough, but for a machine that is busy with other things.
  */
 const HEALED_MS = 120_000;
+/** How long a run may go on past its duration to inject the faults that are still due. */
+const OVERTIME_MS = 600_000;
 const LOOK_MS = 2_000;
 const REPORT_MS = 30_000;
 
 /** What a run is asked for. */
 export interface ChaosSettings extends StageSettings {
-  /** How long faults are made. */
+  /** Faults are injected for at least this long, and until each kind has taken effect. */
   readonly ms: number;
   /** Every so many milliseconds a line. */
   readonly print: (line: string) => void;
@@ -66,7 +68,6 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
   const skipped = typeof stage.disk === 'string' ? [`disk full: ${stage.disk}`] : [];
   const wrong = (): string[] => [...judge.violations, ...stage.violations()];
   const { end } = settings;
-  let timer: ReturnType<typeof setTimeout> | undefined;
   /** What fails here is a violation too, and nothing goes on beside it. True when it did not. */
   const guarded = async (work: Promise<void>): Promise<boolean> => {
     try {
@@ -80,10 +81,7 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
   };
   try {
     await guarded(stage.start());
-    // Not AbortSignal.timeout and .any: Node 20 may collect them as garbage before they abort.
-    timer = setTimeout(() => {
-      end.abort();
-    }, settings.ms);
+    const endsAt = now() + settings.ms;
     const random = createRandom(settings.seed);
     const lanes: readonly Lane[] = [
       { faults: [...NODE_FAULTS, ...(typeof stage.disk === 'string' ? [] : DISK_FAULTS)], restMs: 5_000 },
@@ -98,7 +96,11 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
     );
     const over = new AbortController();
     const look = (): void => {
-      if (wrong().length > 0) end.abort();
+      const due = [...faults].filter(([, count]) => count === 0).map(([name]) => name);
+      if (!end.signal.aborted && due.length > 0 && now() > endsAt + OVERTIME_MS) {
+        judge.violations.add(`these faults could not be injected, however often they were tried: ${due.join(', ')}`);
+      }
+      if (wrong().length > 0 || (due.length === 0 && now() >= endsAt)) end.abort();
     };
     const watching = guarded(watch(stage, judge, settings.print, look, over.signal));
     const well = await Promise.all(striking);
@@ -108,7 +110,6 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
     for (const event of stage.tail.read(true)) judge.add(event);
     judge.look(Infinity);
   } finally {
-    clearTimeout(timer);
     await stage.close(wrong().length > 0);
   }
   const violations = wrong();
@@ -133,19 +134,21 @@ async function strike(
   counts: Map<string, number>,
   end: AbortSignal,
 ): Promise<void> {
-  const deck = new Deck(faults, random);
+  const schedule = new FaultSchedule(faults, random);
   const wait = async (from: Random, lowMs: number, highMs: number): Promise<void> => {
     await pause(nextInt(from, lowMs, highMs), undefined, { signal: end }).catch(() => undefined);
   };
   for (;;) {
     await wait(random, 500, restMs);
     if (end.aborted) return;
-    const { name, strike: act } = deck.next();
+    const fault = schedule.next();
+    const { name } = fault;
     // Each fault draws from a stream of its own: what one of them met does not change the next.
     const own = createRandom(nextUint32(random));
     const ports: FaultPorts = { stage, random: own, pause: (lowMs, highMs) => wait(own, lowMs, highMs) };
     stage.tell(`${name} …`);
-    if (await act(ports)) counts.set(name, (counts.get(name) ?? 0) + 1);
+    if (await fault.strike(ports)) counts.set(name, (counts.get(name) ?? 0) + 1);
+    else schedule.repeat(fault);
     stage.tell(`${name} is over`);
   }
 }

@@ -26,10 +26,10 @@ export class SmallDisk {
     return new SmallDisk(path);
   }
 
-  /** Takes the room away. */
+  /** Shrinks the disk so that at most a few blocks are free. */
   fill(): void {
     const { bsize, blocks, bfree } = statfsSync(this.path);
-    this.#resize(`${(blocks - bfree) * bsize + LEFT_BYTES}`);
+    if (bfree * bsize > LEFT_BYTES) this.#resize(`${(blocks - bfree) * bsize + LEFT_BYTES}`);
   }
 
   /** Gives it back. */
