@@ -40,7 +40,7 @@ export async function main(args: readonly string[], say: (line: string) => void)
     );
   }
   try {
-    const dirty = await findDirty(options);
+    const dirty = await findDirty(numbers(1, options.cleanSeeds), options.jobs);
     if (dirty !== undefined) {
       say(`dirty: ${dirty}. Nothing can be said about switches while a clean run fails: npm run sim`);
       return 1;
@@ -54,19 +54,25 @@ export async function main(args: readonly string[], say: (line: string) => void)
       say(`${verdicts.length}/${chosen.length} ${line(verdict)}`);
       return true;
     });
-    return report(verdicts, options, say);
+    // A seed that also fails on the unchanged code says nothing about its mutant.
+    const killing = new Set(verdicts.flatMap(({ seeds }) => seeds.slice(0, 1)));
+    const unchecked = [...killing].filter((seed) => seed > options.cleanSeeds);
+    const falseKill = await findDirty(unchecked, options.jobs);
+    if (falseKill === undefined) return report(verdicts, options, say);
+    say(`dirty: ${falseKill}. The mutants that this seed killed may be alive.`);
+    return 1;
   } finally {
     removeBundles();
   }
 }
 
 /** The first failure of the code as it is; undefined when there is none. */
-async function findDirty({ cleanSeeds, jobs }: GateOptions): Promise<string | undefined> {
+async function findDirty(seeds: Iterable<number>, jobs: number): Promise<string | undefined> {
   const module = await bundle(ENTRY);
   const workers = Array.from({ length: jobs }, () => new Worker(module));
   let found: string | undefined;
   try {
-    await inParallel(numbers(1, cleanSeeds), jobs, async (seed, job) => {
+    await inParallel(seeds, jobs, async (seed, job) => {
       const failure = (await workers[job]?.run(seed))?.failure;
       if (failure !== undefined) found ??= `seed ${seed} fails without any switch (${failure.code}: ${failure.text})`;
       return found === undefined;
