@@ -1,61 +1,80 @@
+import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
+import type { TestProjectInlineConfiguration } from 'vitest/config';
 
-interface More {
-  readonly exclude?: string[];
-  readonly isolate?: boolean;
-  readonly testTimeout: number;
-  readonly hookTimeout?: number;
-  readonly fileParallelism?: boolean;
-  readonly sequence?: { readonly groupOrder: number };
-  readonly globalSetup?: string[];
-}
-
-const project = (name: string, include: string[], more: More) => ({
-  extends: true as const,
-  test: { name, include, ...more },
-});
-
+/** No sockets, no disk and no module state. */
 const pure = ['test/{base,raft,lease,replica,wire,scenario,sim}/**/*.test.ts'];
-const storage = ['test/storage/**/*.test.ts'];
-const transport = ['test/transport/**/*.test.ts'];
-const packages = ['test/{package,cluster}/**/*.test.ts'];
-const processes = ['test/process/**/*.test.ts'];
+/** Tests that need only Node, but too much CPU time for the quick tier. */
+const long = ['test/sim/gate/*.test.ts', 'test/guard/service-races.test.ts', 'test/support/tally.test.ts'];
+/** Tests that need more than Node and the root's packages: a server, a system program, root or the npm registry. */
+const servers = [
+  'test/{servers,model}/**/*.test.ts',
+  'test/guard/{dynamodb,mysql,outbox,postgres,redis,s3,sqlite}*.test.ts',
+  'test/cli/fence/*.test.ts',
+  'test/cli/supervise.test.ts',
+  'test/cluster/{kubernetes,prometheus,systemd}.test.ts',
+  'test/compat/fences.test.ts',
+  'test/compat/api/*sql*.test.ts',
+  'test/package/{guard-readme,install,tarball}.test.ts',
+  'test/server/{principal,tls}.test.ts',
+  'test/storage/process.test.ts',
+];
+const processes = ['test/process/**/*.test.ts', 'test/compat/upgrade.test.ts'];
+/** The one test of real processes in the quick tier. */
+const failover = ['test/process/failover.test.ts'];
+const chaos = ['test/process/chaos/chaos.test.ts'];
 const containers = ['test/container/**/*.test.ts'];
 
+const BUILD = 'test/support/built.setup.ts';
+
+function project(
+  name: string,
+  timeoutMs: number,
+  options: NonNullable<TestProjectInlineConfiguration['test']>,
+): TestProjectInlineConfiguration {
+  return { extends: true, test: { name, testTimeout: timeoutMs, hookTimeout: timeoutMs, ...options } };
+}
+
+/** `npm test` runs the projects `quick-*`; `npm run test:all` also runs `slow-*`. See test/README.md. */
 export default defineConfig({
   test: {
     pool: 'forks',
-    maxWorkers: 2,
-    // A test that passes at the second try has found something: nothing is ever repeated.
+    // Many tests wait for a TTL or a timeout, so one more worker than cores keeps the cores busy.
+    maxWorkers: Math.min(availableParallelism() + 1, 6),
+    // A test that passes at the second try has found a bug, so no test is repeated.
     retry: 0,
     reporters: ['default', './test/support/tally.ts'],
     projects: [
-      // No sockets, no module state: one worker may run many files, which saves 0.2 s a file.
-      project('core', pure, { testTimeout: 30_000, isolate: false }),
-      project('storage', storage, { testTimeout: 60_000 }),
-      project('transport', transport, { testTimeout: 30_000 }),
-      // Whatever is in no other project, so that no file is ever left out.
-      project('edge', ['test/**/*.test.ts'], {
-        testTimeout: 30_000,
-        exclude: [...pure, ...storage, ...transport, ...packages, ...processes, ...containers, '**/node_modules/**'],
+      // One worker may run many of these files, which saves their imports.
+      project('quick-core', 120_000, { include: pure, exclude: long, isolate: false }),
+      // Takes every file that no other project has, so that none is left out.
+      project('quick-io', 120_000, {
+        include: ['test/**/*.test.ts'],
+        exclude: [...pure, ...long, ...servers, ...processes, ...containers, '**/node_modules/**'],
+        globalSetup: [BUILD],
       }),
-      // What a program that has installed the package sees: `dist`, by its exports.
-      project('package', packages, { testTimeout: 60_000, globalSetup: ['test/support/built.setup.ts'] }),
-      // Real processes of `dist`, one file at a time, after everything else: they need the machine for themselves.
-      project('process', processes, {
-        testTimeout: 180_000,
-        hookTimeout: 180_000,
-        fileParallelism: false,
+      project('quick-cluster', 180_000, { include: failover, globalSetup: [BUILD] }),
+      project('slow-long', 240_000, { include: long }),
+      project('slow-servers', 120_000, { include: servers, exclude: ['**/node_modules/**'], globalSetup: [BUILD] }),
+      // After the projects above, whose compilers and simulators would starve real clusters of CPU.
+      project('slow-process', 300_000, {
+        include: processes,
+        exclude: [...failover, ...chaos],
         sequence: { groupOrder: 1 },
-        globalSetup: ['test/support/built.setup.ts'],
+        globalSetup: [BUILD],
       }),
-      // The image in a Docker engine, last of all and alone for the same reason.
-      project('container', containers, {
-        testTimeout: 300_000,
-        hookTimeout: 300_000,
+      // Each of these files keeps a cluster under full load, so it gets the machine to itself.
+      project('slow-chaos', 1_200_000, {
+        include: chaos,
         fileParallelism: false,
         sequence: { groupOrder: 2 },
-        globalSetup: ['test/support/containers.setup.ts'],
+        globalSetup: [BUILD],
+      }),
+      project('slow-container', 300_000, {
+        include: containers,
+        fileParallelism: false,
+        sequence: { groupOrder: 2 },
+        globalSetup: [BUILD, 'test/support/containers.setup.ts'],
       }),
     ],
   },

@@ -1,15 +1,13 @@
-/** `npm test [-- filter …]`: installs, builds, runs every test. The last line is `N passed, N failed, N skipped`. */
-import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
-import { build, checkNode, install, installServers, root } from './prepare.js';
+/** `npm test [-- filter …]`: installs, builds and runs the quick tests, which need only Node and npm. */
+import { build, checkNode, install } from './prepare.js';
+import { vitest } from './vitest.js';
 
 checkNode();
 install();
-if (!installServers()) console.error('npm ci failed in test/servers: tests that need them will be skipped.');
 build();
-const vitest = join(root, 'node_modules/vitest/vitest.mjs');
-const { status } = spawnSync(process.execPath, [vitest, 'run', ...process.argv.slice(2)], {
-  cwd: root,
-  stdio: 'inherit',
-});
-process.exit(status ?? 1);
+const filters = process.argv.slice(2);
+const status = vitest(['--project=quick-*', ...filters]);
+if (status !== 0 && filters.length > 0) {
+  console.error(`If no test file was found, it may be a slow one: npm run test:all -- ${filters.join(' ')}`);
+}
+process.exit(status);

@@ -18,8 +18,8 @@ const WORKERS = 12;
 /** Every worker takes and gives back its hot domain, and keeps each so many-th lease of others. */
 const KEEP_EVERY = 4;
 
-/** See the head of the file. */
-export class Soak {
+/** Twelve workers that acquire and release, and record every violation. */
+export class LeaseLoad {
   /** Everything that should not have happened, in the order noticed. */
   readonly violations: string[] = [];
   /** Acknowledged and not given back. */
@@ -113,7 +113,7 @@ export class Soak {
       type: 'acquire',
       domain,
       requestId: randomUUID() as RequestId,
-      holder: 'soak',
+      holder: 'load',
       ttlMs: TTL_MS,
       metadata: [],
       ...PLAIN,

@@ -39,7 +39,8 @@ describe.each(files.map((file) => [file.slice(FOLDER.length + 1), file] as const
     expect(run(file, encoded).faults).toEqual([]);
   });
 
-  it.skipIf(process.env['SCENARIO_EXPECT_ONLY'] === '1')('does what is recorded', () => {
+  if (process.env['SCENARIO_EXPECT_ONLY'] === '1') return;
+  it('does what is recorded', () => {
     if (process.env['UPDATE_GOLDEN'] === '1' && faults.length === 0) writeFileSync(file, rewritten);
     expect(rewritten).toBe(readFileSync(file, 'utf8'));
   });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { main } from './runner/sim.js';
 
 /** Seeds of one run of the tests; `npm run sim` runs more. */
-const SEEDS = 80;
+const SEEDS = 40;
 const TIMEOUT_MS = 240_000;
 
 async function simulate(...args: string[]): Promise<string> {

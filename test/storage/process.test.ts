@@ -5,18 +5,16 @@ import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import { createRandom, nextInt } from '../../src/base/random.js';
 import { storeGenesis } from '../../src/storage/begin.js';
 import { prepareDirectory } from '../../src/storage/directory.js';
 import { openStore } from '../../src/storage/open.js';
 import { DirectoryRefused } from '../../src/storage/refused.js';
-import setupBuild from '../support/built.setup.js';
 import { B, domainRecord, entry, EXPECTED, freshPath, genesisFor, hard, removePaths, memberA } from './fixtures.js';
 
 const WRITER = join(import.meta.dirname, 'writer.mjs');
 
-beforeAll(setupBuild, 120_000);
 afterAll(removePaths);
 
 /** What a process said, and how it ended. */

@@ -19,7 +19,7 @@ export interface Switch extends Patch {
    */
   readonly code?:
     'LIVE' | 'FAIR' | 'FREE' | 'WAIT' | 'COOL' | 'REPLAY' | 'ORPHAN' | 'MEMBER' | 'FORM' | `WATCH_${string}`;
-  /** Part of `npm test`. */
+  /** Part of `--quick`, which `npm run test:all` runs. */
   readonly quick?: true;
 }
 

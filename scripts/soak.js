@@ -1,0 +1,64 @@
+/**
+ * `npm run soak -- [--from SEED] [--only PART]`: the long versions of the tests. Every part runs, also after a
+ * failure. A part that this machine cannot run fails, since a soak without it would prove less than it says.
+ */
+import { spawnSync } from 'node:child_process';
+import { parseArgs } from 'node:util';
+import { build, checkNode, install, root } from './prepare.js';
+import { vitest } from './vitest.js';
+
+const NO_SKIPS = { FENCEPOST_FORBID_SKIPS: '1' };
+
+/**
+ * Each part takes the first seed and returns an exit code.
+ * @type {ReadonlyMap<string, (seed: string) => number>}
+ */
+const PARTS = new Map([
+  ['containers', () => vitest(['test/container/attack'], { ...NO_SKIPS, FENCEPOST_LEADER_KILLS: '50' })],
+  ['languages', () => vitest(['test/process/languages'], { ...NO_SKIPS, FENCEPOST_HOLD_SECONDS: '60' })],
+  ['model', () => vitest(['test/model'], { ...NO_SKIPS, FENCEPOST_MODEL: 'full' })],
+  ['sim', (/** @type {string} */ seed) => script('sim', '--seeds', '20000', '--from', seed)],
+  ['chaos', (/** @type {string} */ seed) => script('chaos', '--minutes', '30', '--seed', seed)],
+]);
+
+/**
+ * @param {string} name of a file in this folder
+ * @param {string[]} args
+ * @returns {number} its exit code
+ */
+function script(name, ...args) {
+  const env = { ...process.env, ...NO_SKIPS };
+  return spawnSync(process.execPath, [`scripts/${name}.js`, ...args], { cwd: root, stdio: 'inherit', env }).status ?? 1;
+}
+
+/**
+ * Ends this process with code 2 when the arguments are wrong.
+ * @returns {{ from: string, only: string | undefined }}
+ */
+function readArguments() {
+  try {
+    const { from, only } = parseArgs({
+      options: { from: { type: 'string', default: '1' }, only: { type: 'string' } },
+    }).values;
+    if (!/^\d{1,9}$/.test(from)) throw new Error(`--from takes a whole number of at most 9 digits, not "${from}".`);
+    if (only !== undefined && !PARTS.has(only)) throw new Error(`There is no part "${only}".`);
+    return { from, only };
+  } catch (error) {
+    console.error(error instanceof Error ? error.message : error);
+    console.error(`Usage: npm run soak -- [--from FIRST_SEED] [--only ${[...PARTS.keys()].join('|')}]`);
+    return process.exit(2);
+  }
+}
+
+checkNode();
+const { from, only } = readArguments();
+install();
+build();
+const failed = [];
+for (const [name, run] of PARTS) {
+  if (only !== undefined && name !== only) continue;
+  console.log(`— ${name}`);
+  if (run(from) !== 0) failed.push(name);
+}
+console.log(failed.length === 0 ? 'soak: passed' : `soak: failed in ${failed.join(', ')}`);
+process.exit(failed.length === 0 ? 0 : 1);

@@ -1,0 +1,19 @@
+/** Runs the test runner for `npm test`, `npm run test:all` and `npm run soak`. */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { root } from './prepare.js';
+
+/**
+ * Returns the runner's exit code. Its last line of output is `N passed, N failed, N skipped`.
+ * @param {readonly string[]} args for `vitest run`
+ * @param {Readonly<Record<string, string>>} [environment] additional variables
+ * @returns {number}
+ */
+export function vitest(args, environment = {}) {
+  const { status } = spawnSync(process.execPath, [join(root, 'node_modules/vitest/vitest.mjs'), 'run', ...args], {
+    cwd: root,
+    stdio: 'inherit',
+    env: { ...process.env, ...environment },
+  });
+  return status ?? 1;
+}
