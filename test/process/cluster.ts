@@ -1,6 +1,7 @@
 /** Real node processes of the built package, on free ports of 127.0.0.1, with data in a temporary folder. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -24,6 +25,8 @@ export interface ProcessNode {
   readonly peerAddress: string;
   readonly httpAddress: string;
   readonly dataDir: string;
+  /** The root of the package that it runs from its next start on. */
+  package: string;
   child: ChildProcess | undefined;
   /** Resolves with the exit code, or the signal that ended it. */
   exited: Promise<number | string>;
@@ -74,6 +77,7 @@ export class ProcessCluster implements AsyncDisposable {
         peerAddress: `127.0.0.1:${ports[2 * at + 1] ?? 0}`,
         httpAddress: `127.0.0.1:${ports[2 * count + at] ?? 0}`,
         dataDir: join(home, name),
+        package: settings.package ?? ROOT,
         child: undefined,
         exited: Promise.resolve('never started'),
         log: '',
@@ -117,7 +121,7 @@ export class ProcessCluster implements AsyncDisposable {
 
   start(node: ProcessNode, ...flags: string[]): void {
     if (node.child !== undefined) throw new Error(`${node.name} runs already`);
-    const main = join(this.#settings.package ?? ROOT, 'dist/cli/main.js');
+    const main = commandOf(node.package);
     const child = spawn(process.execPath, [main, 'start', '--config', this.#configFile(node), ...flags], {
       stdio: ['ignore', 'ignore', 'pipe'],
       env: { ...process.env, ...this.#settings.environment?.[node.name] },
@@ -261,6 +265,12 @@ export class ProcessCluster implements AsyncDisposable {
   #configFile(node: ProcessNode): string {
     return join(this.#home, `${node.name}.json`);
   }
+}
+
+/** The file behind the `fencepost` command of the package in `root`. */
+export function commandOf(root: string): string {
+  const { bin } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { bin: { fencepost: string } };
+  return join(root, bin.fencepost);
 }
 
 /** Waits for a condition; throws with what was waited for and `more()`. */
