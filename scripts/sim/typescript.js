@@ -14,8 +14,10 @@ export async function runTypeScript(path) {
   if (!existsSync(join(root, 'node_modules/vite'))) install();
   process.chdir(root);
   const { runnerImport } = await import('vite');
+  // Node 20 has no `await using`, so the compiler must rewrite it.
+  const config = { oxc: { target: 'node20' } };
   /** @type {{ module: { main: (args: readonly string[], say: (line: string) => void) => Promise<number> } }} */
-  const { module } = await runnerImport(join(root, path));
+  const { module } = await runnerImport(join(root, path), config);
   try {
     process.exitCode = await module.main(process.argv.slice(2), (line) => {
       console.log(line);

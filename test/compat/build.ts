@@ -1,0 +1,40 @@
+import { execFile } from 'node:child_process';
+import { createRequire } from 'node:module';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { commandOf } from '../process/cluster.js';
+
+/** The root of the repository. */
+export const ROOT = resolve(import.meta.dirname, '../..');
+
+/** Runs a program to its end. Rejects with its output when the exit code is not 0. */
+export const run = promisify(execFile);
+
+/** A built Fencepost package. Everything is resolved through its package.json, so its file layout does not matter. */
+export class Build {
+  readonly root: string;
+  readonly #require: NodeJS.Require;
+
+  constructor(root: string) {
+    this.root = root;
+    this.#require = createRequire(join(root, 'package.json'));
+  }
+
+  /** The file behind an export, such as `fencepost/proto/fencepost/v1/lease.proto`. */
+  resolve(specifier: string): string {
+    return this.#require.resolve(specifier);
+  }
+
+  /** Loads an export. Unlike `import()`, `require` bypasses the test runner, so the build runs unmodified. */
+  load(specifier: string): unknown {
+    return this.#require(specifier);
+  }
+
+  /** Runs the `fencepost` command in the folder `cwd`. */
+  async command(args: readonly string[], cwd: string): Promise<void> {
+    await run(process.execPath, [commandOf(this.root), ...args], { cwd });
+  }
+}
+
+/** The working tree, as it was last built. */
+export const CURRENT = new Build(ROOT);

@@ -1,0 +1,53 @@
+import { join } from 'node:path';
+import type * as guard from 'fencepost/guard/s3';
+import { S3Fake } from '../../servers/s3-fake.js';
+import { fakePlace, openS3 } from '../../servers/s3.js';
+import { readJson, writeJson } from './store.js';
+import type { StoreKind } from './store.js';
+
+const FILE = 'objects.json';
+const MISSING = 'the S3 client (missing: npm ci --prefix test/servers)';
+/** Throws on an object that is not UTF-8, which the fixture could not hold. */
+const decoder = new TextDecoder('utf-8', { fatal: true });
+
+/** The fixture lists every object of the bucket. The store is the in-memory S3 server, behind the real client. */
+export const s3: StoreKind = {
+  name: 's3',
+  missing: openS3 === undefined ? MISSING : undefined,
+  async start(build) {
+    if (openS3 === undefined) throw new Error(MISSING);
+    const { s3Fence } = build.load('fencepost/guard/s3') as typeof guard;
+    const server = await S3Fake.start();
+    const { config, bucket } = fakePlace(server.url);
+    const client = openS3(config);
+    return {
+      create: () => Promise.resolve(),
+      async save(folder) {
+        const objects: Record<string, string> = {};
+        for (const key of server.keys) {
+          const { Body } = await client.getObject({ Bucket: bucket, Key: key });
+          objects[key] = decoder.decode(await Body?.transformToByteArray());
+        }
+        await writeJson(join(folder, FILE), objects);
+      },
+      async restore(folder) {
+        const objects = (await readJson(join(folder, FILE))) as Record<string, string>;
+        for (const [key, body] of Object.entries(objects)) server.set(key, body);
+      },
+      guards() {
+        const fence = s3Fence(client, { bucket, prefix: 'shop/' });
+        return Promise.resolve([
+          {
+            layout: 'domain',
+            write: (lease, value) => fence.run(lease, (data) => data.put('stock.txt', value)),
+            read: async (domain) => decoder.decode(await fence.read(domain, 'stock.txt')),
+          },
+        ]);
+      },
+      async [Symbol.asyncDispose]() {
+        client.destroy();
+        await server[Symbol.asyncDispose]();
+      },
+    };
+  },
+};

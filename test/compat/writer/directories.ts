@@ -1,0 +1,179 @@
+/** Writes the three data directories of a fixture. */
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import { until } from '../../process/cluster.js';
+import type { AcquireRequest, Lease, Status } from '../api-client.js';
+import type { Build } from '../build.js';
+import { FixtureCluster, MEMBERS, storedAddress } from '../fixture-cluster.js';
+import type { ClusterManifest } from '../manifest.js';
+import { copyLevelFiles } from '../stores/leveldb.js';
+
+/** The highest TTL and cool-down. Both count from the election in the test, so neither ends while it runs. */
+const DAY_MS = 86_400_000;
+const COOL_DOWN_MS = 600_000;
+const QUEUE = 'orders/eu';
+const SEMAPHORE = { name: 'gpu', slots: 3, freeSlot: 'gpu#2' };
+
+/** Sends the fixture's requests and records them for the manifest. */
+class Requests {
+  readonly granted: { request: AcquireRequest; token: string }[] = [];
+  readonly waiting: AcquireRequest[] = [];
+  readonly ended: AcquireRequest[] = [];
+  readonly #cluster: FixtureCluster;
+
+  constructor(cluster: FixtureCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Takes a lease that stays live. */
+  async hold(fields: Partial<AcquireRequest> & { domain: string }): Promise<void> {
+    const { request, lease } = await this.#acquire(fields);
+    this.granted.push({ request, token: lease.token });
+  }
+
+  /** Joins the queue and stays in it until the nodes are killed. */
+  async wait(holder: string): Promise<void> {
+    const metadata = { reason: `${holder} is next` };
+    const request = { domain: QUEUE, holder, requestId: randomUUID(), ttlMs: DAY_MS / 2, waitMs: DAY_MS, metadata };
+    this.waiting.push(request);
+    // The call fails when the nodes are killed. An earlier failure shows as a waiter that never arrives.
+    this.#cluster.acquire(request).catch(() => undefined);
+    await until(`${holder} to queue`, async () => {
+      const { domain } = await this.#cluster.api('n1').call('Get', { domain: QUEUE });
+      return domain.queueLength === this.waiting.length;
+    });
+  }
+
+  /** Takes three leases. The returned function ends them, one in each way that a caller can. */
+  async takeThree(prefix: string): Promise<() => Promise<unknown>> {
+    const api = this.#cluster.api('n1');
+    const released = await this.#acquire({ domain: `${prefix}/released` });
+    const forced = await this.#acquire({ domain: `${prefix}/forced` });
+    const withdrawn = await this.#acquire({ domain: `${prefix}/withdrawn` });
+    this.ended.push(released.request, forced.request, withdrawn.request);
+    return () =>
+      Promise.all([
+        api.call('Release', { lease: released.lease }),
+        api.call('ForceRelease', { ...forced.lease, note: 'the holder hangs' }),
+        api.call('Withdraw', withdrawn.request),
+      ]);
+  }
+
+  /** Lets a lease expire into a cool-down. */
+  async expire(domain: string, ttlMs: number): Promise<void> {
+    const { request } = await this.#acquire({ domain, ttlMs, coolDownMs: COOL_DOWN_MS });
+    await until(`${domain} to expire`, async () => {
+      return (await this.#cluster.api('n1').call('Get', { domain })).domain.lease === null;
+    });
+    this.ended.push(request);
+  }
+
+  async #acquire(
+    fields: Partial<AcquireRequest> & { domain: string },
+  ): Promise<{ request: AcquireRequest; lease: Lease }> {
+    const request = { holder: `holder of ${fields.domain}`, requestId: randomUUID(), ttlMs: DAY_MS, ...fields };
+    const { granted } = await this.#cluster.acquire(request);
+    assert(granted !== undefined, `${fields.domain} was not granted`);
+    return { request, lease: granted };
+  }
+}
+
+/** Runs a cluster of `build` and saves its data directories in `folder`. */
+export async function writeDirectories(build: Build, folder: string): Promise<ClusterManifest> {
+  await using cluster = await FixtureCluster.create(build);
+  const requests = new Requests(cluster);
+  await writeSnapshotPart(cluster, requests);
+  await writeTail(cluster, requests);
+
+  const api = cluster.api('n1');
+  const { lastRevision, term } = await api.call('GetStatus');
+  const durable = (status: Status) => status.durableRevision === lastRevision;
+  await Promise.all(MEMBERS.map((name) => cluster.untilStatus(name, 'the whole log', durable)));
+  // A paused node cannot save its next snapshot, and its directory looks as it would after a crash.
+  cluster.signal('SIGSTOP');
+  for (const name of MEMBERS) await copyLevelFiles(cluster.dataDir(name), join(folder, name));
+  cluster.signal('SIGCONT');
+
+  const state = await cluster.state('n1');
+  const ended = await Promise.all(
+    requests.ended.map(async (request) => {
+      const response = await cluster.acquire(request);
+      assert(response.ended !== undefined, `${request.domain} has not ended`);
+      return { request, ended: response.ended };
+    }),
+  );
+  await cluster.kill();
+
+  const snapshot = await readSnapshot(build, folder, lastRevision);
+  const { granted, waiting } = requests;
+  const coolingDown = ['snapshot/expired', 'tail/expired'];
+  const tail = { revision: lastRevision, state };
+  return { snapshot, tail, term, granted, waiting, ended, coolingDown, semaphore: SEMAPHORE };
+}
+
+async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): Promise<void> {
+  const api = cluster.api('n1');
+  await cluster.start(['n1', 'n2', 'n4'], { bootstrap: true });
+  await cluster.start(['n3']);
+  await changeMembers(cluster, { add: { nodeId: 'n3', peerAddress: storedAddress('n3') } });
+  await changeMembers(cluster, { promote: { nodeId: 'n3' } });
+  const prefixQuotas = { quotas: [{ prefix: 'orders/', leases: 40, waiters: 30 }] };
+  await api.call('ChangeLimits', { queueLimit: 7, leasesPerPrincipal: 500, prefixQuotas });
+  await requests.hold({ domain: QUEUE, metadata: { region: 'eu', city: 'Zürich' } });
+  await requests.hold({ domain: SEMAPHORE.name, slots: SEMAPHORE.slots });
+  const endThree = await requests.takeThree('snapshot');
+  await endThree();
+  await requests.expire('snapshot/expired', 3_000);
+
+  // LevelDB turns its write-ahead log into a table file when it reopens, so the fixture gets both kinds of file.
+  await cluster.kill();
+  await cluster.start([...MEMBERS, 'n4']);
+  await cluster.available(() => api.call('TransferLeadership', { toNodeId: 'n1' }));
+  await requests.wait('first waiter');
+}
+
+async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<void> {
+  const endThree = await requests.takeThree('tail');
+  // A node saves a snapshot one second after a change, and no command forces one. This lease is checkpointed after
+  // three seconds, so the last snapshot is a quiet two seconds old when the expiry begins the tail.
+  await requests.expire('tail/expired', 6_000);
+  // The rest must fit into the second before the next snapshot. `readSnapshot` fails otherwise.
+  await Promise.all([
+    requests.hold({ domain: 'tail/held', ttlMs: DAY_MS - 1, metadata: { job: '42' } }),
+    requests.hold({ domain: SEMAPHORE.name, slots: SEMAPHORE.slots }),
+    requests.wait('second waiter'),
+    endThree(),
+    cluster.api('n1').call('ChangeLimits', { queueLimit: 9, waitersPerPrincipal: 60 }),
+    changeMembers(cluster, { remove: { nodeId: 'n4' } }),
+  ]);
+}
+
+async function changeMembers(cluster: FixtureCluster, change: object): Promise<void> {
+  const step = () => cluster.api('n1').call('ChangeMembers', change);
+  await until(JSON.stringify(change), async () => (await cluster.available(step)).done);
+}
+
+/**
+ * Proves that each saved directory has a snapshot and a log tail. An isolated node cannot learn that its tail is
+ * committed, so the state that it shows is exactly its snapshot.
+ */
+async function readSnapshot(build: Build, folder: string, lastRevision: string): Promise<ClusterManifest['snapshot']> {
+  await using cluster = await FixtureCluster.create(build, folder);
+  await cluster.start(MEMBERS, { isolated: true });
+  const snapshots = [];
+  for (const name of MEMBERS) {
+    await cluster.untilStatus(name, 'an open directory', (status) => status.limits !== null);
+    const status = await cluster.api(name).call('GetStatus');
+    const state = await cluster.state(name);
+    const held = (domain: string) => state.domains.find((each) => each.name === domain)?.lease != null;
+    assert.equal(status.lastRevision, lastRevision, `the log of ${name} ends elsewhere`);
+    const positions = `the snapshot of ${name} is at ${status.appliedRevision} and its log ends at ${lastRevision}`;
+    assert(held('tail/expired'), `the tail was too slow, so repeat on an idle machine: ${positions}`);
+    snapshots.push({ revision: status.appliedRevision, state });
+  }
+  const [first] = snapshots;
+  assert(first !== undefined);
+  for (const snapshot of snapshots) assert.deepEqual(snapshot, first);
+  return first;
+}
