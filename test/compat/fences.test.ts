@@ -1,0 +1,31 @@
+/** The current guards on fences that earlier builds stored in servers and in SQLite. LevelDB is in data.test.ts. */
+import { describe, expect, test } from 'vitest';
+import { POSTGRES } from '../servers/postgres.js';
+import { checkStore } from './check-fences.js';
+import { readFixtures } from './manifest.js';
+import { STORES } from './stores/index.js';
+import { leveldb } from './stores/leveldb.js';
+import { postgres } from './stores/postgres.js';
+
+const KINDS = [
+  ...STORES.filter((kind) => kind !== leveldb).map((kind) => ({ title: kind.name, kind })),
+  ...POSTGRES.slice(1).map((server) => ({ title: 'postgres 17 or later', kind: postgres(server) })),
+];
+
+for (const fixture of readFixtures()) {
+  describe(`fences of format ${fixture.format}`, { timeout: 180_000 }, () => {
+    test('every store in the fixture is checked', () => {
+      expect(STORES.map((kind) => kind.name)).toEqual(expect.arrayContaining(Object.keys(fixture.stores)));
+    });
+
+    // A guard that is newer than the fixture has nothing in it.
+    for (const { title, kind } of KINDS.filter((each) => each.kind.name in fixture.stores)) {
+      for (const migrate of kind.migrates === true ? [false, true] : [false]) {
+        test(`${title}, ${migrate ? 'after fence migrate' : 'as stored'}`, async (context) => {
+          if (kind.missing !== undefined) context.skip(kind.missing);
+          await checkStore(fixture, kind, { migrate });
+        });
+      }
+    }
+  });
+}
