@@ -74,7 +74,7 @@ class Requests {
   ): Promise<{ request: AcquireRequest; lease: Lease }> {
     const request = { holder: `holder of ${fields.domain}`, requestId: randomUUID(), ttlMs: DAY_MS, ...fields };
     const { granted } = await this.#cluster.acquire(request);
-    assert(granted !== undefined, `${fields.domain} was not granted`);
+    assert.ok(granted !== undefined, `${fields.domain} was not granted`);
     return { request, lease: granted };
   }
 }
@@ -99,7 +99,7 @@ export async function writeDirectories(build: Build, folder: string): Promise<Cl
   const ended = await Promise.all(
     requests.ended.map(async (request) => {
       const response = await cluster.acquire(request);
-      assert(response.ended !== undefined, `${request.domain} has not ended`);
+      assert.ok(response.ended !== undefined, `${request.domain} has not ended`);
       return { request, ended: response.ended };
     }),
   );
@@ -169,11 +169,11 @@ async function readSnapshot(build: Build, folder: string, lastRevision: string):
     const held = (domain: string) => state.domains.find((each) => each.name === domain)?.lease != null;
     assert.equal(status.lastRevision, lastRevision, `the log of ${name} ends elsewhere`);
     const positions = `the snapshot of ${name} is at ${status.appliedRevision} and its log ends at ${lastRevision}`;
-    assert(held('tail/expired'), `the tail was too slow, so repeat on an idle machine: ${positions}`);
+    assert.ok(held('tail/expired'), `the tail was too slow, so repeat on an idle machine: ${positions}`);
     snapshots.push({ revision: status.appliedRevision, state });
   }
   const [first] = snapshots;
-  assert(first !== undefined);
+  assert.ok(first !== undefined);
   for (const snapshot of snapshots) assert.deepEqual(snapshot, first);
   return first;
 }

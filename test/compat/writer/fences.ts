@@ -29,7 +29,7 @@ export async function writeFences(kind: StoreKind, build: Build, folder: string)
     }
   }
   const [first] = FENCES;
-  assert(first !== undefined);
+  assert.ok(first !== undefined);
   await store.addExtras?.(leaseOf(first));
   await mkdir(folder, { recursive: true });
   await store.save(folder);
