@@ -7,9 +7,8 @@ lint:
     - COMMENTS
 breaking:
   use:
-    - WIRE_JSON
-    # A client that calls what is gone breaks too, and WIRE_JSON looks at messages alone.
-    - PACKAGE_SERVICE_NO_DELETE
-    - RPC_NO_DELETE
+    # The package exports its proto files, so generated code must keep compiling. WIRE_JSON would allow deleting a
+    # field or an enum value whose number and name are reserved, and renaming a message.
+    - FILE
   ignore:
     - proto/fencepost/internal

@@ -1,15 +1,17 @@
 /**
- * `npm run check:breaking`: no change of the public API may break a client that was built from `proto-v1`. Compares with
- * the image of that version that is committed, which every checkout has; and where the tag is there too, with the tag, so
- * that nobody can mend a break by writing the image anew. The image was made once, at the tag, by
- * `buf build --exclude-source-info --path proto/fencepost/v1 -o proto/baseline/proto-v1.binpb`.
+ * `npm run check:breaking`: the public proto files must stay compatible with every release. `proto/baseline` holds the
+ * descriptor image of each; `proto-v1.binpb` is that of the first release. Where the tag `proto-v1` exists, it is
+ * compared too, so that rewriting the image cannot hide a break.
  */
 import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './prepare.js';
 
 const TAG = 'proto-v1';
-const IMAGE = `proto/baseline/${TAG}.binpb`;
+const IMAGES = readdirSync(join(root, 'proto/baseline'))
+  .filter((name) => name.endsWith('.binpb'))
+  .map((name) => `proto/baseline/${name}`);
 
 /**
  * True when nothing breaks against this version.
@@ -24,5 +26,5 @@ function holds(against) {
 }
 
 const tag = spawnSync('git', ['rev-parse', '--quiet', '--verify', `refs/tags/${TAG}`], { cwd: root });
-const versions = tag.status === 0 ? [IMAGE, `.git#tag=${TAG}`] : [IMAGE];
+const versions = tag.status === 0 ? [...IMAGES, `.git#tag=${TAG}`] : IMAGES;
 process.exit(versions.filter((version) => !holds(version)).length === 0 ? 0 : 1);

@@ -1,5 +1,5 @@
-/** What `npm run check:breaking` asks of the public API: that changes which break a built client are found, by `buf.yaml`. */
-import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+/** The proto files are compatible with every release, and the rules in `buf.yaml` detect the changes that are not. */
+import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -16,17 +16,38 @@ afterAll(() => rm(home, { recursive: true, force: true }));
 
 const file = (): string => join(home, 'proto/fencepost/v1/lease.proto');
 
+/** The exit code of `buf` for a broken rule or a file that does not compile. */
+const FINDINGS = 100;
+
 async function breaks(before: string, after: string): Promise<boolean> {
   expect(text.split(before)).toHaveLength(2);
   await writeFile(file(), text.replace(before, after));
-  return (await buf('breaking', home, '--against', 'proto/baseline/proto-v1.binpb')).code !== 0;
+  const against = ['--against', 'proto/baseline/proto-v1.binpb', '--error-format', 'json'];
+  const { code, stdout, stderr } = await buf('breaking', home, ...against);
+  expect([0, FINDINGS], stderr).toContain(code);
+  expect(stdout).not.toContain('"COMPILE"');
+  return code === FINDINGS;
 }
+
+it('the current proto files are compatible with every release', async () => {
+  const images = (await readdir(join(ROOT, 'proto/baseline'))).filter((name) => name.endsWith('.binpb'));
+  expect(images).toContain('proto-v1.binpb');
+  for (const image of images)
+    expect(await buf('breaking', '--against', `proto/baseline/${image}`)).toMatchObject({ code: 0, stdout: '' });
+});
 
 describe('a client that was built from proto-v1', () => {
   it.each([
     ['a field has another number', 'uint32 wait_ms = 5;', 'uint32 wait_ms = 15;'],
     ['a field has another name in JSON', 'uint32 wait_ms = 5;', 'uint32 waiting_ms = 5;'],
     ['an enum value has another name', 'NOT_GRANTED_REASON_HELD = 1;', 'NOT_GRANTED_REASON_TAKEN = 1;'],
+    ['a field has another type', 'uint32 wait_ms = 5;', 'uint64 wait_ms = 5;'],
+    ['a field is deleted and reserved', 'uint32 wait_ms = 5;', 'reserved 5; reserved "wait_ms";'],
+    [
+      'an enum value is deleted and reserved',
+      'NOT_GRANTED_REASON_HELD = 1;',
+      'reserved 1; reserved "NOT_GRANTED_REASON_HELD";',
+    ],
     ['a method is gone', 'rpc Verify(', 'rpc Check('],
     ['a service is gone', 'service LeaseService {', 'service LeasesService {'],
   ])('breaks when %s', async (_what, before, after) => {
@@ -34,6 +55,6 @@ describe('a client that was built from proto-v1', () => {
   });
 
   it('does not when a field is added', async () => {
-    expect(await breaks('uint32 wait_ms = 5;', 'uint32 wait_ms = 5; uint32 more = 15;')).toBe(false);
+    expect(await breaks('uint32 wait_ms = 5;', 'uint32 wait_ms = 5; uint32 more = 1500;')).toBe(false);
   });
 });
