@@ -1,0 +1,32 @@
+/** Reads the frozen baselines: one folder for each release. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { lostFacts } from './facts.js';
+import { SURFACES } from './surfaces/index.js';
+
+/** The package under test. */
+export const ROOT = resolve(import.meta.dirname, '../../..');
+export const BASELINES = join(import.meta.dirname, 'baselines');
+export const DECLARATIONS_FILE = 'declarations.txt';
+/** Only a broken run takes so long, even on a very busy machine. */
+export const TEST_LIMIT_MS = 600_000;
+
+/** The names of the recorded releases. Throws when there is none, because every test would then pass. */
+export function releases(): string[] {
+  const folders = readdirSync(BASELINES, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+  if (folders.length === 0) throw new Error(`${BASELINES} holds no baseline`);
+  return folders.map(({ name }) => name);
+}
+
+export function readBaseline(release: string, file: string): string {
+  return readFileSync(join(BASELINES, release, file), 'utf8');
+}
+
+/** Observes a surface of the current build. Returns the facts of any release that it no longer shows. */
+export async function breaksOf(surface: keyof typeof SURFACES): Promise<string[]> {
+  const current = await SURFACES[surface](ROOT);
+  return releases().flatMap((release) => {
+    const released = readBaseline(release, `${surface}.txt`).trimEnd().split(/\r?\n/);
+    return lostFacts(released, current).map((fact) => `release ${release}: ${fact}`);
+  });
+}

@@ -1,0 +1,13 @@
+/** Settings and the rest of the command line. These checks need only Node, but they start about seventy processes. */
+import { describe, expect, it } from 'vitest';
+import { breaksOf, TEST_LIMIT_MS } from './baselines.js';
+
+describe('the current build keeps', { timeout: TEST_LIMIT_MS }, () => {
+  it.each([
+    ['every setting, in a file, in the environment and as a flag', 'settings'],
+    ['the exit codes and JSON fields of commands that fail', 'failures'],
+    ['member changes, dev and the exit codes of a node', 'lifecycle'],
+  ] as const)('%s', async (_name, surface) => {
+    expect(await breaksOf(surface)).toEqual([]);
+  });
+});
