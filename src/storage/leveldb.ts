@@ -1,13 +1,17 @@
 /** LevelDB: how it is opened, and what its own log says of damage. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClassicLevel } from 'classic-level';
+import type { ClassicLevel } from 'classic-level';
+import { Level } from 'level';
 import { isLevelError, refusedByLevel, refusing, type Database, type Databases } from './database.js';
 import type { Files } from './files.js';
 import { checkDatabaseFiles } from './leveldb-check.js';
 import { DirectoryRefused, REPLACE_MEMBER } from './refused.js';
 
-type Level = ClassicLevel<Uint8Array, Uint8Array>;
+type NodeLevel = ClassicLevel<Uint8Array, Uint8Array>;
+
+/** In Node, `Level` is `ClassicLevel`. Its own types describe only the features that browsers share. */
+const NodeLevel = Level as typeof ClassicLevel;
 
 const OPTIONS = { keyEncoding: 'view', valueEncoding: 'view', compression: false } as const;
 /** A process that was just killed may hold the lock for a moment longer. */
@@ -19,7 +23,7 @@ const DAMAGE = /dropping \d+ bytes|ignoring error|Corruption: /i;
 /** Databases on disk. */
 export const levelDatabases: Databases = {
   async create(location) {
-    const database: Level = new ClassicLevel(location, { ...OPTIONS, errorIfExists: true });
+    const database: NodeLevel = new NodeLevel(location, { ...OPTIONS, errorIfExists: true });
     await database.open();
     return asDatabase(database);
   },
@@ -39,7 +43,7 @@ export const levelDatabases: Databases = {
 
 async function openLevel(location: string): Promise<Database> {
   for (let tries = 1; ; tries++) {
-    const database: Level = new ClassicLevel(location, { ...OPTIONS, createIfMissing: false });
+    const database: NodeLevel = new NodeLevel(location, { ...OPTIONS, createIfMissing: false });
     try {
       await database.open();
       return asDatabase(database);
@@ -67,7 +71,7 @@ async function openLevel(location: string): Promise<Database> {
  * The database as it is but for its batches, which are given to LevelDB operation by operation: as a list each of them is
  * copied, looked through and taken apart again, ten times the work in the turn of the loop that begins the write (measured).
  */
-function asDatabase(level: Level): Database {
+function asDatabase(level: NodeLevel): Database {
   const database: Database = level;
   return {
     get: (key, options) => database.get(key, options),
