@@ -14,7 +14,8 @@ import { UsageFaults } from '../node/usage-faults.js';
 import { ask, leaderOf, type NodeStatus } from './commands/status.js';
 import { DEFAULT_ENDPOINTS, ENDPOINTS_VARIABLE } from './endpoints.js';
 import type { Io } from './io.js';
-import { readableLine } from './log-line.js';
+import { isRoutine, readableLine } from './log-line.js';
+import { StartupLog } from './startup-log.js';
 import { type Cell, pairs, toned } from './table.js';
 
 /** A node to run: its file, and what stands in it. */
@@ -51,7 +52,11 @@ export async function runLocalCluster(
   stop: AbortSignal,
 ): Promise<number> {
   await refuseTakenPorts(nodes);
-  const running = nodes.map((node) => start(node, io, stop));
+  io.out(`Starting ${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'} …`);
+  const log = new StartupLog((line) => {
+    io.out(line);
+  });
+  const running = nodes.map((node) => start(node, io, log, stop));
   const allEnded = Promise.all(running.map((one) => one.ended));
   const stopped = new Promise<void>((resolve) => {
     stop.addEventListener('abort', () => {
@@ -60,7 +65,7 @@ export async function runLocalCluster(
     if (stop.aborted) resolve();
   });
   const over = new AbortController();
-  const announced = announce(running, keeps, io, over.signal);
+  const announced = announce(running, keeps, io, log, over.signal);
   await Promise.race([stopped, allEnded]);
   over.abort();
   await announced;
@@ -105,7 +110,7 @@ export function isFree(address: string): Promise<boolean> {
   });
 }
 
-function start(node: LocalNode, io: Io, stop: AbortSignal): Running {
+function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): Running {
   const main = fileURLToPath(new URL('main.js', import.meta.url));
   const child = spawn(process.execPath, [main, 'start', '--config', node.file], {
     // A node of its own group: Ctrl-C reaches this process alone, which then stops the nodes in order.
@@ -116,7 +121,9 @@ function start(node: LocalNode, io: Io, stop: AbortSignal): Running {
   const name = node.config.nodeId;
   for (const stream of [child.stdout, child.stderr])
     createInterface({ input: stream }).on('line', (line) => {
-      io.out(`${toned(name, 'strong', io.colour)}  ${readableLine(line, io.colour)}`);
+      const shown = `${toned(name, 'strong', io.colour)}  ${readableLine(line, io.colour)}`;
+      if (isRoutine(line)) log.routine(shown);
+      else log.important(shown);
     });
   const ended = new Promise<number>((resolve) => {
     child.once('error', (error) => {
@@ -125,7 +132,7 @@ function start(node: LocalNode, io: Io, stop: AbortSignal): Running {
     });
     child.once('exit', (code, signal) => {
       const again = stop.aborted ? '' : `; to start it again: npx fencepost start --config ${node.file}`;
-      io.out(`${toned(name, 'strong', io.colour)}  ended (${signal ?? `exit code ${code ?? 0}`})${again}`);
+      log.important(`${toned(name, 'strong', io.colour)}  ended (${signal ?? `exit code ${code ?? 0}`})${again}`);
       resolve(code ?? -1);
     });
   });
@@ -139,7 +146,13 @@ function environmentWithoutSettings(io: Io): NodeJS.ProcessEnv {
 }
 
 /** Waits until every node follows a leader and prints how to go on; gives up when `over` aborts. */
-async function announce(running: readonly Running[], keeps: Keeps, io: Io, over: AbortSignal): Promise<void> {
+async function announce(
+  running: readonly Running[],
+  keeps: Keeps,
+  io: Io,
+  log: StartupLog,
+  over: AbortSignal,
+): Promise<void> {
   const endpoints = running.map((one) => one.node.config.clientAddress);
   const cluster = io.connect(endpoints, ASK_MS);
   try {
@@ -148,6 +161,8 @@ async function announce(running: readonly Running[], keeps: Keeps, io: Io, over:
       const nodes = await Promise.all(endpoints.map((endpoint) => ask(cluster, endpoint)));
       if (over.aborted) return;
       const late = performance.now() > until;
+      if (nodes.every(serves)) log.discard();
+      else if (late) log.flush();
       if (nodes.every(serves) || (late && leaderOf(nodes) !== undefined)) {
         io.out(whatToTry(running, nodes, keeps, io));
         return;

@@ -7,16 +7,15 @@ const LEFT_OUT = new Set(['level', 'time', 'message', 'node', 'cluster']);
 /** Characters of fields that are shown; whoever needs them all runs `fencepost start`. */
 const MAX_FIELDS = 120;
 
+/** Whether a line of a node's output is a log record that reports no problem. */
+export function isRoutine(line: string): boolean {
+  const level = fieldsOf(line).get('level');
+  return level === 'info' || level === 'audit';
+}
+
 /** A line of a node's log, which is JSON, for a person; any other line as it is. */
 export function readableLine(line: string, colour: boolean): string {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(line);
-  } catch {
-    return line;
-  }
-  if (typeof parsed !== 'object' || parsed === null) return line;
-  const fields = new Map<string, unknown>(Object.entries(parsed));
+  const fields = fieldsOf(line);
   const level = fields.get('level');
   const message = fields.get('message');
   if (typeof level !== 'string' || typeof message !== 'string') return line;
@@ -26,4 +25,14 @@ export function readableLine(line: string, colour: boolean): string {
   return [toned(level.padEnd(5), TONES[level] ?? 'plain', colour), message, toned(shown, 'dim', colour)]
     .join(' ')
     .trimEnd();
+}
+
+/** The fields of a JSON log record; empty for any other line. */
+function fieldsOf(line: string): Map<string, unknown> {
+  try {
+    const parsed: unknown = JSON.parse(line);
+    return new Map(typeof parsed === 'object' && parsed !== null ? Object.entries(parsed) : []);
+  } catch {
+    return new Map();
+  }
 }

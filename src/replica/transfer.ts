@@ -52,7 +52,9 @@ export function newLeaderApplied(context: Context, term: number): void {
 
 /** The core gave a hand-over up. */
 export function transferAborted(context: Context): void {
-  log(context, 'warn', 'leadership was not handed over within an election time-out');
+  // When a whole cluster stops, no member can take over. Members that keep running elect a leader without the transfer.
+  const level = context.stopping === undefined ? 'warn' : 'info';
+  log(context, level, 'leadership was not handed over within an election time-out');
   endTransfers(context, (waiter) => waiter.term === context.raft.hard.term, timedOut);
 }
 
@@ -65,7 +67,8 @@ export function scanTransfers(context: Context): void {
 export function transferBeforeStop(context: Context): boolean {
   const [effect] = step(context.raft, { type: 'transfer', to: undefined });
   if (effect?.type !== 'rejected' || effect.reason === 'transferring') return true;
-  log(context, 'warn', 'stopping without handing leadership over', { reason: effect.reason });
+  // The only voter of a cluster has no successor, and a node that has just lost leadership needs none.
+  log(context, 'info', 'stopping without handing leadership over', { reason: effect.reason });
   return false;
 }
 

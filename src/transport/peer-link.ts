@@ -4,10 +4,11 @@
  * whose hello is never answered is ended by a watchdog, which closes the client and builds another.
  */
 import * as grpc from '@grpc/grpc-js';
-import { handshakeFaultIn } from '../base/handshake.js';
+import { HANDSHAKE_FAILED, handshakeFaultIn } from '../base/handshake.js';
 import type { ClientStream, LaneKind } from './channel.js';
 import { asBuffer, CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, identity, faultOf, PATHS } from './channel.js';
 import type { Connection } from './connection.js';
+import type { LinkFailure } from './outage-log.js';
 import type { OutboxLimits } from './outbox.js';
 import { Outbox } from './outbox.js';
 
@@ -17,6 +18,8 @@ const BACKOFF_MIN_MS = 50;
 const BACKOFF_MAX_MS = 1_000;
 /** Answers a server that asks whether this process is alive; an empty frame says nothing else. */
 const NOTHING = Buffer.alloc(0);
+/** The statuses of a stream to a peer that is absent, starting or stopping. */
+const TRANSIENT = new Set([grpc.status.OK, grpc.status.CANCELLED, grpc.status.UNAVAILABLE]);
 
 /** Where a link stands. `failures` counts the dials that failed one after another. */
 export type LinkPhase =
@@ -74,7 +77,7 @@ export interface LinkOwner {
   /** The stream is open. */
   opened(): void;
   /** A dial or a stream failed, and why. */
-  failed(reason: string): void;
+  failed(failure: LinkFailure): void;
 }
 
 interface Dial {
@@ -202,14 +205,14 @@ export class PeerLink {
     // Every ending arrives as a status; the error beside it must have a listener.
     stream.on('error', () => undefined);
     stream.on('status', (status) => {
-      this.#ended(dial, handshakeFaultIn(status.details) ?? `${status.details} (${grpc.status[status.code]})`);
+      this.#ended(dial, failureOf(status));
     });
     stream.on('data', (frame: Buffer) => {
       this.#received(dial, frame);
     });
     stream.write(asBuffer(this.#owner.hello()));
     this.#timer = setTimeout(() => {
-      this.#owner.failed(`no answer within ${CONNECT_TIMEOUT_MS} ms of dialling`);
+      this.#owner.failed({ reason: `no answer within ${CONNECT_TIMEOUT_MS} ms of dialling`, transient: true });
       this.#signal('stuck');
     }, CONNECT_TIMEOUT_MS);
   }
@@ -234,15 +237,22 @@ export class PeerLink {
       } else if (frame.byteLength === 0) dial.stream.write(NOTHING);
       else this.#owner.frame(frame);
     } catch (error) {
-      this.#ended(dial, faultOf(error));
+      this.#ended(dial, { reason: faultOf(error), transient: false });
     }
   }
 
-  #ended(dial: Dial, reason: string): void {
+  #ended(dial: Dial, failure: LinkFailure): void {
     if (this.#dial !== dial) return;
-    this.#owner.failed(reason);
+    this.#owner.failed(failure);
     this.#signal('ended');
   }
+}
+
+function failureOf({ code, details }: grpc.StatusObject): LinkFailure {
+  const handshake = handshakeFaultIn(details);
+  // A connection that breaks without a TLS error may have reached a process that is exiting.
+  if (handshake !== undefined) return { reason: handshake, transient: !handshake.startsWith(HANDSHAKE_FAILED) };
+  return { reason: `${details} (${grpc.status[code]})`, transient: TRANSIENT.has(code) };
 }
 
 function hangUp(dial: Dial): void {

@@ -13,6 +13,7 @@ import { Connection } from './connection.js';
 import { ForwardIds } from './forward-ids.js';
 import { helloFault } from './greeting.js';
 import { takeMessages } from './message-stream.js';
+import { OutageLog } from './outage-log.js';
 import type { OutboxLimits } from './outbox.js';
 import type { LinkOwner } from './peer-link.js';
 import { PeerLink } from './peer-link.js';
@@ -39,8 +40,8 @@ export class Peer {
   #address: string | undefined;
   /** Who answered on the control lane. */
   #other: Hello | undefined;
-  /** Why this peer cannot be spoken with, as logged already: the same reason is not logged with every dial. */
-  #reported: string | undefined;
+  /** Replaced when the address changes, because failures at the old address say nothing about the new one. */
+  #outages: OutageLog | undefined;
 
   constructor(self: Hello, node: NodeId, emit: (event: Event) => void, log: Log, tls: PeerTls | undefined) {
     this.#self = self;
@@ -66,6 +67,7 @@ export class Peer {
   moveTo(address: string | undefined): void {
     if (address === this.#address) return;
     this.#address = address;
+    this.#outages = address === undefined ? undefined : new OutageLog(this.#log, this.#node, address);
     for (const lane of Object.values(this.#lanes)) lane.rest();
     if (address !== undefined) for (const lane of Object.values(this.#lanes)) lane.start();
   }
@@ -141,14 +143,10 @@ export class Peer {
         if (kind !== 'forward') this.#emit(lost);
       },
       opened: () => {
-        if (kind !== 'control') return;
-        this.#reported = undefined;
-        this.#log('info', 'connected to a peer', { peer: node, address: this.#address ?? '' });
+        this.#outages?.opened(kind);
       },
-      failed: (reason) => {
-        if (reason === this.#reported) return;
-        this.#reported = reason;
-        this.#log('warn', 'no connection to a peer', { peer: node, address: this.#address ?? '', kind, reason });
+      failed: (failure) => {
+        this.#outages?.failed(kind, failure, performance.now());
       },
     };
     return new PeerLink(kind, LIMITS[kind], owner);

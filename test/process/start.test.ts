@@ -1,15 +1,16 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
+import { DevCluster, warningsIn, writeNodeConfigs } from '../support/dev-cluster.js';
 
 const MAIN = resolve('dist/cli/main.js');
 
 const directories: string[] = [];
-const clusters: Dev[] = [];
+const clusters: DevCluster[] = [];
 afterEach(async () => {
   for (const cluster of clusters.splice(0)) await cluster.end('SIGTERM');
   for (const directory of directories.splice(0)) rmSync(directory, { recursive: true });
@@ -21,38 +22,18 @@ function temporary(): string {
   return directory;
 }
 
-/** `fencepost dev`, as a user in front of a terminal sees it. */
-class Dev {
-  readonly #process: ChildProcess;
-  readonly #exit: Promise<unknown[]>;
-  #out = '';
-  #err = '';
+/** Starts `fencepost dev`, which is stopped after the test. */
+function startDev(...args: readonly string[]): DevCluster {
+  const cluster = new DevCluster(process.execPath, [MAIN, 'dev', ...args]);
+  clusters.push(cluster);
+  return cluster;
+}
 
-  constructor(...args: readonly string[]) {
-    this.#process = spawn(process.execPath, [MAIN, 'dev', ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
-    this.#exit = once(this.#process, 'close');
-    this.#process.stdout?.on('data', (data: Buffer) => (this.#out += data.toString()));
-    this.#process.stderr?.on('data', (data: Buffer) => (this.#err += data.toString()));
-    clusters.push(this);
-  }
-
-  /** Waits until standard output matches; fails with what was said when the process ends before. */
-  async says(pattern: RegExp): Promise<RegExpExecArray> {
-    for (;;) {
-      const match = pattern.exec(this.#out);
-      if (match !== null) return match;
-      if (this.#process.exitCode !== null)
-        throw new Error(`ended without ${String(pattern)}:\n${this.#out}${this.#err}`);
-      await Promise.race([once(this.#process.stdout ?? this.#process, 'data'), this.#exit]);
-    }
-  }
-
-  /** Sends a signal and waits for the end. */
-  async end(signal: 'SIGINT' | 'SIGTERM'): Promise<{ readonly code: number | null; readonly out: string }> {
-    this.#process.kill(signal);
-    await this.#exit;
-    return { code: this.#process.exitCode, out: this.#out };
-  }
+/** A new directory for `--data-dir` whose nodes use reserved ports; other tests may want the default ones. */
+async function dataDirFor(nodes: number): Promise<string> {
+  const directory = temporary();
+  await writeNodeConfigs(join(directory, 'config'), directory, nodes);
+  return directory;
 }
 
 /** Runs a command to its end. */
@@ -69,13 +50,6 @@ function fencepost(args: readonly string[], environment: Readonly<Record<string,
   });
 }
 
-/** The endpoints that the cluster printed. */
-async function endpointsOf(dev: Dev): Promise<string> {
-  const [, endpoints = ''] = await dev.says(/^clients {2,}(\S+)$/m);
-  await dev.says(/Try in another terminal/);
-  return endpoints;
-}
-
 interface Granted {
   readonly outcome: string;
   readonly lease: { readonly token: string };
@@ -83,9 +57,9 @@ interface Granted {
 
 describe('fencepost dev', () => {
   it('runs three nodes, says what to try, stops at Ctrl-C, and a second run finds the data', async () => {
-    const data = temporary();
-    const first = new Dev('--data-dir', data);
-    const endpoints = await endpointsOf(first);
+    const data = await dataDirFor(3);
+    const first = startDev('--data-dir', data);
+    const endpoints = await first.endpoints();
     const acquire = ['acquire', 'orders/eu', '--ttl-ms', '600000', '--json', '--endpoints', endpoints];
     const granted = await fencepost(acquire);
     expect(granted).toMatchObject({ code: 0, err: '' });
@@ -99,8 +73,8 @@ describe('fencepost dev', () => {
     );
     expect(ended.out.match(/ended \(exit code 0\)/g)).toHaveLength(3);
 
-    const second = new Dev('--data-dir', data);
-    expect(await endpointsOf(second)).toBe(endpoints);
+    const second = startDev('--data-dir', data);
+    expect(await second.endpoints()).toBe(endpoints);
     expect(await fencepost(acquire)).toMatchObject({ code: 1 });
     const release = await fencepost(['release', 'orders/eu', token, '--endpoints', endpoints]);
     expect(release.code).toBe(0);
@@ -115,8 +89,8 @@ describe('fencepost dev', () => {
   });
 
   it('runs one node, and throws its data away', async () => {
-    const dev = new Dev('--nodes', '1');
-    const endpoints = await endpointsOf(dev);
+    const dev = startDev('--nodes', '1');
+    const endpoints = await dev.endpoints();
     expect(endpoints.split(',')).toHaveLength(1);
     expect((await fencepost(['acquire', 'a', '--endpoints', endpoints])).code).toBe(0);
     const [, data = ''] = await dev.says(/^data of n1 {2,}(\S+)$/m);
@@ -126,21 +100,43 @@ describe('fencepost dev', () => {
     expect(() => readFileSync(join(data, '..', 'config', 'n1.json'))).toThrow('ENOENT');
   });
 
-  it('tells how to start a node again that was killed', async () => {
-    const data = temporary();
-    const dev = new Dev('--data-dir', data);
-    await endpointsOf(dev);
+  it.each([1, 3])('prints no warning when %i nodes start, stop, restart and stop', async (nodes) => {
+    const data = await dataDirFor(nodes);
+    for (const run of ['first start', 'restart']) {
+      const dev = startDev('--nodes', String(nodes), '--data-dir', data);
+      await dev.endpoints();
+      const { code, out, err } = await dev.end('SIGINT');
+      expect({ code, err, warnings: warningsIn(out) }, run).toEqual({ code: 0, err: '', warnings: [] });
+      expect(out, run).toMatch(/^Starting (1 node|3 nodes) …\n/);
+    }
+  });
+
+  it('tells how to start a killed node again, and warns while that node stays unreachable', async () => {
+    const data = await dataDirFor(3);
+    const dev = startDev('--data-dir', data);
+    await dev.endpoints();
     const [, node = '', pid = ''] = await dev.says(/^(n2) {2,}process (\d+)$/m);
     process.kill(Number(pid), 'SIGKILL');
     await dev.says(
       new RegExp(`^${node} {2}ended \\(SIGKILL\\); to start it again: npx fencepost start --config ${data}`, 'm'),
     );
+    for (const other of ['n1', 'n3'])
+      await dev.says(new RegExp(`^${other} {2}warn {2}no connection to a peer peer=n2 `, 'm'));
+  });
+
+  it('shows the start-up log and the reason when a node cannot start', async () => {
+    const data = await dataDirFor(3);
+    writeFileSync(join(data, 'n2'), 'a file in place of the data directory');
+    const dev = startDev('--data-dir', data);
+    await dev.says(/^n2 {2}info {2}starting [^]*^n2 .*(not a directory|ENOTDIR)/m);
+    await dev.says(/^n2 {2}ended \(exit code [1-9]/m);
+    await dev.says(/^n1 {2}info {2}forming waits for n2/m);
   });
 
   it('names every port that is taken in one message, exit code 2', async () => {
-    const data = temporary();
-    const first = new Dev('--nodes', '1', '--data-dir', data);
-    const endpoints = await endpointsOf(first);
+    const data = await dataDirFor(1);
+    const first = startDev('--nodes', '1', '--data-dir', data);
+    const endpoints = await first.endpoints();
     const second = await fencepost(['dev', '--nodes', '1', '--data-dir', data]);
     expect(second.code).toBe(2);
     expect(second.err).toContain('3 faults:');
@@ -160,9 +156,9 @@ describe('fencepost dev', () => {
   });
 
   it('does not mix a cluster of three with one of one', async () => {
-    const data = temporary();
-    const dev = new Dev('--nodes', '1', '--data-dir', data);
-    await endpointsOf(dev);
+    const data = await dataDirFor(1);
+    const dev = startDev('--nodes', '1', '--data-dir', data);
+    await dev.endpoints();
     const other = await fencepost(['dev', '--nodes', '3', '--data-dir', data]);
     expect(other.code).toBe(2);
     expect(other.err).toContain('give --nodes 1');

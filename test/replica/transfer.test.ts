@@ -82,3 +82,23 @@ describe('a leader that is told to stop while it hands over', () => {
     expect(cluster.replica(target).context.raft.role.type).toBe('leader');
   });
 });
+
+describe('the log of a leadership transfer that fails', () => {
+  const levels = (cluster: MemoryCluster, node: string): string[] =>
+    cluster
+      .node(node)
+      .logs.flatMap(({ level, message }) => (/not handed over|without handing/.test(message) ? [level] : []));
+
+  it('has a warning if the leader keeps running', async () => {
+    const { cluster, leader, transfer } = await stuckTransfer(() => Promise.resolve());
+    await cluster.answered(transfer);
+    expect(levels(cluster, leader)).toEqual(['warn']);
+  });
+
+  it('has no warning if the leader is stopping', async () => {
+    const { cluster, leader } = await stuckTransfer(() => Promise.resolve());
+    cluster.dispatchTo(cluster.node(leader), { type: 'stop' });
+    await cluster.until('the end of the leader', () => cluster.node(leader).running === undefined);
+    expect(levels(cluster, leader)).toEqual(['info']);
+  });
+});
