@@ -1,6 +1,6 @@
-/** `npm run build`: installs if needed, then compiles `src` into `dist`. */
+/** `npm run build`: installs if needed, then type-checks `src` and compiles it into `dist`. */
 import { build, checkNode, install } from './prepare.js';
 
 checkNode();
 install();
-build();
+build({ typeCheck: true });

@@ -3,7 +3,7 @@
  * Runs before anything is built, hence plain JavaScript with its types in comments.
  */
 import { spawnSync } from 'node:child_process';
-import { chmodSync, existsSync, statSync } from 'node:fs';
+import { chmodSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -12,6 +12,12 @@ export const root = fileURLToPath(new URL('..', import.meta.url));
 
 /** What an installation leaves behind; npm writes it last. */
 const INSTALLED = 'node_modules/.package-lock.json';
+
+const COMPILER = 'node_modules/typescript/bin/tsc';
+const COMMAND = 'dist/cli/main.js';
+
+/** The compiler's records of the two projects in `src`. It writes each one after the project's output. */
+const BUILD_RECORDS = ['dist/.tsbuild/pure.tsbuildinfo', 'dist/.tsbuild/node.tsbuildinfo'];
 
 /** The package of servers and drivers that only tests need, with a lock file of its own. */
 const SERVERS = 'test/servers';
@@ -48,11 +54,28 @@ export function checkNode() {
   process.exit(1);
 }
 
-/** Installs what package-lock.json names unless that has been done. No package needs its install script. */
+/**
+ * Whether TypeScript is installed.
+ * @returns {boolean}
+ */
+export function hasCompiler() {
+  return existsSync(join(root, COMPILER));
+}
+
+/** Installs the packages of package-lock.json unless they are installed. */
 export function install() {
-  if (writtenAt(INSTALLED) >= writtenAt('package-lock.json')) return;
+  if (hasCompiler() && writtenAt(INSTALLED) >= writtenAt('package-lock.json')) return;
   console.log('Installing packages (npm ci) …');
-  step('npm ci', 'npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund']);
+  step('npm ci', 'npm', [
+    'ci',
+    // No package needs its install script, so no C++ compiler is needed. It also keeps `postprepare` from building.
+    '--ignore-scripts',
+    '--no-audit',
+    '--no-fund',
+    // The calling npm command passes its settings on through the environment; these must not apply here.
+    '--include=dev',
+    '--dry-run=false',
+  ]);
 }
 
 /**
@@ -74,9 +97,24 @@ export function installServers() {
   return status === 0;
 }
 
-/** Compiles `src` into `dist`; 0.4 s when nothing changed. */
-export function build() {
-  step('tsc -b src', process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-b', 'src']);
-  // For npx, which runs it as a program; the compiler does not set the bit.
-  chmodSync(join(root, 'dist/cli/main.js'), 0o755);
+/**
+ * Compiles `src` into `dist` incrementally. The type check is optional because it is slow and does not change the output.
+ * The compiler records a skipped check as pending, so a later `tsc -b` still checks every file.
+ * @param {{ readonly typeCheck?: boolean }} [options]
+ */
+export function build({ typeCheck = false } = {}) {
+  if (typeCheck || sourcesChanged()) console.log('Building Fencepost (tsc) …');
+  step('tsc -b src', process.execPath, [join(root, COMPILER), '-b', 'src', ...(typeCheck ? [] : ['--noCheck'])]);
+  // npx runs this file as a program, and the compiler does not make it executable.
+  chmodSync(join(root, COMMAND), 0o755);
+}
+
+/**
+ * Whether a source file is newer than the last build. Only the progress line depends on this estimate.
+ * @returns {boolean}
+ */
+function sourcesChanged() {
+  const builtAt = Math.max(...BUILD_RECORDS.map(writtenAt));
+  const names = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' });
+  return names.some((name) => name.endsWith('.ts') && writtenAt(join('src', name)) > builtAt);
 }

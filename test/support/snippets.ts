@@ -39,7 +39,7 @@ export class UserProject implements AsyncDisposable {
     this.home = home;
   }
 
-  /** With what `npm pack` gives, kept as {@link TARBALL} and installed as the README says. Needs the registry or npm's cache. */
+  /** With what `npm pack` gives, kept as {@link TARBALL} and installed without scripts. Needs the registry or npm's cache. */
   static async installed(): Promise<UserProject> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-user-'));
     await writeFile(join(home, 'package.json'), JSON.stringify({ type: 'module' }));
@@ -49,7 +49,7 @@ export class UserProject implements AsyncDisposable {
     });
     await rename(join(home, packed.stdout.trim()), join(home, TARBALL));
     const quietly = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
-    await run('npm', ['install', ...quietly, `./${TARBALL}`, 'level@10', '@types/node@20'], { cwd: home });
+    await run('npm', ['install', ...quietly, `./${TARBALL}`, '@types/node@20'], { cwd: home });
     return new UserProject(home);
   }
 
