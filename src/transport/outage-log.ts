@@ -20,8 +20,8 @@ export class OutageLog {
   readonly #address: string;
   /** The time of the first failure of each lane that is down. */
   readonly #downSince = new Map<LaneKind, number>();
-  /** The reason in the last warning, which is not repeated for every dial. */
-  #warned: string | undefined;
+  /** The last reason logged at each level, which is not repeated for every dial. */
+  readonly #logged = new Map<'info' | 'warn', string>();
 
   constructor(log: Log, peer: string, address: string) {
     this.#log = log;
@@ -33,21 +33,18 @@ export class OutageLog {
   opened(kind: LaneKind): void {
     this.#downSince.delete(kind);
     if (kind !== 'control') return;
-    this.#warned = undefined;
+    this.#logged.clear();
     this.#log('info', 'connected to a peer', { peer: this.#peer, address: this.#address });
   }
 
   /** Records that a lane failed at `nowMs` on a monotonic clock. */
   failed(kind: LaneKind, { reason, transient }: LinkFailure, nowMs: number): void {
-    const fields = { peer: this.#peer, address: this.#address };
-    const outageBegins = this.#downSince.size === 0;
     const since = this.#downSince.get(kind) ?? nowMs;
     this.#downSince.set(kind, since);
-    if (transient && nowMs - since < OUTAGE_GRACE_MS) {
-      if (outageBegins) this.#log('info', 'waiting for a peer', fields);
-    } else if (reason !== this.#warned) {
-      this.#warned = reason;
-      this.#log('warn', 'no connection to a peer', { ...fields, kind, reason });
-    }
+    const level = transient && nowMs - since < OUTAGE_GRACE_MS ? 'info' : 'warn';
+    if (this.#logged.get(level) === reason) return;
+    this.#logged.set(level, reason);
+    const message = level === 'info' ? 'waiting for a peer' : 'no connection to a peer';
+    this.#log(level, message, { peer: this.#peer, address: this.#address, kind, reason });
   }
 }

@@ -7,9 +7,14 @@ import { freePort } from './ports.js';
 /** A stall is a real problem that a busy test machine can cause at any time, so a node is right to report it. */
 const STALL = /the process did not run for longer|a write to the disk has taken more than/;
 
+/** An info line may quote a socket error as its reason. */
+const INFO = /^n\d+ {2}info /;
+
 /** The lines in which npm, Node or a Fencepost node reports a problem, except stalls of the machine. */
 export function warningsIn(output: string): string[] {
-  return output.split('\n').filter((line) => /warn|error|deprecat/i.test(line) && !STALL.test(line));
+  return output
+    .split('\n')
+    .filter((line) => /warn|error|deprecat/i.test(line) && !INFO.test(line) && !STALL.test(line));
 }
 
 /** Writes `node1.json` and so on into `configDir`, for a cluster on free ports with its data under `dataDir`. */
