@@ -5,7 +5,12 @@ import type { TestProjectInlineConfiguration } from 'vitest/config';
 /** No sockets, no disk and no module state. */
 const pure = ['test/{base,raft,lease,replica,wire,scenario,sim}/**/*.test.ts'];
 /** Tests that need only Node, but too much CPU time for the quick tier. */
-const long = ['test/sim/gate/*.test.ts', 'test/guard/service-races.test.ts', 'test/support/tally.test.ts'];
+const long = [
+  'test/sim/gate/*.test.ts',
+  'test/guard/service-races.test.ts',
+  'test/support/tally.test.ts',
+  'test/compat/api/slow.test.ts',
+];
 /** Tests that need more than Node and the root's packages: a server, a system program, root or the npm registry. */
 const servers = [
   'test/{servers,model}/**/*.test.ts',
@@ -54,7 +59,7 @@ export default defineConfig({
         globalSetup: [BUILD],
       }),
       project('quick-cluster', 180_000, { include: failover, globalSetup: [BUILD] }),
-      project('slow-long', 240_000, { include: long }),
+      project('slow-long', 240_000, { include: long, globalSetup: [BUILD] }),
       project('slow-servers', 120_000, { include: servers, exclude: ['**/node_modules/**'], globalSetup: [BUILD] }),
       // After the projects above, whose compilers and simulators would starve real clusters of CPU.
       project('slow-process', 300_000, {

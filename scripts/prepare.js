@@ -89,10 +89,12 @@ export function installServers() {
   // A driver is compiled where its binary cannot be downloaded; the headers that came with this Node spare another download.
   const prefix = join(process.execPath, '../..');
   const nodedir = existsSync(join(prefix, 'include/node/node.h')) ? { npm_config_nodedir: prefix } : {};
+  // Optimising SQLite takes the compiler minutes, and its tests wait for the disk anyway.
+  const quickly = { CFLAGS: '-O0', CXXFLAGS: '-O0' };
   const { status } = spawnSync('npm', ['ci', '--no-audit', '--no-fund'], {
     cwd: join(root, SERVERS),
     stdio: 'inherit',
-    env: { ...nodedir, ...process.env },
+    env: { ...nodedir, ...quickly, ...process.env },
   });
   return status === 0;
 }

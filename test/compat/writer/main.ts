@@ -11,7 +11,7 @@ import { STORES } from '../stores/index.js';
 import { writeDirectories } from './directories.js';
 import { FENCES, writeFences } from './fences.js';
 
-const USAGE = 'usage: npm run fixture -- --format NUMBER --commit COMMIT';
+const USAGE = 'usage: npm run compat:record-data -- --format NUMBER --commit COMMIT';
 
 /** The script prints the message of an error with this name and exits with code 2. */
 class UsageError extends Error {
