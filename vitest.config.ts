@@ -24,10 +24,15 @@ const servers = [
   'test/server/{principal,tls}.test.ts',
   'test/storage/process.test.ts',
 ];
-const processes = ['test/process/**/*.test.ts', 'test/compat/upgrade.test.ts'];
+const processes = ['test/process/**/*.test.ts'];
 /** The one test of real processes in the quick tier. */
 const failover = ['test/process/failover.test.ts'];
-const chaos = ['test/process/chaos/chaos.test.ts'];
+/** Tests that keep a cluster under full load. They would gain nothing from a neighbour, and would stall its nodes. */
+const loaded = [
+  'test/process/{bad-conditions,leader-kill,leases-through-failures,lock-set,members,members-kill,storm}.test.ts',
+  'test/process/chaos/chaos.test.ts',
+  'test/compat/upgrade.test.ts',
+];
 const containers = ['test/container/**/*.test.ts'];
 
 const BUILD = 'test/support/built.setup.ts';
@@ -55,7 +60,7 @@ export default defineConfig({
       // Takes every file that no other project has, so that none is left out.
       project('quick-io', 120_000, {
         include: ['test/**/*.test.ts'],
-        exclude: [...pure, ...long, ...servers, ...processes, ...containers, '**/node_modules/**'],
+        exclude: [...pure, ...long, ...servers, ...processes, ...loaded, ...containers, '**/node_modules/**'],
         globalSetup: [BUILD],
       }),
       project('quick-cluster', 180_000, { include: failover, globalSetup: [BUILD] }),
@@ -64,13 +69,13 @@ export default defineConfig({
       // After the projects above, whose compilers and simulators would starve real clusters of CPU.
       project('slow-process', 300_000, {
         include: processes,
-        exclude: [...failover, ...chaos],
+        exclude: [...failover, ...loaded],
+        maxWorkers: 2,
         sequence: { groupOrder: 1 },
         globalSetup: [BUILD],
       }),
-      // Each of these files keeps a cluster under full load, so it gets the machine to itself.
-      project('slow-chaos', 1_200_000, {
-        include: chaos,
+      project('slow-load', 600_000, {
+        include: loaded,
         fileParallelism: false,
         sequence: { groupOrder: 2 },
         globalSetup: [BUILD],

@@ -58,7 +58,7 @@ describe('a call at any node', () => {
     expect(new Set(tokens).size).toBe(20);
     await leader.exited;
     cluster.start(leader);
-    await cluster.untilLeader();
+    await cluster.untilAllServe();
   });
 
   it('sees a hand-over as a delay when it is connected to the leader', async () => {
@@ -124,6 +124,6 @@ describe('a call at any node', () => {
     await Promise.all(Array.from({ length: 10 }, (_, at) => granted(entry, `stop/${at}`)));
     expect(await leader.exited, leader.log).toBe(0);
     cluster.start(leader);
-    await cluster.untilLeader();
+    await cluster.untilAllServe();
   });
 });

@@ -88,12 +88,12 @@ export class ProcessCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Creates, starts and waits for a leader. */
+  /** Creates and starts the nodes, and waits until all know the leader. */
   static async started(settings: ProcessSettings = {}): Promise<ProcessCluster> {
     const cluster = await ProcessCluster.create(settings);
     try {
       for (const node of cluster.nodes) cluster.start(node);
-      await cluster.untilLeader();
+      await cluster.untilAllServe();
       return cluster;
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
@@ -234,10 +234,12 @@ export class ProcessCluster implements AsyncDisposable {
 
   /** Waits until every node runs, has a state, and knows the leader: so that it takes any call. */
   async untilAllServe(): Promise<void> {
-    const leader = await this.untilLeader();
     await until(
       'every node to know the leader',
       async () => {
+        // Asked again each time, because an election may replace the leader during the wait.
+        const leader = await this.leader();
+        if (leader === undefined) return false;
         const seen = await Promise.all(this.nodes.map((node) => this.status(node).catch(() => undefined)));
         return seen.every((status) => status?.leader === leader.name);
       },

@@ -30,7 +30,7 @@ describe('that check notices', () => {
       replacement: 'send(raft, message);',
     });
     await using cluster = await ProcessCluster.started({ package: broken.path });
-    const load = await killRounds(cluster, { rounds: 10, allEvery: 1, wipe: false, untilNoticed: true });
+    const load = await killRounds(cluster, { rounds: 25, allEvery: 1, wipe: false, untilNoticed: true });
     // A lost release shows as a domain that is held although its release was acknowledged.
     expect(load.violations.join('\n')).toMatch(/lost|was granted with|is free and was not granted/);
   });

@@ -26,7 +26,8 @@ async function acquire(cluster: ProcessCluster, node: ProcessNode, domain: strin
     seenRevision: ZERO_REVISION,
   } as const;
   try {
-    const { outcome } = (await cluster.call(node, call, 1_000)).answer;
+    // A waiter's call is held until just before its deadline, so only that deadline is short.
+    const { outcome } = (await cluster.call(node, call, waitMs > 0 ? 1_500 : 20_000)).answer;
     return outcome.type === 'notGranted' ? outcome.reason : outcome.type;
   } catch (error) {
     return error instanceof Error ? error.message : String(error);

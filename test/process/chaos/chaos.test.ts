@@ -14,17 +14,21 @@ function chaos(...args: string[]): Promise<{ readonly code: number; readonly tex
   });
 }
 
-it('a short run of real processes injects every kind of fault and violates nothing', async () => {
-  const { code, text } = await chaos('--minutes', '0.25');
-  expect(code, text).toBe(0);
-  expect(text).toMatch(/^verdict after \d+ s: nothing violated$/m);
-  const [, grants = '0', claims = '0', writes = '0'] =
-    /grants (\d+), claims (\d+), writes (\d+)/.exec(text) ?? expect.fail(text);
-  for (const count of [grants, claims, writes]) expect(Number(count), text).toBeGreaterThan(0);
-  const made = [...text.matchAll(/^ +(\d+) {2}\S/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
-  expect(made, text).toBeGreaterThan(3);
-  expect(text, 'a fault with a count of zero').not.toMatch(/^ +0 {2}\S/m);
-});
+it(
+  'a short run of real processes injects every kind of fault and violates nothing',
+  { timeout: 1_200_000 },
+  async () => {
+    const { code, text } = await chaos('--minutes', '0.25');
+    expect(code, text).toBe(0);
+    expect(text).toMatch(/^verdict after \d+ s: nothing violated$/m);
+    const [, grants = '0', claims = '0', writes = '0'] =
+      /grants (\d+), claims (\d+), writes (\d+)/.exec(text) ?? expect.fail(text);
+    for (const count of [grants, claims, writes]) expect(Number(count), text).toBeGreaterThan(0);
+    const made = [...text.matchAll(/^ +(\d+) {2}\S/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
+    expect(made, text).toBeGreaterThan(3);
+    expect(text, 'a fault with a count of zero').not.toMatch(/^ +0 {2}\S/m);
+  },
+);
 
 it('wrong arguments end with 2', async () => {
   expect((await chaos('--minutes', '0', '--nodes', '4')).code).toBe(2);
