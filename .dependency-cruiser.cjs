@@ -4,7 +4,8 @@ const only = (name, from, may, comment) => ({
   comment,
   severity: 'error',
   from: { path: from },
-  to: { pathNot: may, dependencyTypesNot: ['core', 'npm'] },
+  // A rule below allows only the types of a development package.
+  to: { pathNot: may, dependencyTypesNot: ['core', 'npm', 'npm-dev'] },
 });
 
 const PURE = '^src/(base|raft|lease|replica)/';
