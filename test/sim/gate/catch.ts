@@ -11,6 +11,9 @@ import type { Switch } from './switch.js';
 /** Failures of a run itself, not of a rule: they are no catch. */
 const NO_CATCH = ['HUNG', 'DIED', 'BROKEN'];
 
+/** The frames of `src/base/assert.ts`, by name: a mutant's bundle has no source map. */
+const ASSERTING = ['assert', 'unreachable', 'AssertionFailed'];
+
 /** Names of the functions that a switch changes, as stack traces show them. */
 export function patchedFunctions(each: Switch): ReadonlySet<string> {
   const names = patchesOf(each).map((patch) => patchedFunction(readFileSync(join(root, patch.file), 'utf8'), patch));
@@ -35,11 +38,11 @@ export function catchOf(result: RunResult, patched: ReadonlySet<string>, judges:
 /** The function in which an error with this stack was thrown; undefined when the text has no stack. */
 export function thrownIn(stack: string): string | undefined {
   for (const [, name, place] of stack.matchAll(/^\s+at (?:async )?(?:new )?([\w.#$<>]+)(?: \[as \w+\])? \((.*)\)$/gm)) {
-    if (name === undefined || place === undefined || /\/base\/assert\.[jt]s/.test(place)) continue;
+    if (name === undefined || place === undefined) continue;
     // The bundler numbers names that two files share; methods are shown behind their class.
     const bare = name.slice(name.lastIndexOf('.') + 1).replace(/\$\d+$/, '');
     // A callback, and the built-in function that calls it, count as the function around them.
-    if (bare !== 'assert' && bare !== '<anonymous>' && place !== '<anonymous>') return bare;
+    if (!ASSERTING.includes(bare) && bare !== '<anonymous>' && place !== '<anonymous>') return bare;
   }
   return undefined;
 }

@@ -30,7 +30,8 @@ export async function bundle(entry: string, patches: readonly Patch[] = []): Pro
       write: false,
       minify: false,
       target: 'node20',
-      sourcemap: 'inline',
+      // A mutant runs for about a second, and making and loading a source map would take half as long again.
+      sourcemap: patches.length === 0 && 'inline',
       rolldownOptions: { output: { format: 'es', codeSplitting: false, topLevelVar: false } },
     },
   });
