@@ -29,7 +29,7 @@ const processes = ['test/process/**/*.test.ts'];
 const failover = ['test/process/failover.test.ts'];
 /** Tests that keep a cluster under full load. They would gain nothing from a neighbour, and would stall its nodes. */
 const loaded = [
-  'test/process/{bad-conditions,leader-kill,leases-through-failures,lock-set,members,members-kill,storm}.test.ts',
+  'test/process/{all-limits,bad-conditions,leader-kill,leases-through-failures,lock-set,members,members-kill,storm}.test.ts',
   'test/process/chaos/chaos.test.ts',
   'test/compat/upgrade.test.ts',
 ];

@@ -26,6 +26,8 @@ export const MAX_RENEW_LEASES = 1_000;
 export const MAX_PAGE_SIZE = 1_000;
 /** … and when the call does not say. */
 export const DEFAULT_PAGE_SIZE = 100;
+/** A List page also ends at this size, well below the 4 MiB that stock gRPC clients and other nodes accept. */
+export const MAX_PAGE_BYTES = 1024 * 1024;
 
 /** Deadline of a client's call that set none, in milliseconds. */
 export const DEFAULT_CALL_MS = 30_000;
@@ -42,6 +44,11 @@ export const ANSWER_BEFORE_DEADLINE_MS = 250;
 export const MAX_HOLD_MS = 20_000;
 /** A waiter whom nobody has called for during this leaves the queue. */
 export const WAITER_GRACE_MS = 5_000;
+/**
+ * Disconnected waiters that one log entry may skip in one queue. The entry lists their ids and must fit into a message
+ * between nodes, however long queues may be. The waiter behind them gets the lease, which expires if it is gone too.
+ */
+export const MAX_SKIPPED_WAITERS = 10_000;
 /** Greatest time in a queue: a day. */
 export const MAX_WAIT_MS = 86_400_000;
 /** Greatest cool-down. */

@@ -14,6 +14,7 @@ import type { Fifo } from '../lease/fifo.js';
 import { currentToken, finishedLease, queueOf } from '../lease/lookup.js';
 import type { State } from '../lease/state.js';
 import type { Applied, Lease } from '../lease/types.js';
+import { leaseBytes, RECORD_BYTES } from './sizes.js';
 import { leaseView } from './views.js';
 
 /** What an entry changed that a watcher is told. */
@@ -37,10 +38,6 @@ export interface ChangeRing {
   /** About what `recent` takes. */
   bytes: number;
 }
-
-/** What a change takes beside its texts, and a pair of metadata beside its two: objects here, fields on the wire. */
-const CHANGE_BYTES = 96;
-const PAIR_BYTES = 16;
 
 /** Nothing is known of what was before `oldest`. */
 export function createRing(oldest: Revision): ChangeRing {
@@ -105,16 +102,12 @@ export function positionOf({ recent }: ChangeRing, revision: Revision): number {
 /** How many bytes a change takes: no fewer than on the wire, where a message must stay below what a client accepts. */
 export function bytesOf(change: Change): number {
   switch (change.type) {
-    case 'granted': {
-      const { domain, holder, metadata } = change.lease;
-      let bytes = CHANGE_BYTES + domain.length + utf8Length(holder);
-      for (const [key, value] of metadata) bytes += PAIR_BYTES + utf8Length(key) + utf8Length(value);
-      return bytes;
-    }
+    case 'granted':
+      return leaseBytes(change.lease);
     case 'ended':
-      return CHANGE_BYTES + change.domain.length + utf8Length(change.by) + utf8Length(change.note);
+      return RECORD_BYTES + change.domain.length + utf8Length(change.by) + utf8Length(change.note);
     case 'queueChanged':
-      return CHANGE_BYTES + change.domain.length;
+      return RECORD_BYTES + change.domain.length;
   }
 }
 

@@ -11,6 +11,7 @@ import type {
   MemberView,
 } from '../base/api.js';
 import type { Domain } from '../base/ids.js';
+import { MAX_PAGE_BYTES } from '../base/limits.js';
 import { revisionAt } from '../base/revision.js';
 import { hashState } from '../lease/hash.js';
 import { leaseOf, listNames, queueOf } from '../lease/lookup.js';
@@ -23,6 +24,7 @@ import { coolDownLeftMs } from './cooling.js';
 import { limitsAlarm, sharedLimits } from './limits.js';
 import { configurationInForce, listedMembers } from './listed.js';
 import { directoryAlarms } from './peers.js';
+import { domainBytes } from './sizes.js';
 import { leaseState, leaseView, waiterView } from './views.js';
 
 /** The answer, or undefined when the call has to go to the leader. */
@@ -68,15 +70,18 @@ export function domainAnswer(context: Context, domain: Domain): GetAnswer {
   return { type: 'get', ...domainView(context, domain), waiters };
 }
 
-/** A page of domains. */
+/** A page of domains. It ends at `pageSize` domains or at the byte budget, but never before its first domain. */
 export function listAnswer(context: Context, { prefix, after, pageSize }: ListCall): ListAnswer {
   const names = listNames(context.lease, prefix, after, pageSize + 1);
-  const shown = names.slice(0, pageSize);
-  return {
-    type: 'list',
-    domains: shown.map((name) => domainView(context, name)),
-    next: names.length > pageSize ? (shown.at(-1) ?? '') : '',
-  };
+  const domains: DomainView[] = [];
+  let bytes = 0;
+  for (const name of names.slice(0, pageSize)) {
+    const view = domainView(context, name);
+    bytes += domainBytes(view);
+    if (bytes > MAX_PAGE_BYTES && domains.length > 0) break;
+    domains.push(view);
+  }
+  return { type: 'list', domains, next: names.length > domains.length ? (domains.at(-1)?.domain ?? '') : '' };
 }
 
 /** The state of one domain, name or slot; times left only where this node is the leader that measures them. */

@@ -6,6 +6,7 @@
 import { assert } from '../base/assert.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
+import { MAX_SKIPPED_WAITERS } from '../base/limits.js';
 import type { Command } from '../lease/commands.js';
 import { queueOf } from '../lease/lookup.js';
 import { freePlaces } from '../lease/slots.js';
@@ -32,6 +33,7 @@ export function passedOver(context: Context, leadership: Leadership, name: Domai
   let left = mayBeFree(context, leadership, name) + frees;
   if (left === 0) return listed;
   for (const waiter of queue) {
+    if (listed.length + detached.length === MAX_SKIPPED_WAITERS) break;
     const { requestId } = waiter;
     const attachment = attachmentOf(context, leadership, waiter);
     if (isDetached(context, attachment)) detached.push(requestId);

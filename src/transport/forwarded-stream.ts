@@ -1,15 +1,23 @@
 /** The receiving end of a forward stream: clients' calls that a peer took, and the way back for their results. */
 import * as grpc from '@grpc/grpc-js';
-import { MAX_HELD_CALLS } from '../base/limits.js';
+import { failure } from '../base/errors.js';
 import type { NodeId } from '../base/ids.js';
+import { MAX_PAGE_BYTES } from '../base/limits.js';
 import type { CallId, CallResult, Event, Hello } from '../replica/types.js';
 import { decodeForwardedCall, encodeForwardedResult } from '../wire/forward.js';
 import { decodeFrame, partFrame } from '../wire/peer-frames.js';
+import { MAX_FRAME_BYTES } from './channel.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import { Outbox } from './outbox.js';
 
-/** Results that may wait for a peer that does not read; beyond, its stream is ended. */
-const RESULT_LIMITS = { count: MAX_HELD_CALLS, bytes: 16 * 1024 * 1024 };
+const MIB = 1024 * 1024;
+/**
+ * How many bytes may be queued for the peer, by the kind of result that is added. Bulk reads are rejected first, so they
+ * cannot crowd out renewals. The last step is for the short errors that replace rejected results.
+ */
+const BACKLOG_BYTES = { bulk: 16 * MIB, response: 24 * MIB, error: 40 * MIB } as const;
+/** Only reads and renewals of many ended leases are larger than this. */
+const BULK_BYTES = 64 * 1024;
 
 /**
  * See the head of this file. The principal is passed on as the peer stated it: without TLS between peers the peer port
@@ -20,7 +28,7 @@ export class ForwardedStream implements StreamHandler {
   readonly #incoming: Incoming;
   readonly #emit: (event: Event) => void;
   readonly #over: (stream: ForwardedStream) => void;
-  readonly #results = new Outbox(RESULT_LIMITS);
+  readonly #results = new Outbox({ count: Infinity, bytes: BACKLOG_BYTES.error });
   /** Calls of this stream without a result: an id of an older stream must not be answered here. */
   readonly #open = new Set<CallId>();
 
@@ -51,13 +59,39 @@ export class ForwardedStream implements StreamHandler {
     this.#emit({ type: 'forwarderLost', node: this.node });
   }
 
-  /** Sends a result back; nothing happens when the call is not of this stream, or was cancelled. */
+  /**
+   * Sends a result back, unless the call is not of this stream or was cancelled. A response without room fails its own
+   * call. The stream ends only when the peer does not even read the errors.
+   */
   answer(id: CallId, result: CallResult): void {
     if (!this.#open.delete(id)) return;
-    if (this.#results.push(partFrame(encodeForwardedResult({ id, result })))) return;
+    const error = result.type === 'answer' ? this.#queueResponse(id, result) : result;
+    if (error === undefined || this.#results.push(frameOf(id, error))) return;
     this.#incoming.refuse(
       grpc.status.RESOURCE_EXHAUSTED,
-      `more than ${RESULT_LIMITS.count} results wait: node ${this.node} does not read them`,
+      `more than ${BACKLOG_BYTES.error} bytes of results are queued: node ${this.node} does not read them`,
     );
   }
+
+  /** Returns the error to send instead when the response cannot be queued. */
+  #queueResponse(id: CallId, result: Extract<CallResult, { readonly type: 'answer' }>): CallResult | undefined {
+    const { type } = result.answer;
+    const outcome = type === 'list' || type === 'get' || type === 'verify' ? 'not-done' : 'unknown';
+    // Encoding a page takes milliseconds, which a flood of List calls must not cost for pages that are thrown away.
+    if (type !== 'list' || this.#results.bytes + MAX_PAGE_BYTES <= BACKLOG_BYTES.bulk) {
+      const frame = frameOf(id, result);
+      if (frame.byteLength > MAX_FRAME_BYTES) {
+        const text = `the response has ${frame.byteLength} bytes; at most ${MAX_FRAME_BYTES} can be forwarded`;
+        return { type: 'failure', failure: failure('INTERNAL', text, { outcome }) };
+      }
+      const kind = frame.byteLength > BULK_BYTES ? 'bulk' : 'response';
+      if (this.#results.push(frame, BACKLOG_BYTES[kind])) return undefined;
+    }
+    const text = `${this.#results.bytes} bytes of responses are already queued for node ${this.node}`;
+    return { type: 'failure', failure: failure('OVERLOADED', text, { outcome }) };
+  }
+}
+
+function frameOf(id: CallId, result: CallResult): Uint8Array {
+  return partFrame(encodeForwardedResult({ id, result }));
 }

@@ -5,7 +5,6 @@
  * Parts are encoded protobuf messages of the frame's type with one repeated field set; written one behind the other
  * they are the message with all of them, so a frame is a plain concatenation.
  */
-import { assert } from '../base/assert.js';
 import { MAX_FRAME_BYTES } from './channel.js';
 
 /** A frame is closed when it has this many bytes; one part may be greater. */
@@ -40,13 +39,18 @@ export class Outbox {
     return this.#parts.length === 0;
   }
 
-  /** Queues one part; false, and nothing is kept, when there is no room. */
-  push(part: Uint8Array): boolean {
-    assert(
-      part.byteLength <= MAX_FRAME_BYTES,
-      () => `a message between nodes has ${part.byteLength} bytes, at most ${MAX_FRAME_BYTES} fit a frame`,
-    );
-    if (this.#parts.length >= this.#limits.count || this.#bytes + part.byteLength > this.#limits.bytes) return false;
+  /** The size of the queued parts. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /**
+   * Queues one part. Returns false, and keeps nothing, when there is no room or no frame could carry the part. A lower
+   * `maxBytes` keeps room for more important parts.
+   */
+  push(part: Uint8Array, maxBytes = this.#limits.bytes): boolean {
+    if (part.byteLength > MAX_FRAME_BYTES) return false;
+    if (this.#parts.length >= this.#limits.count || this.#bytes + part.byteLength > maxBytes) return false;
     this.#parts.push(part);
     this.#bytes += part.byteLength;
     this.#schedule();

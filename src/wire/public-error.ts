@@ -21,6 +21,12 @@ export const TRAILER_DETAILS = 'grpc-status-details-bin';
 /** `ErrorInfo.domain` of every error of this product. */
 const ERROR_DOMAIN = 'fencepost';
 
+/**
+ * The percent-encoded length of an error message. The trailers carry the message twice, and most gRPC clients replace an
+ * error whose trailers exceed 8 KiB by one of their own.
+ */
+const MAX_MESSAGE_LENGTH = 3_000;
+
 /** How a call fails. Values of keys that end in `-bin` are bytes. */
 export interface CallStatus {
   /** gRPC status code. */
@@ -42,7 +48,8 @@ export interface ReceivedFailure {
 }
 
 /** What a server ends the call with. */
-export function failureToStatus(failure: Failure): CallStatus {
+export function failureToStatus(whole: Failure): CallStatus {
+  const failure = { ...whole, message: shortened(whole.message) };
   const { code, retryDelayMs } = ERRORS[failure.reason];
   const trailers: [string, string | Uint8Array][] = [
     [TRAILER_REASON, failure.reason],
@@ -52,6 +59,18 @@ export function failureToStatus(failure: Failure): CallStatus {
   if (failure.revision !== undefined) trailers.push([TRAILER_REVISION, String(failure.revision)]);
   trailers.push([TRAILER_DETAILS, encodeStatus(failure, code, retryDelayMs)]);
   return { code, message: failure.message, trailers };
+}
+
+/** A message may quote a request, so it can have any length and can end within a surrogate pair. */
+function shortened(message: string): string {
+  let kept = '';
+  let length = 0;
+  for (const character of message.slice(0, MAX_MESSAGE_LENGTH + 1).toWellFormed()) {
+    length += encodeURI(character).length;
+    if (length > MAX_MESSAGE_LENGTH) return `${kept} ...`;
+    kept += character;
+  }
+  return kept;
 }
 
 /**

@@ -230,8 +230,8 @@ describe('a defect', () => {
     const { address, reported } = await serve(({ id }, calls) => {
       setImmediate(() => {
         try {
-          // Half of a surrogate pair cannot be sent.
-          calls.answer(id, HEADER, { type: 'failure', failure: failure('NO_LEADER', '\ud800') });
+          // A failure without a message cannot be encoded.
+          calls.answer(id, HEADER, { type: 'failure', failure: failure('NO_LEADER', undefined as never) });
         } catch (error) {
           thrown.push(error);
         }

@@ -83,7 +83,9 @@ test('a detached one drops what waits and hands nothing more to the old stream',
   expect(next.frames.map((frame) => [...frame])).toEqual([[9]]);
 });
 
-test('a part that no frame could carry is a defect', () => {
+test('a part that no frame could carry is rejected, and the next is queued', () => {
   const outbox = new Outbox({ count: 10, bytes: 10 * 1024 * 1024 });
-  expect(() => outbox.push(part(4 * 1024 * 1024 + 1))).toThrow('at most 4194304 fit a frame');
+  expect(outbox.push(part(4 * 1024 * 1024 + 1))).toBe(false);
+  expect(outbox.empty).toBe(true);
+  expect(outbox.push(part(4 * 1024 * 1024))).toBe(true);
 });

@@ -1,0 +1,169 @@
+/** Every size limit at its maximum at once, on real nodes with a small heap. No node may exit and no stream may break. */
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { Call } from '../../src/base/api.js';
+import { MAX_DOMAIN_BYTES } from '../../src/base/domain.js';
+import * as limits from '../../src/base/limits.js';
+import { connect } from '../../src/client/index.js';
+import type { Client, ConnectOptions } from '../../src/client/index.js';
+import { openPipelineChannel } from '../../src/client/pipeline-channel.js';
+import { acquireOf } from '../replica/helpers.js';
+import { MANY_PAIRS, ONE_PAIR } from '../support/largest.js';
+import { ProcessCluster, until } from './cluster.js';
+import type { ProcessNode } from './cluster.js';
+
+const HEAP = { NODE_OPTIONS: '--max-old-space-size=256' };
+/** Large messages on a busy machine must not cause elections, which would mix up leader and follower. */
+const PATIENT = { electionMinMs: 5_000, electionMaxMs: 7_500, defaultTtlMs: 600_000 };
+const CALL_MS = 60_000;
+const NOTE = 'n'.repeat(limits.MAX_NOTE_BYTES);
+const HOLDER = 'h'.repeat(limits.MAX_HOLDER_BYTES);
+const COUNT = Math.max(limits.MAX_PAGE_SIZE, limits.MAX_RENEW_LEASES);
+const SHOWN_WAITERS = 100;
+
+const longest = (prefix: string): string => `${prefix}/`.padEnd(MAX_DOMAIN_BYTES, 'x');
+const largest = (domain: string, metadata = ONE_PAIR, waitMs = 0) =>
+  acquireOf(longest(domain), { holder: HOLDER, metadata, ttlMs: limits.MAX_TTL_MS, waitMs });
+
+let cluster: ProcessCluster;
+let live: Extract<Call, { type: 'renew' }>;
+let ended: typeof live;
+let waiters: Client;
+
+beforeAll(async () => {
+  cluster = await ProcessCluster.started({ config: PATIENT, environment: { n1: HEAP, n2: HEAP, n3: HEAP } });
+  const leader = await cluster.untilLeader();
+  const send = async <T extends Call>(call: T) => (await cluster.call(leader, call, CALL_MS)).answer;
+  const grant = async (call: ReturnType<typeof largest>) => {
+    const { outcome } = await send(call);
+    if (outcome.type !== 'granted') expect.fail(outcome.type);
+    return { domain: outcome.lease.domain, token: outcome.lease.token };
+  };
+  live = { type: 'renew', leases: await inBatches(COUNT, (at) => grant(largest(`live/${at}`))) };
+  // Renewing one ended lease many times gives the largest Renew response, since each result repeats the note.
+  const gone = await grant(largest('gone'));
+  await send({ type: 'forceRelease', ...gone, note: NOTE });
+  ended = { type: 'renew', leases: Array<typeof gone>(limits.MAX_RENEW_LEASES).fill(gone) };
+  await grant(largest('queue', MANY_PAIRS));
+  waiters = connect({ endpoints: [leader.clientAddress], holder: HOLDER, callTimeoutMs: CALL_MS });
+  const options = { waitMs: limits.MAX_WAIT_MS, metadata: Object.fromEntries(MANY_PAIRS) };
+  for (let at = 0; at < SHOWN_WAITERS; at++) waiters.acquire(longest('queue'), options).catch(() => undefined);
+  await until('a full page of waiters', async () => {
+    const { domains } = await send({ type: 'list', prefix: 'queue', pageSize: 1, after: '', freshness: 'local' });
+    return domains[0]?.queueLength === SHOWN_WAITERS;
+  });
+});
+
+afterEach(() => {
+  for (const node of cluster.nodes) expect(node.child, `${node.name} has exited\n${node.log}`).toBeDefined();
+});
+
+afterAll(async () => {
+  await waiters.close();
+  await cluster[Symbol.asyncDispose]();
+});
+
+async function inBatches<T>(count: number, work: (at: number) => Promise<T>): Promise<T[]> {
+  const results: T[] = [];
+  while (results.length < count) {
+    const from = results.length;
+    results.push(...(await Promise.all(Array.from({ length: 50 }, (_, at) => work(from + at)))));
+  }
+  return results;
+}
+
+function clientAt(node: ProcessNode, options: Partial<ConnectOptions> = {}): Client {
+  const client = connect({ endpoints: [node.clientAddress], holder: HOLDER, callTimeoutMs: CALL_MS, ...options });
+  onTestFinished(() => client.close());
+  return client;
+}
+
+describe.each(['leader', 'follower'])('at the %s', (role) => {
+  let node: ProcessNode;
+  beforeAll(async () => {
+    const leader = await cluster.untilLeader();
+    node = role === 'leader' ? leader : (cluster.others(leader)[0] ?? expect.fail('no follower'));
+  });
+  const send = async <T extends Call>(call: T) => (await cluster.call(node, call, CALL_MS)).answer;
+  const firstPage = { type: 'list', prefix: 'live/', pageSize: 1_000, after: '', freshness: 'linearizable' } as const;
+
+  it.each(['linearizable', 'local'] as const)('a %s List returns every domain', async (freshness) => {
+    const names: string[] = [];
+    for await (const { domain } of clientAt(node).list('live/', freshness)) names.push(domain);
+    expect(names).toEqual(live.leases.map(({ domain }) => domain).sort());
+  });
+
+  it('Get returns a lease and a full page of waiters', async () => {
+    const { lease, waiters: shown } = await send({
+      type: 'get',
+      domain: largest('queue').domain,
+      freshness: 'linearizable',
+    });
+    expect([lease, ...shown].map((each) => each?.metadata.length)).toEqual(
+      Array(1 + SHOWN_WAITERS).fill(MANY_PAIRS.length),
+    );
+  });
+
+  it('Renew returns a result for every lease, as a unary call and on a pipeline', async () => {
+    const pipeline = openPipelineChannel(node.clientAddress);
+    onTestFinished(() => {
+      pipeline.close();
+    });
+    for (const [call, result] of [
+      [live, { type: 'live' }],
+      [ended, { ended: { note: NOTE } }],
+    ] as const) {
+      const answer = { results: Array(call.leases.length).fill(result) as unknown };
+      expect(await send(call)).toMatchObject(answer);
+      expect(await new Promise((done) => pipeline.send(call, CALL_MS, done))).toMatchObject({ answer });
+    }
+  });
+
+  it.each(['pipelined', 'unary'] as const)('a %s client takes, watches and ends a lease', async (transport) => {
+    const client = clientAt(node, { transport });
+    const domain = longest(`${role}/${transport}`);
+    const metadata = Object.fromEntries(MANY_PAIRS);
+    const lease = await client.acquire(domain, { metadata });
+    await expect(client.acquire(domain)).rejects.toMatchObject({ current: { holder: HOLDER, metadata } });
+    for await (const { changes } of client.observe(domain, { from: lease.token })) {
+      if (changes.length === 0) continue;
+      expect(changes).toMatchObject([{ lease: { metadata } }]);
+      break;
+    }
+    expect(await client.forceRelease(domain, lease.token, NOTE)).toBe(true);
+    expect(await client.verify(domain, lease.token)).toMatchObject({ ended: { note: NOTE } });
+    expect(await client.release(domain, lease.token)).toBe(false);
+  });
+
+  it('the most and longest prefix quotas are stored and shown', async () => {
+    const prefixQuotas = Array.from({ length: limits.MAX_PREFIX_QUOTAS }, (_, at) => ({
+      prefix: longest(`${role}/quota/${at}`),
+      leases: limits.MAX_QUOTA,
+      waiters: limits.MAX_QUOTA,
+    }));
+    const { after } = await send({ type: 'changeLimits', change: { prefixQuotas } });
+    expect(after.prefixQuotas).toHaveLength(prefixQuotas.length);
+  });
+
+  it.each([
+    ['is very long', ' '.repeat(400_000)],
+    ['is cut within a surrogate pair', '😀'.repeat(100)],
+  ])('an invalid value whose quotation %s gets a short error', async (_, prefix) => {
+    const prefixQuotas = Array(2).fill({ prefix, leases: 1, waiters: 1 }) as [];
+    const error: unknown = await send({ type: 'changeLimits', change: { prefixQuotas } }).catch((e: unknown) => e);
+    expect(error).toMatchObject({ code: 3, details: expect.stringMatching(/^prefix_quotas.{1,3000}$/su) as string });
+  });
+
+  it('a flood of large reads fails only itself', async () => {
+    const outcome = (call: Call): Promise<string> =>
+      send(call).then(
+        () => 'ok',
+        (error: unknown) => (String(error).includes('RESOURCE_EXHAUSTED') ? 'rejected' : String(error)),
+      );
+    const reads = Array.from({ length: 50 }, () => outcome(firstPage));
+    const renewals = Array.from({ length: 5 }, () => outcome(live));
+    expect(await Promise.all(renewals)).toEqual(Array(5).fill('ok'));
+    const outcomes = await Promise.all(reads);
+    expect(outcomes).toContain('ok');
+    expect(outcomes.filter((each) => each !== 'ok' && each !== 'rejected')).toEqual([]);
+  });
+});
