@@ -6,6 +6,7 @@ import { createState } from '../lease/load.js';
 import type { Applied } from '../lease/types.js';
 import { entriesBetween, step } from '../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../raft/types.js';
+import { alarmRevisionAhead } from './alarms.js';
 import { audit } from './audit.js';
 import { deadlineOf, leaderTtl, startTiming, stopTiming } from './clock.js';
 import { entryApplied, resetCuts } from './cuts.js';
@@ -119,14 +120,7 @@ function measure({ meter, time }: Context, { clock }: Leadership, applied: Appli
   }
 }
 
-/** A client that has seen more than this leader ever applied: history was lost, or it speaks of another one (S7). */
-function watchSeen(context: Context, pending: PendingEntry): void {
-  const { command } = pending;
-  if (command.type !== 'acquire' || command.seenRevision <= context.lease.revision || context.alarms.has('seen'))
-    return;
-  const text =
-    `a client has seen revision ${command.seenRevision}, above ${context.lease.revision} of this leader: ` +
-    'members may have been rolled back to copies (replace them), or the client still speaks of a cluster from before a restore';
-  context.alarms.set('seen', text);
-  log(context, 'error', text);
+function watchSeen(context: Context, { command }: PendingEntry): void {
+  if (command.type !== 'acquire' || command.seenRevision <= context.lease.revision) return;
+  alarmRevisionAhead(context, command.seenRevision);
 }

@@ -38,6 +38,8 @@ export function followRole(context: Context): void {
   const { leadership } = context;
   if (leadership !== undefined && (!leads || leadership.term !== term)) {
     context.leadership = undefined;
+    // Only a leader checks this again, so a follower would keep it for ever.
+    context.alarms.delete('headroom');
     for (const { to, keepUntil } of context.outgoing.values()) {
       if (keepUntil === undefined) context.out.push({ type: 'abortSnapshot', to });
     }

@@ -17,6 +17,7 @@ import { hashState } from '../lease/hash.js';
 import { leaseOf, listNames, queueOf } from '../lease/lookup.js';
 import { sameMember } from '../raft/member.js';
 import { commitIndex, followers, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../raft/view.js';
+import { historyAlarms } from './alarms.js';
 import type { Context } from './state.js';
 import type { CallResult } from './types.js';
 import { deadlineOf } from './clock.js';
@@ -116,6 +117,7 @@ function status(context: Context): GetStatusAnswer {
     members: memberViews(context),
     alarms: [
       ...context.alarms.values(),
+      ...historyAlarms(context),
       ...noMemberAlarm(context),
       ...directoryAlarms(context),
       ...holdAlarm(context),

@@ -9,6 +9,7 @@ import { createState } from '../lease/load.js';
 import { createRaft, settle, step } from '../raft/raft.js';
 import type { Effect as RaftEffect, RaftOptions } from '../raft/types.js';
 import { lastIndex, leaderOf } from '../raft/view.js';
+import { alarmRolledBack } from './alarms.js';
 import { applyUpTo, restore } from './applying.js';
 import { createCuts, cutIfDue, cutWritten, entryApplied } from './cuts.js';
 import { takeDiskFree } from './disk.js';
@@ -107,6 +108,8 @@ function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loade
     watching: createWatching(revisionAt(genesis.history, snapshot.index), options.watch),
     diskFree: undefined,
     alarms: new Map(),
+    rolledBack: new Map(),
+    revisionAhead: undefined,
     shownMembers: undefined,
     serving: undefined,
     stopping: undefined,
@@ -311,13 +314,9 @@ function handleOne(context: Context, effect: RaftEffect): void {
         `leader ${effect.leader.node} says that this node is no member: fencepost status says what to do`,
       );
       return;
-    case 'logShrank': {
-      const { member, acknowledged, durable } = effect;
-      const text = `the log of ${member.node} ends at ${durable} although it acknowledged ${acknowledged}: it was brought back from a copy; stop it and replace it`;
-      context.alarms.set(`shrank ${member.node}`, text);
-      log(context, 'error', text, { peer: member.node });
+    case 'logShrank':
+      alarmRolledBack(context, effect.member, effect.acknowledged, effect.durable);
       return;
-    }
     case 'proposed':
     case 'pendingRound':
     case 'rejected':

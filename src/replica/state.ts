@@ -262,6 +262,10 @@ export interface Context {
   diskFree: number | undefined;
   /** Alarms by name, one line each. */
   readonly alarms: Map<string, string>;
+  /** Members that were seen with a shorter log than they acknowledged, with the alarm. See `alarms.ts`. */
+  readonly rolledBack: Map<NodeId, { readonly member: Member; readonly text: string }>;
+  /** The alarm about the last client that had seen a higher revision than this node. */
+  revisionAhead: { readonly text: string; readonly untilMs: number } | undefined;
   /** The configuration whose members were told to the surroundings last. */
   shownMembers: Configuration | undefined;
   serving: { readonly serving: boolean; readonly leader: NodeId | undefined } | undefined;
