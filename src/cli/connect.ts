@@ -4,6 +4,7 @@ import { openGrpcChannel } from '../client/grpc-channel.js';
 import { openGrpcWatch } from '../client/grpc-watch.js';
 import { observe } from '../client/observe.js';
 import { observeSettings } from '../client/options.js';
+import { ReconnectingChannel } from '../client/reconnecting-channel.js';
 import { systemSurroundings } from '../client/surroundings.js';
 import type { TlsOptions } from '../client/tls-files.js';
 import { securityOf } from '../client/tls.js';
@@ -20,7 +21,7 @@ export function connect(endpoints: readonly string[], timeoutMs: number, tls?: T
     timeline,
     timers: surroundings.timers,
     random: () => surroundings.random(),
-    open: (endpoint) => openGrpcChannel(endpoint, security),
+    open: (endpoint) => new ReconnectingChannel(() => openGrpcChannel(endpoint, security)),
   });
   return {
     endpoints,

@@ -67,7 +67,7 @@ export async function acquire(ports: AcquirePorts, settings: AcquireSettings): P
   const passedMs = (): number => ports.timeline.now().monotonicMs - startMs;
   /** Nobody waits longer than this, whatever happens. */
   const endsAtMs = startMs + settings.waitMs + ports.callTimeoutMs;
-  if (ports.transport.seenRevision === ZERO_REVISION) await readHeader(ports, settings, ports.callTimeoutMs, passedMs);
+  if (ports.transport.seenRevision === ZERO_REVISION) await readHeader(ports, settings, passedMs);
   let seen = ZERO_REVISION;
   for (;;) {
     throwIfAborted(settings.signal);
@@ -222,18 +222,22 @@ async function confirmed(
 }
 
 /** So that the first request id, too, is made with a revision that its client has seen (F6). */
-async function readHeader(
-  { firstHeader }: AcquirePorts,
-  { domain, signal }: AcquireSettings,
-  limitMs: number,
-  passedMs: () => number,
-): Promise<void> {
+async function readHeader(ports: AcquirePorts, settings: AcquireSettings, passedMs: () => number): Promise<void> {
+  const { domain, signal, waitMs } = settings;
+  const limitMs = Math.max(ports.callTimeoutMs, waitMs);
   for (;;) {
-    const read = firstHeader.read(domain, limitMs - passedMs());
+    const read = ports.firstHeader.read(domain, Math.min(ports.callTimeoutMs, limitMs - passedMs()));
     const outcome = await abortable(read, signal);
     if (outcome.type === 'answer') return;
     // A read that another acquire began ends with that one's time, not with ours.
-    if (read.joined && signal?.aborted !== true && passedMs() < limitMs) continue;
+    if (read.joined && signal?.aborted !== true && passedMs() < ports.callTimeoutMs) continue;
+    // The wait also covers a cluster that is not up yet.
+    if (outcome.error.retryable && waitMs > ports.callTimeoutMs && passedMs() + PAUSE_MS < waitMs) {
+      settings.retrying?.(outcome.error);
+      await pauseBriefly(ports, settings);
+      throwIfAborted(signal);
+      continue;
+    }
     throw retold(outcome.error, outcome.error.message, { outcome: 'not-done', cause: outcome.error });
   }
 }

@@ -1,6 +1,7 @@
 /** The client: calls, leases and their renewal, over all endpoints of one cluster. */
 import type { Call, Freshness, LeaseRef, NotGranted } from '../base/api.js';
 import { MAX_PAGE_SIZE } from '../base/limits.js';
+import { follow } from './abort.js';
 import { abortedError, acquire } from './acquire.js';
 import type { AcquirePorts, Granted } from './acquire.js';
 import type { OpenChannel } from './channel.js';
@@ -131,7 +132,8 @@ export class Client implements AsyncDisposable {
    */
   async tryAcquire(domain: string, options: AcquireOptions = {}): Promise<Lease | undefined> {
     const outcome = await this.#acquire(domain, options);
-    if (outcome.type === 'notGranted' && outcome.reason === 'slots_differ') throw notGranted(domain, outcome, options);
+    if (outcome.type === 'notGranted' && outcome.reason === 'slots_differ')
+      throw this.#notGranted(domain, outcome, options);
     return outcome.type === 'held' ? outcome.lease : undefined;
   }
 
@@ -321,7 +323,7 @@ export class Client implements AsyncDisposable {
   ): Promise<Lease> {
     const outcome = await this.#acquire(domain, options, retrying);
     if (outcome.type === 'held') return outcome.lease;
-    throw notGranted(domain, outcome, options);
+    throw this.#notGranted(domain, outcome, options);
   }
 
   async #acquire(
@@ -331,13 +333,8 @@ export class Client implements AsyncDisposable {
   ): Promise<Held | NotGranted> {
     const settings = acquireSettings(domain, options);
     if (this.#closing !== undefined) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
-    const { signal } = settings;
     const abort = new AbortController();
-    const pass = (): void => {
-      abort.abort(signal?.reason);
-    };
-    if (signal?.aborted === true) pass();
-    signal?.addEventListener('abort', pass, { once: true });
+    const unfollow = follow(settings.signal, abort);
     const work = acquire(this.#acquirePorts, { ...settings, signal: abort.signal, retrying });
     this.#acquiring.set(abort, work);
     try {
@@ -350,8 +347,17 @@ export class Client implements AsyncDisposable {
       throw abortedError(abort.signal);
     } finally {
       this.#acquiring.delete(abort);
-      signal?.removeEventListener('abort', pass);
+      unfollow();
     }
+  }
+
+  #notGranted(domain: string, { reason, current }: NotGranted, { waitMs = 0 }: AcquireOptions): NotGrantedError {
+    if (current === undefined) return new NotGrantedError(domain, reason, undefined, waitMs);
+    const own =
+      (reason === 'held' || reason === 'wait_over') &&
+      current.holder === this.#settings.holder &&
+      this.#renewer.kept().some(({ ref }) => ref.domain === current.domain && ref.token === current.token);
+    return new NotGrantedError(domain, reason, leaseInfo(current), waitMs, own);
   }
 
   #hold(granted: Granted, coolDownMs: number): Lease {
@@ -387,10 +393,6 @@ export class Client implements AsyncDisposable {
     const { results } = outcome.answer;
     return results.length === leases.length ? { type: 'answer', sentAt: outcome.sentAt, results } : { type: 'failed' };
   }
-}
-
-function notGranted(domain: string, { reason, current }: NotGranted, { waitMs = 0 }: AcquireOptions): NotGrantedError {
-  return new NotGrantedError(domain, reason, current === undefined ? undefined : leaseInfo(current), waitMs);
 }
 
 /** A failure of this work is a defect of the package, and must not be swallowed. */

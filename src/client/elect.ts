@@ -1,5 +1,6 @@
 /** Leadership of one process at a time: campaign, lead while the lease is held, campaign anew after a loss. */
 import { MAX_WAIT_MS } from '../base/limits.js';
+import { follow } from './abort.js';
 import { FencepostError } from './errors.js';
 import type { Lease } from './lease.js';
 import type { AcquireOptions } from './options.js';
@@ -102,16 +103,4 @@ async function leadOnce<T>(lease: Lease, quit: AbortSignal, lead: Lead<T>): Prom
 function cameOf(error: unknown, reason: unknown): boolean {
   if (error === reason) return true;
   return error instanceof Error && (error.name === 'AbortError' || error.cause === reason);
-}
-
-/** Aborts `control` with `signal`; gives how to end that. */
-function follow(signal: AbortSignal | undefined, control: AbortController): () => void {
-  const pass = (): void => {
-    control.abort(signal?.reason);
-  };
-  if (signal?.aborted === true) pass();
-  signal?.addEventListener('abort', pass, { once: true });
-  return () => {
-    signal?.removeEventListener('abort', pass);
-  };
 }

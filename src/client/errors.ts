@@ -3,6 +3,7 @@ import { assert } from '../base/assert.js';
 import { ERRORS } from '../base/errors.js';
 import type { NotGrantedReason } from '../base/api.js';
 import type { Failure, Outcome, Reason } from '../base/errors.js';
+import { withTextTokens } from '../base/json.js';
 import { CLIENT_ERRORS } from './error-codes.js';
 import type { ErrorCode } from './error-codes.js';
 import type { EndInfo, LeaseInfo } from './views.js';
@@ -40,6 +41,11 @@ export abstract class FencepostError extends Error {
     this.code = code;
     this.outcome = details.outcome ?? facts.outcome;
     this.retryable = details.retryable ?? facts.retryable;
+  }
+
+  /** For `JSON.stringify`: the message and all fields, with tokens and revisions as decimal strings. */
+  toJSON(): Record<string, unknown> {
+    return { ...withTextTokens(this), message: this.message };
   }
 }
 
@@ -168,11 +174,12 @@ export class NotGrantedError extends FencepostError {
   /** The lease in the way, if there is one. */
   readonly current: LeaseInfo | undefined;
 
-  constructor(domain: string, reason: NotGrantedReason, current: LeaseInfo | undefined, waitMs: number) {
+  /** `own`: the client that asked holds `current` itself. */
+  constructor(domain: string, reason: NotGrantedReason, current: LeaseInfo | undefined, waitMs: number, own = false) {
     super(
       'NOT_GRANTED',
       CLIENT_ERRORS.NOT_GRANTED,
-      `${domain} was not granted${waited(reason, waitMs)}: ${why(reason, current)}.`,
+      `${domain} was not granted${waited(reason, waitMs)}: ${own ? HELD_BY_ITSELF : why(reason, current)}.`,
       {
         retryable: reason !== 'slots_differ',
       },
@@ -182,6 +189,9 @@ export class NotGrantedError extends FencepostError {
     this.current = current;
   }
 }
+
+const HELD_BY_ITSELF =
+  'this client holds it itself, and leases are not re-entrant. Pass the lease to nested code, or wait for its release';
 
 function waited(reason: NotGrantedReason, waitMs: number): string {
   return reason === 'wait_over' ? ` within waitMs = ${waitMs}` : '';

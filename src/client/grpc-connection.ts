@@ -8,8 +8,12 @@ import type { ChannelOptions } from '@grpc/grpc-js';
 import type { Reply } from './channel.js';
 import type { Security } from './tls.js';
 
-/** How long a connection may take, with its HTTP/2 greeting, in milliseconds. */
+/** How long a call waits for its connection, with the HTTP/2 handshake, before it tries elsewhere, in milliseconds. */
 export const CONNECT_MS = 1_000;
+/** How much longer such a connection attempt goes on in the background, in milliseconds. */
+const SLOW_CONNECT_MS = 30_000;
+/** Slow attempts that go on at once. Each may occupy a thread with its DNS lookup. */
+const MAX_SLOW_ATTEMPTS = 2;
 
 /** Of every connection of this package. */
 export const CHANNEL_OPTIONS: ChannelOptions = {
@@ -34,6 +38,11 @@ export class GrpcConnection {
   readonly #endpoint: string;
   readonly #security: Security;
   #client: Client | undefined;
+  /**
+   * Attempts that no call waits for any more, with their timers. A slow attempt cannot be told from a hung one, so each
+   * call makes a new attempt until one of these succeeds.
+   */
+  readonly #slow = new Map<Client, NodeJS.Timeout>();
   #closed = false;
   /** Clients that were connected at least once: only through them can a call have left. */
   readonly #wasReady = new WeakSet<Client>();
@@ -47,6 +56,7 @@ export class GrpcConnection {
   /** To make a call with: the one there is, or a new one. Throws when the connection was closed. */
   client(): Client {
     if (this.#closed) throw new Error(`the channel to ${this.#endpoint} is closed`);
+    this.#client ??= this.#takeFinishedAttempt();
     if (this.#client !== undefined) return this.#client;
     const made = new Client(this.#endpoint, this.#security(this.#endpoint), CHANNEL_OPTIONS);
     // Called at each change, before anything else can happen: a short connection is not missed.
@@ -83,7 +93,7 @@ export class GrpcConnection {
    * dropped.
    */
   dropUnlessReady(client: Client): boolean {
-    if (this.#closed || this.#client !== client || isReady(client)) return false;
+    if (this.#closed || isReady(client)) return false;
     this.#drop(client);
     return true;
   }
@@ -93,12 +103,36 @@ export class GrpcConnection {
     this.#closed = true;
     this.#client?.close();
     this.#client = undefined;
+    for (const client of this.#slow.keys()) this.#endAttempt(client);
   }
 
-  /** Ends a connection that does not come about; the next call makes a new one. */
-  #drop(hung: Client): void {
-    hung.close();
-    if (this.#client === hung) this.#client = undefined;
+  /** Stops using a connection that has not come about. The caller cancels its call, which therefore never leaves. */
+  #drop(client: Client): void {
+    if (this.#client !== client) return;
+    this.#client = undefined;
+    if (this.#slow.size >= MAX_SLOW_ATTEMPTS) {
+      client.close();
+      return;
+    }
+    const timer = setTimeout(() => {
+      this.#endAttempt(client);
+    }, SLOW_CONNECT_MS);
+    this.#slow.set(client, timer.unref());
+  }
+
+  #takeFinishedAttempt(): Client | undefined {
+    const finished = [...this.#slow.keys()].find(isReady);
+    if (finished === undefined) return undefined;
+    clearTimeout(this.#slow.get(finished));
+    this.#slow.delete(finished);
+    for (const client of this.#slow.keys()) this.#endAttempt(client);
+    return finished;
+  }
+
+  #endAttempt(client: Client): void {
+    clearTimeout(this.#slow.get(client));
+    this.#slow.delete(client);
+    client.close();
   }
 }
 

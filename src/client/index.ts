@@ -9,6 +9,7 @@ import { openGrpcChannel } from './grpc-channel.js';
 import { openGrpcWatch } from './grpc-watch.js';
 import type { ConnectOptions } from './options.js';
 import { openPipelineChannel } from './pipeline-channel.js';
+import { ReconnectingChannel } from './reconnecting-channel.js';
 import { systemSurroundings } from './surroundings.js';
 import { securityOf } from './tls.js';
 
@@ -24,7 +25,7 @@ export function connect(options: ConnectOptions): Client {
   return createClient(
     options,
     systemSurroundings(),
-    (endpoint) => open(endpoint, security),
+    (endpoint) => new ReconnectingChannel(() => open(endpoint, security)),
     (endpoint, call, listener) => openGrpcWatch(endpoint, call, listener, security),
   );
 }

@@ -1,5 +1,6 @@
 /** A lease as its holder sees it. */
 import type { EndedView } from '../base/api.js';
+import { serializable } from '../base/json.js';
 import type { Granted } from './acquire.js';
 import { LeaseLostError } from './errors.js';
 import type { LossCause } from './handle.js';
@@ -65,7 +66,7 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
     if (cause.type === 'deadline' && coolDownMs === 0) ports.background(ports.sendRelease(kept));
     abort.abort(new LeaseLostError(info.domain, info.token, endOf(cause)));
   });
-  return {
+  return serializable<Lease>({
     ...info,
     cluster: header.cluster,
     incarnation: header.incarnation,
@@ -82,7 +83,7 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
     [Symbol.asyncDispose]() {
       return this.release();
     },
-  };
+  });
 }
 
 function endOf(cause: LossCause): ReturnType<typeof endInfo> | undefined {

@@ -1,5 +1,6 @@
 /** What the package shows of nodes, with revisions as `bigint`. */
 import type { GetStatusAnswer, MemberView, RoleView } from '../base/api.js';
+import { serializable } from '../base/json.js';
 import type { FencepostError } from './errors.js';
 
 /** What one endpoint says of itself and of the cluster, or why it says nothing. */
@@ -60,7 +61,7 @@ export interface MemberInfo {
 /** The public form of a status. */
 export function nodeInfo(answer: GetStatusAnswer): NodeInfo {
   const { node, leader, role, term, members, alarms } = answer;
-  return {
+  return serializable({
     node,
     leader,
     role,
@@ -72,7 +73,7 @@ export function nodeInfo(answer: GetStatusAnswer): NodeInfo {
     appliedRevision: BigInt(answer.appliedRevision),
     members: members.map(memberInfo),
     alarms,
-  };
+  });
 }
 
 /** The public form of a member. */

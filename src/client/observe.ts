@@ -3,6 +3,7 @@
  * goes on behind the last revision that is complete; what came of one that is not is forgotten and asked for again. What is
  * lost for good is an error, never silence.
  */
+import { serializable } from '../base/json.js';
 import type { Revision } from '../base/revision.js';
 import type { ChangeView } from '../base/watch.js';
 import type { ReadWatchMessage } from '../wire/public-watch.js';
@@ -137,7 +138,7 @@ function take({ header, news }: ReadWatchMessage, position: Position): Observati
   // Of a revision behind the header's there is more to come.
   const complete = known.findIndex(({ revision }) => revision > header.revision);
   position.parts = complete < 0 ? [] : known.splice(complete);
-  return { revision: BigInt(header.revision), changes: known.map(domainChange) };
+  return serializable({ revision: BigInt(header.revision), changes: known.map(domainChange) });
 }
 
 /** Attempts that failed since one last worked. */

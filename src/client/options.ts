@@ -42,7 +42,7 @@ export interface ConnectOptions {
    */
   readonly callTimeoutMs?: number;
   /**
-   * How calls travel. `pipelined`: acquires, renewals, releases and withdrawals share one stream to a node, many in a
+   * How calls travel. `pipelined`: acquires, renewals, releases and withdrawals share streams to a node, many in a
    * message; by far the cheaper way for a program that does many at a time, and not dearer for others. `unary`: each is a
    * call of its own, for a proxy that takes no long streams. Default: `pipelined`.
    */

@@ -1,4 +1,5 @@
 /** Waiting on the client's own timers. */
+import { onAbort } from './abort.js';
 import type { Timers } from './surroundings.js';
 
 /** Resolves after `delayMs`, or at once when a signal aborts or has aborted; says nothing of which it was. */
@@ -14,10 +15,10 @@ export function pause(
     }
     const end = (): void => {
       cancel();
-      for (const signal of signals) signal?.removeEventListener('abort', end);
+      for (const unsubscribe of subscriptions) unsubscribe();
       resolve();
     };
     const cancel = timers.set(delayMs, end);
-    for (const signal of signals) signal?.addEventListener('abort', end, { once: true });
+    const subscriptions = signals.map((signal) => onAbort(signal, end));
   });
 }

@@ -1,5 +1,5 @@
 /**
- * The {@link Channel} with one stream for many calls: those of one turn of the event loop leave as one message. Calls that
+ * The {@link Channel} with streams that carry many calls: those of one turn of the event loop leave as one message. Calls that
  * a pipeline does not carry go as plain calls over the same connection, and all of them when the node knows no pipeline.
  */
 import { status } from '@grpc/grpc-js';
@@ -25,7 +25,11 @@ export function openPipelineChannel(endpoint: string, security = PLAIN): Channel
 
 class PipelineChannel implements Channel {
   readonly #connection: GrpcConnection;
-  #stream: PipelineStream | undefined;
+  /**
+   * A node runs the operations of one stream in order for each domain, and only so many at once. Renewals and releases
+   * have a stream of their own, so that a holder never queues behind the acquires of its own process.
+   */
+  readonly #streams = new Map<'holders' | 'contenders', PipelineStream>();
   #unaryUntil = -Infinity;
 
   constructor(endpoint: string, security: Security) {
@@ -36,13 +40,20 @@ class PipelineChannel implements Channel {
     if (!isPipelined(call) || performance.now() < this.#unaryUntil) {
       return sendUnary(this.#connection, call, timeoutMs, done);
     }
-    if (this.#stream?.usable !== true) this.#stream = this.#begin();
-    return this.#stream.send(call, timeoutMs, done);
+    const kind = call.type === 'renew' || call.type === 'release' ? 'holders' : 'contenders';
+    let stream = this.#streams.get(kind);
+    if (stream?.usable !== true) {
+      stream = this.#begin();
+      this.#streams.set(kind, stream);
+    }
+    return stream.send(call, timeoutMs, done);
   }
 
   close(): void {
     // grpc-js lets a stream go on when its client is closed.
-    this.#stream?.abort({ type: 'silent', reached: true, why: 'the client was closed' });
+    for (const stream of this.#streams.values()) {
+      stream.abort({ type: 'silent', reached: true, why: 'the connection was closed' });
+    }
     this.#connection.close();
   }
 

@@ -154,8 +154,10 @@ export class PipelineStream {
 
   #giveUp(operation: Operation): boolean {
     if (operation.givenUp !== undefined) return operation.givenUp();
-    const reached = operation.sent && this.#owner.mayHaveLeft();
-    if (!this.#open.delete(operation.id)) return reached;
+    const wasOpen = this.#open.delete(operation.id);
+    // A stream that stays open for other calls still sends this one once it is connected.
+    const reached = operation.sent && (this.#open.size > 0 || this.#owner.mayHaveLeft());
+    if (!wasOpen) return reached;
     this.#restSoon();
     if (operation.sent && this.#open.size === 0) this.#owner.deserted();
     return reached;
@@ -199,6 +201,8 @@ export class PipelineStream {
     this.#deadlineAt = Infinity;
     let next = Infinity;
     for (const operation of [...this.#open.values()]) {
+      // The caller of an earlier operation may have closed the channel.
+      if (!this.#open.has(operation.id)) continue;
       if (operation.deadline > now) {
         next = Math.min(next, operation.deadline);
         continue;

@@ -1,5 +1,6 @@
 /** What the package shows of leases: the API's plain data with tokens as `bigint`, in names and types of their own. */
 import type { DomainView, EndedView, EndReason, GetAnswer, LeaseState, LeaseView, WaiterView } from '../base/api.js';
+import { serializable } from '../base/json.js';
 import type { ChangeView } from '../base/watch.js';
 
 /** A lease as the cluster knows it. */
@@ -89,33 +90,33 @@ export function domainChange(change: ChangeView): DomainChange {
   const revision = BigInt(change.revision);
   switch (change.type) {
     case 'granted':
-      return { type: 'granted', revision, lease: leaseInfo(change.lease) };
+      return serializable({ type: 'granted', revision, lease: leaseInfo(change.lease) });
     case 'ended': {
       const { domain, token } = change.ended.lease;
-      return { type: 'ended', revision, domain, token: BigInt(token), ended: endInfo(change.ended) };
+      return serializable({ type: 'ended', revision, domain, token: BigInt(token), ended: endInfo(change.ended) });
     }
     case 'queueChanged': {
       const { type, domain, queueLength } = change;
-      return { type, revision, domain, queueLength };
+      return serializable({ type, revision, domain, queueLength });
     }
   }
 }
 
 /** The public form of a lease. */
 export function leaseInfo(view: LeaseView): LeaseInfo {
-  return {
+  return serializable({
     domain: view.domain,
     token: BigInt(view.token),
     holder: view.holder,
     metadata: Object.fromEntries(view.metadata),
     ttlMs: view.ttlMs,
     grantedAt: new Date(view.grantedAtUnixMs),
-  };
+  });
 }
 
 /** The public form of an end. */
 export function endInfo(view: EndedView): EndInfo {
-  return { reason: view.reason, by: view.by, note: view.note, currentToken: BigInt(view.currentToken) };
+  return serializable({ reason: view.reason, by: view.by, note: view.note, currentToken: BigInt(view.currentToken) });
 }
 
 /** The public form of a renewal's or a verification's result. */

@@ -5,6 +5,7 @@
 import type { Revision } from '../base/revision.js';
 import type { WatchCall } from '../base/watch.js';
 import type { ReadWatchMessage } from '../wire/public-watch.js';
+import { onAbort } from './abort.js';
 import { errorOf, UnexpectedAnswerError, UnreachableError } from './errors.js';
 import type { FencepostError } from './errors.js';
 import type { Surroundings } from './surroundings.js';
@@ -28,6 +29,7 @@ export class WatchReader {
   readonly #ports: { readonly surroundings: Surroundings; readonly closed: AbortSignal };
   readonly #endpoint: string;
   readonly #signals: readonly AbortSignal[];
+  readonly #subscriptions: readonly (() => void)[];
   readonly #queue: ReadWatchMessage[] = [];
   readonly #watch: OpenedWatch;
   #ending: Ending | undefined;
@@ -53,7 +55,7 @@ export class WatchReader {
         this.#end({ type: 'failed', error: errorFor(end, endpoint) });
       },
     });
-    for (const each of this.#signals) each.addEventListener('abort', this.#abort, { once: true });
+    this.#subscriptions = this.#signals.map((each) => onAbort(each, this.#abort));
     if (this.#signals.some(({ aborted }) => aborted)) this.#abort();
   }
 
@@ -78,7 +80,7 @@ export class WatchReader {
 
   /** Ends the watch. */
   close(): void {
-    for (const each of this.#signals) each.removeEventListener('abort', this.#abort);
+    for (const unsubscribe of this.#subscriptions) unsubscribe();
     this.#watch.close();
   }
 

@@ -206,7 +206,7 @@ describe('a stream', () => {
     const lost = send(channel, acquireOf('a'), 20_000);
     await until('the call', () => server.calls.length === 1);
     channel.close();
-    expect(await lost).toEqual({ type: 'silent', reached: true, why: 'the client was closed' });
+    expect(await lost).toEqual({ type: 'silent', reached: true, why: 'the connection was closed' });
     expect(() => channel.send(acquireOf('a'), 1_000, () => undefined)).toThrow('is closed');
   });
 });
