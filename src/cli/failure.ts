@@ -1,6 +1,7 @@
 import type { FencepostError } from '../client/errors.js';
 import type { ResourceError } from './fence/resource-error.js';
 import { EXIT, type Io } from './io.js';
+import { printable, printableJson } from './printable.js';
 import { toned } from './table.js';
 
 /** What a command adds to an error. */
@@ -24,9 +25,9 @@ export function printFailure(
   more?: More,
 ): number {
   const { code, message, outcome } = error;
-  if (json) io.out(JSON.stringify({ error: { code, message, outcome }, ...more?.json }));
+  if (json) io.out(printableJson({ error: { code, message, outcome }, ...more?.json }));
   else {
-    io.err(`${toned(code, 'bad', io.colour)}: ${command}: ${message}`);
+    io.err(`${toned(code, 'bad', io.colour)}: ${command}: ${printable(message)}`);
     if (code === 'UNREACHABLE' || code === 'UNEXPECTED_ANSWER') io.err(WHERE);
     if (more !== undefined && outcome === 'unknown') io.err(more.ifUnknown);
   }

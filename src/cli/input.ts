@@ -2,10 +2,11 @@
  * What was typed, read so that every fault is found: the argument parser alone stops at the first. A command reads its
  * operands and options one after the other, then calls `finish`, which throws if anything was wrong.
  */
-import { domainFault } from '../base/domain.js';
+import { domainFault, leasedDomainFault } from '../base/domain.js';
 import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } from '../base/ids.js';
 import { MAX_NOTE_BYTES } from '../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
+import { editDistance } from '../base/spelling.js';
 import { UsageFaults } from '../node/usage-faults.js';
 
 /** The words of a command line after the command's name. */
@@ -31,8 +32,7 @@ export class Input {
     this.#literal = words.literal;
     const flags = words.rest.length - words.literal;
     words.rest.forEach((word, at) => {
-      if (at < flags && word.startsWith('-') && word !== '-')
-        this.#faults.push(`there is no flag ${word}${this.#meant(word)}`);
+      if (at < flags && word.startsWith('-') && word !== '-') this.#faults.push(this.#unknownFlag(word));
       else this.#operands.push(word);
     });
   }
@@ -77,12 +77,14 @@ export class Input {
     return this.#literal === 0 ? [] : this.#operands.splice(-this.#literal);
   }
 
-  /** The next operand as a domain. */
+  /** The next operand as a domain to acquire. */
   domain(): Domain {
-    const text = this.operand('the domain');
-    const fault = text === '' ? undefined : domainFault(text);
-    if (fault !== undefined) this.#faults.push(`domain ${JSON.stringify(text)} ${fault}`);
-    return text as Domain;
+    return this.#domain(domainFault);
+  }
+
+  /** The next operand as the domain of a lease, which may also be a slot such as `gpu#0`. */
+  leasedDomain(): Domain {
+    return this.#domain(leasedDomainFault);
   }
 
   /** The next operand as a token. */
@@ -166,10 +168,24 @@ export class Input {
     return note;
   }
 
+  #domain(problemOf: (text: string) => string | undefined): Domain {
+    const text = this.operand('the domain');
+    const problem = text === '' ? undefined : problemOf(text);
+    if (problem !== undefined) this.#faults.push(`domain ${JSON.stringify(text)} ${problem}`);
+    return text as Domain;
+  }
+
+  /** Names the flag without a value that is attached to it, as in `--password=x` or `-px`. */
+  #unknownFlag(word: string): string {
+    const meant = this.#meant(word);
+    const name = word.startsWith('--') || meant !== '' ? word.replace(/=.*/s, '') : word.slice(0, 2);
+    return `there is no flag ${name}${meant}`;
+  }
+
   /** `; did you mean --ttl-ms?` when a flag of the command is at most two letters away, or `--ttl` with its unit. */
   #meant(word: string): string {
     const typed = word.replace(/^-+/, '').split('=')[0] ?? '';
-    const near = Object.keys(this.#options).find((flag) => lettersApart(typed, flag) <= 2 || flag === `${typed}-ms`);
+    const near = Object.keys(this.#options).find((flag) => editDistance(typed, flag) <= 2 || flag === `${typed}-ms`);
     return near === undefined ? '' : `; did you mean --${near}?`;
   }
 
@@ -180,16 +196,4 @@ export class Input {
     this.#faults.push(`${name} must be a positive number of at most 16 digits, not ${JSON.stringify(text)}`);
     return ZERO_REVISION;
   }
-}
-
-/** Levenshtein distance. */
-function lettersApart(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, at) => at);
-  for (const [i, letter] of Array.from(a).entries()) {
-    const next = [i + 1];
-    for (const [j, other] of Array.from(b).entries())
-      next.push(Math.min((next[j] ?? 0) + 1, (row[j + 1] ?? 0) + 1, (row[j] ?? 0) + (letter === other ? 0 : 1)));
-    row = next;
-  }
-  return row.at(-1) ?? 0;
 }

@@ -1,3 +1,4 @@
+import { printable } from './printable.js';
 import { type Tone, toned } from './table.js';
 
 const TONES: Readonly<Record<string, Tone>> = { info: 'dim', warn: 'strong', error: 'bad', audit: 'strong' };
@@ -22,7 +23,7 @@ export function readableLine(line: string, colour: boolean): string {
   const more = [...fields].filter(([name]) => !LEFT_OUT.has(name)).map(([name, value]) => `${name}=${String(value)}`);
   const text = more.join(' ');
   const shown = text.length > MAX_FIELDS ? `${text.slice(0, MAX_FIELDS - 1)}…` : text;
-  return [toned(level.padEnd(5), TONES[level] ?? 'plain', colour), message, toned(shown, 'dim', colour)]
+  return [toned(level.padEnd(5), TONES[level] ?? 'plain', colour), printable(message), toned(shown, 'dim', colour)]
     .join(' ')
     .trimEnd();
 }

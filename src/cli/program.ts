@@ -8,6 +8,7 @@ import { printFailure } from './failure.js';
 import { ResourceError } from './fence/resource-error.js';
 import { Input } from './input.js';
 import { EXIT, type Io } from './io.js';
+import { withoutPasswords } from './printable.js';
 
 /** A command is loaded when it is called: `status` need not load a database. */
 interface Entry {
@@ -68,7 +69,7 @@ export async function runProgram(words: readonly string[], io: Io): Promise<numb
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
     if (error instanceof UsageFaults) {
-      io.err(error.message);
+      io.err(withoutPasswords(error.message, words));
       return EXIT.usage;
     }
     if (error instanceof FencepostError || error instanceof ResourceError) {
@@ -87,7 +88,7 @@ function ownWords(words: readonly string[]): readonly string[] {
 async function parse(words: readonly string[], io: Io): Promise<number> {
   const wanted = words[0] === 'help' ? words[1] : words[0];
   const chosen = COMMANDS.find((entry) => entry.name === wanted);
-  const program = quiet(new Command('fencepost'), io)
+  const program = quiet(new Command('fencepost'), io, words)
     .description('Leases with fencing tokens.')
     .version(ownVersion(), '-V, --version', 'print the version')
     .addHelpText(
@@ -96,7 +97,7 @@ async function parse(words: readonly string[], io: Io): Promise<number> {
     );
   let run: (() => Promise<number>) | undefined;
   for (const entry of COMMANDS) {
-    const command = quiet(program.command(entry.name), io).description(entry.about);
+    const command = quiet(program.command(entry.name), io, words).description(entry.about);
     // Only the chosen command needs its flags; the others stand here for the list of commands.
     if (entry !== chosen) continue;
     const { spec } = await entry.load();
@@ -115,7 +116,7 @@ function ownVersion(): string {
 }
 
 /** Throws instead of ending the process, and prints where the others print. */
-function quiet(command: Command, io: Io): Command {
+function quiet(command: Command, io: Io, words: readonly string[]): Command {
   return command
     .exitOverride()
     .configureHelp({ optionTerm: (option) => option.flags.replace('[', '<').replace(']', '>') })
@@ -124,7 +125,7 @@ function quiet(command: Command, io: Io): Command {
         io.out(text.trimEnd());
       },
       writeErr: (text) => {
-        io.err(text.trimEnd());
+        io.err(withoutPasswords(text.trimEnd(), words));
       },
     });
 }

@@ -1,5 +1,6 @@
 /** Tables for people: columns as wide as they need to be, numbers to the right, colours only where they are shown. */
 import { styleText } from 'node:util';
+import { printable } from './printable.js';
 
 /** Meaning of a cell, shown as a colour. */
 export type Tone = 'plain' | 'good' | 'bad' | 'dim' | 'strong';
@@ -15,9 +16,10 @@ export interface Column {
 
 const STYLES = { good: 'green', bad: 'red', dim: 'dim', strong: 'bold' } as const;
 
-/** `text` in the colour of its meaning, or as it is. */
+/** One line of `text`, with control characters escaped, in the colour of its meaning. */
 export function toned(text: string, tone: Tone, colour: boolean): string {
-  return colour && tone !== 'plain' ? styleText(STYLES[tone], text, { validateStream: false }) : text;
+  const shown = printable(text);
+  return colour && tone !== 'plain' ? styleText(STYLES[tone], shown, { validateStream: false }) : shown;
 }
 
 /** Lines of a table with a head; two spaces between columns, none at the end of a line. */
@@ -36,7 +38,7 @@ export function pairs(rows: readonly (readonly [name: string, value: Cell])[], c
 }
 
 function layOut(columns: readonly Column[], rows: readonly (readonly Cell[])[], colour: boolean): string {
-  const widths = columns.map((_, at) => Math.max(0, ...rows.map((row) => parts(row[at]).text.length)));
+  const widths = columns.map((_, at) => rows.reduce((widest, row) => Math.max(widest, parts(row[at]).text.length), 0));
   return rows
     .map((row) => {
       const cells = columns.map((column, at) => {
@@ -51,5 +53,6 @@ function layOut(columns: readonly Column[], rows: readonly (readonly Cell[])[], 
 }
 
 function parts(cell: Cell | undefined): { readonly text: string; readonly tone: Tone } {
-  return typeof cell === 'object' ? cell : { text: cell ?? '', tone: 'plain' };
+  const { text, tone } = typeof cell === 'object' ? cell : { text: cell ?? '', tone: 'plain' as const };
+  return { text: printable(text), tone };
 }

@@ -36,6 +36,16 @@ export function leaseRows(lease: LeaseView): (readonly [string, Cell])[] {
   ];
 }
 
+/** The lease that blocks an acquire. Its token is left out: a script could take it for a grant and release that lease. */
+export function holderRows(lease: LeaseView): (readonly [string, Cell])[] {
+  return [
+    ['held by', lease.holder],
+    ['held since', new Date(lease.grantedAtUnixMs).toISOString()],
+    ['ttl', `${lease.ttlMs} ms`],
+    ...lease.metadata.map(([key, value]): readonly [string, Cell] => [`meta ${key}`, value]),
+  ];
+}
+
 /** Rows for `pairs`. */
 export function endedRows(ended: EndedView): (readonly [string, Cell])[] {
   return [

@@ -71,7 +71,7 @@ seen revision  ${HEADER.revision}`,
     expect(result.code).toBe(1);
     expect(result.out).toContain('granted     no');
     expect(result.out).toContain('the domain is held by the lease below');
-    expect(result.out).toContain(TOKEN);
+    expect(result.out).toContain('held by     worker-a');
   });
 
   it('ends with 1 when the request is over', async () => {

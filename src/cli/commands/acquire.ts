@@ -12,7 +12,7 @@ import { printFailure } from '../failure.js';
 import type { Input } from '../input.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../print.js';
-import { endedJson, endedRows, leaseJson, leaseRows, NOT_GRANTED } from '../views.js';
+import { endedJson, holderRows, leaseJson, leaseRows, NOT_GRANTED, REASONS } from '../views.js';
 
 const OVER = 'This request was granted or withdrawn before, and that is over. Take a new request id.';
 const LEFT_QUEUE =
@@ -114,7 +114,7 @@ function show(requestId: RequestId, outcome: Outcome, seen: Revision, json: bool
           ['why', NOT_GRANTED[reason]],
           ['waiting', String(queueLength)],
           ...(coolDownLeftMs === 0 ? [] : [['closed for', `${coolDownLeftMs} ms more`] as const]),
-          ...(current === undefined ? [] : leaseRows(current)),
+          ...(current === undefined ? [] : holderRows(current)),
         ],
       );
       return EXIT.no;
@@ -123,7 +123,7 @@ function show(requestId: RequestId, outcome: Outcome, seen: Revision, json: bool
       print(io, json, { outcome: 'ended', requestId, seenRevision, ended: endedJson(outcome.ended) }, [
         ['granted', { text: 'no', tone: 'bad' }],
         ['why', outcome.ended.reason === 'left_queue' ? LEFT_QUEUE : OVER],
-        ...endedRows(outcome.ended),
+        ['ended', REASONS[outcome.ended.reason]],
       ]);
       return EXIT.no;
   }

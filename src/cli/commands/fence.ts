@@ -77,8 +77,11 @@ passwords out of the command line where you can: pg reads PGPASSWORD and ~/.pgpa
 function readAction(input: Input): Action | undefined {
   const word = input.operand(`what to do (${ACTIONS.join(', ')})`);
   const action = ACTIONS.find((each) => each === word);
-  if (action === undefined && word !== '')
-    input.fault(`fence takes ${ACTIONS.join(', ')}, not ${JSON.stringify(word)}`);
+  if (action === undefined && word !== '') {
+    // The word may be the value of an unknown flag, such as `--password`.
+    const typed = input.faults.length === 0 ? `, not ${JSON.stringify(word)}` : '';
+    input.fault(`fence takes ${ACTIONS.join(', ')}${typed}`);
+  }
   if (action !== undefined)
     for (const [flag, owner] of Object.entries(OWN_FLAGS))
       if (input.has(flag) && owner !== action) input.fault(`--${flag} goes with ${owner}`);

@@ -18,7 +18,7 @@ export const spec: CommandSpec = {
   notes:
     'The holder may believe in its lease until its own deadline. The token, as `fencepost get` shows it, keeps you from\nending a lease that began after you looked.',
   async run(input, io) {
-    const domain = input.domain();
+    const domain = input.leasedDomain();
     const token = input.token();
     const note = input.note();
     const where = readEndpoints(input, io);

@@ -11,7 +11,7 @@ export const spec: CommandSpec = {
   exitCodes:
     'Exit codes: 0 answered, whether the domain is held or free (--json: lease is null when free); 2 wrong usage;\n3 the cluster did not answer or refused.',
   async run(input, io) {
-    const domain = input.domain();
+    const domain = input.leasedDomain();
     const freshness = readFreshness(input);
     const where = readEndpoints(input, io);
     input.finish('get');

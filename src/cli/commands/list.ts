@@ -3,6 +3,7 @@ import { MAX_PAGE_SIZE } from '../../base/limits.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, LOCAL_OPTION, readEndpoints, readFreshness, withCluster } from '../endpoints.js';
 import { EXIT } from '../io.js';
+import { printableJson } from '../printable.js';
 import { type Cell, table } from '../table.js';
 import { leaseJson } from '../views.js';
 
@@ -23,7 +24,7 @@ export const spec: CommandSpec = {
       let after = '';
       do {
         const { answer } = await cluster.call({ type: 'list', prefix, pageSize: MAX_PAGE_SIZE, after, freshness });
-        if (input.has('json')) for (const domain of answer.domains) io.out(JSON.stringify(asJson(domain)));
+        if (input.has('json')) for (const domain of answer.domains) io.out(printableJson(asJson(domain)));
         else domains.push(...answer.domains);
         after = answer.next;
       } while (after !== '');

@@ -7,6 +7,7 @@ import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
 import type { Input } from '../input.js';
 import { EXIT, type Io } from '../io.js';
 import { membersAsJson, memberTable } from '../members.js';
+import { printable, printableJson } from '../printable.js';
 import { toned } from '../table.js';
 import { ask, membersOf } from './status.js';
 
@@ -46,7 +47,7 @@ what it waits for. Interrupting it loses nothing: the same command goes on, as o
       if (change === undefined) return await list(cluster, io, json);
       const { progress, members } = await carryOut(cluster, change, force, io);
       const known = { fromLeader: true, members };
-      if (json) io.out(JSON.stringify({ progress, members: membersAsJson(known) }));
+      if (json) io.out(printableJson({ progress, members: membersAsJson(known) }));
       else io.out(`${toned(progress, 'good', io.colour)}\n\n${memberTable(known, io.colour)}`);
       return EXIT.ok;
     });
@@ -56,7 +57,7 @@ what it waits for. Interrupting it loses nothing: the same command goes on, as o
 async function list(cluster: Cluster, io: Io, json: boolean): Promise<number> {
   const nodes = await Promise.all(cluster.endpoints.map((endpoint) => ask(cluster, endpoint)));
   const known = membersOf(nodes);
-  if (json) io.out(JSON.stringify(membersAsJson(known)));
+  if (json) io.out(printableJson(membersAsJson(known)));
   else if (known.members.length > 0) io.out(memberTable(known, io.colour));
   for (const node of nodes) if ('error' in node) io.err(toned(`${node.endpoint}: ${node.error}`, 'bad', io.colour));
   return known.members.length > 0 ? EXIT.ok : EXIT.failed;
@@ -70,7 +71,7 @@ async function carryOut(cluster: Cluster, change: MemberChange, force: boolean, 
     try {
       const { answer } = await cluster.call({ type: 'changeMembers', change, force: forced });
       if (answer.done) return answer;
-      if (answer.progress !== told) io.err(answer.progress);
+      if (answer.progress !== told) io.err(printable(answer.progress));
       told = answer.progress;
     } catch (error) {
       // Forced only where it has to be and can be, and not before the reason is on the screen.

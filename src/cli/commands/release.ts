@@ -9,7 +9,7 @@ export const spec: CommandSpec = {
   operands: '<domain> <token>',
   options: CLUSTER_OPTIONS,
   async run(input, io) {
-    const lease = { domain: input.domain(), token: input.token() };
+    const lease = { domain: input.leasedDomain(), token: input.token() };
     const where = readEndpoints(input, io);
     input.finish('release');
     return await withCluster(io, where, async (cluster) => {

@@ -7,7 +7,7 @@ export const spec: CommandSpec = {
   operands: '<domain> <token>',
   options: CLUSTER_OPTIONS,
   async run(input, io) {
-    const lease = { domain: input.domain(), token: input.token() };
+    const lease = { domain: input.leasedDomain(), token: input.token() };
     const where = readEndpoints(input, io);
     input.finish('renew');
     return await withCluster(io, where, async (cluster) => {

@@ -10,6 +10,7 @@ import { CLUSTER_OPTIONS, JSON_OPTION, readEndpoints } from '../endpoints.js';
 import { printFailure } from '../failure.js';
 import type { Input } from '../input.js';
 import { EXIT, type Io } from '../io.js';
+import { printable } from '../printable.js';
 import { type Outcome, supervise } from '../supervise.js';
 import { NOT_GRANTED } from '../views.js';
 
@@ -79,7 +80,7 @@ refused; ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.no
         ...orders,
         environment: environmentOf(lease, io),
         say: (text) => {
-          io.err(`fencepost run: ${text}`);
+          io.err(`fencepost run: ${printable(text)}`);
         },
         forward: (send) => {
           signals.receive = send;
@@ -93,7 +94,9 @@ refused; ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.no
         const { reason, current } = error;
         io.err(`fencepost run: ${orders.domain} was not granted: ${NOT_GRANTED[reason]}`);
         if (current !== undefined)
-          io.err(`held by ${current.holder}, token ${current.token}, since ${current.grantedAt.toISOString()}`);
+          io.err(
+            `held by ${printable(current.holder)}, token ${current.token}, since ${current.grantedAt.toISOString()}`,
+          );
         return RUN_EXIT.notGranted;
       }
       if (!(error instanceof FencepostError)) throw error;

@@ -6,6 +6,7 @@ import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
 import { EXIT, type Io } from '../io.js';
 import { type Members, membersAsJson, memberTable } from '../members.js';
+import { printableJson } from '../printable.js';
 import { type Cell, pairs, table, toned } from '../table.js';
 
 /** What one endpoint said. */
@@ -26,7 +27,7 @@ export const spec: CommandSpec = {
     return await withCluster(io, where, async (cluster) => {
       const nodes = await Promise.all(cluster.endpoints.map((endpoint) => ask(cluster, endpoint)));
       const leader = leaderOf(nodes);
-      if (input.has('json')) io.out(JSON.stringify(asJson(nodes, leader)));
+      if (input.has('json')) io.out(printableJson(asJson(nodes, leader)));
       else show(nodes, leader, io);
       return leader === undefined ? EXIT.failed : EXIT.ok;
     });

@@ -8,7 +8,7 @@ export const spec: CommandSpec = {
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
   notes: 'No guard: the answer can be old when you act on it. The comparison at the resource is what protects it.',
   async run(input, io) {
-    const lease = { domain: input.domain(), token: input.token() };
+    const lease = { domain: input.leasedDomain(), token: input.token() };
     const freshness = readFreshness(input);
     const where = readEndpoints(input, io);
     input.finish('verify');

@@ -6,6 +6,7 @@ import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
 import { printFailure } from '../failure.js';
 import { EXIT, type Io } from '../io.js';
+import { printable, printableJson } from '../printable.js';
 import { toned } from '../table.js';
 import { REASONS } from '../views.js';
 
@@ -51,8 +52,8 @@ export const spec: CommandSpec = {
 };
 
 function show(io: Io, json: boolean, { revision, changes }: Observation): void {
-  for (const change of changes) io.out(json ? JSON.stringify(asJson(change)) : asLine(change, io.colour));
-  if (json) io.out(JSON.stringify({ type: 'progress', revision: String(revision) }));
+  for (const change of changes) io.out(json ? printableJson(asJson(change)) : asLine(change, io.colour));
+  if (json) io.out(printableJson({ type: 'progress', revision: String(revision) }));
 }
 
 function asJson(change: DomainChange): Readonly<Record<string, unknown>> {
@@ -82,11 +83,11 @@ function asLine(change: DomainChange, colour: boolean): string {
   switch (change.type) {
     case 'granted': {
       const { domain, holder, ttlMs } = change.lease;
-      return `${at}  ${toned('granted', 'good', colour)}  ${toned(domain, 'strong', colour)}  to ${holder} for ${ttlMs} ms`;
+      return `${at}  ${toned('granted', 'good', colour)}  ${toned(domain, 'strong', colour)}  to ${printable(holder)} for ${ttlMs} ms`;
     }
     case 'ended': {
       const { domain, token, ended } = change;
-      const by = ended.by === '' ? '' : ` (${ended.by}: ${ended.note})`;
+      const by = ended.by === '' ? '' : printable(` (${ended.by}: ${ended.note})`);
       const next = ended.currentToken === 0n ? '' : `; handed over`;
       return `${at}  ${toned('ended', 'bad', colour)}    ${toned(domain, 'strong', colour)}  token ${token} ${REASONS[ended.reason]}${by}${next}`;
     }

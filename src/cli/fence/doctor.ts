@@ -1,6 +1,7 @@
 import { UnexpectedAnswerError } from '../../client/errors.js';
 import { type Where, withCluster } from '../endpoints.js';
 import { EXIT, type Io } from '../io.js';
+import { printable, printableJson } from '../printable.js';
 import { type Cell, pairs, toned } from '../table.js';
 import { aboveCluster, type ComparedCluster, type Floor, floorsOf, greatestFloor, poisoned } from './floor.js';
 import type { FenceStore, Finding, StoredFence } from './store.js';
@@ -35,7 +36,7 @@ export async function examine(store: FenceStore, where: Where | undefined, io: I
     floors: floorsOf(fences, limit),
     findings: all.toSorted((a, b) => Number(a.weight === 'note') - Number(b.weight === 'note')),
   };
-  if (json) io.out(JSON.stringify(asJson(report)));
+  if (json) io.out(printableJson(asJson(report)));
   else show(report, io);
   return all.some(({ weight }) => weight === 'fault') ? EXIT.no : EXIT.ok;
 }
@@ -69,7 +70,7 @@ function show({ resource, fences, cluster, floors, findings }: Report, io: Io): 
   io.out(pairs(rows, io.colour));
   for (const { code, subject, message, weight } of findings) {
     const head = weight === 'note' ? toned(`note: ${code}`, 'dim', io.colour) : toned(code, 'bad', io.colour);
-    io.out(`\n${head}: ${toned(subject, 'strong', io.colour)}\n  ${message}`);
+    io.out(`\n${head}: ${toned(subject, 'strong', io.colour)}\n  ${printable(message)}`);
   }
 }
 

@@ -1,5 +1,6 @@
 import { EXIT, type Io } from '../io.js';
 import { print } from '../print.js';
+import { printableJson } from '../printable.js';
 import type { FenceStore, ResourceKind } from './store.js';
 
 const NOTHING = 'nothing to apply: the first lease makes its fence';
@@ -7,7 +8,7 @@ const NOTHING = 'nothing to apply: the first lease makes its fence';
 /** `fence migrate --print`: what would be applied. */
 export function printMigration(kind: ResourceKind, io: Io, json: boolean): number {
   const migration = kind.migration();
-  if (json) io.out(JSON.stringify(migration ?? { version: null, sql: '' }));
+  if (json) io.out(printableJson(migration ?? { version: null, sql: '' }));
   // Standard output is for a client of the resource.
   else if (migration === undefined) io.err(`fence migrate: ${NOTHING}`);
   else io.out(migration.sql.trimEnd());

@@ -1,5 +1,6 @@
 import { EXIT, type Io } from '../io.js';
 import { print } from '../print.js';
+import { printableJson } from '../printable.js';
 import { toned } from '../table.js';
 import { noFence } from './show.js';
 import type { FenceStore, ResetRequest } from './store.js';
@@ -10,7 +11,7 @@ export async function reset(store: FenceStore, request: ResetRequest, io: Io, js
   const { domain, token, note } = request;
   const before = await store.reset(request);
   if (before === undefined) {
-    if (json) io.out(JSON.stringify({ reset: false, domain, before: null, after: null }));
+    if (json) io.out(printableJson({ reset: false, domain, before: null, after: null }));
     else io.err(`fence reset: ${noFence(domain)}`);
     return EXIT.no;
   }

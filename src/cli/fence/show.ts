@@ -1,4 +1,5 @@
 import { EXIT, type Io } from '../io.js';
+import { printableJson } from '../printable.js';
 import { type Cell, table } from '../table.js';
 import type { FenceStore, Observation, StoredFence } from './store.js';
 import { dateOf, fenceJson, orDash } from './views.js';
@@ -9,7 +10,7 @@ export async function show(store: FenceStore, domain: string | undefined, io: Io
   const observed = await store.observed(domain);
   if (json) {
     const counts = observed.map((each) => ({ ...each, count: String(each.count) }));
-    io.out(JSON.stringify({ resource: store.name, fences: fences.map(fenceJson), observed: counts }));
+    io.out(printableJson({ resource: store.name, fences: fences.map(fenceJson), observed: counts }));
   } else {
     if (fences.length > 0) io.out(asTable(fences, io.colour));
     else io.err(`fence show: ${domain === undefined ? 'there is no fence yet' : noFence(domain)}`);

@@ -1,0 +1,36 @@
+/**
+ * Makes untrusted text safe for a terminal. Holders, metadata and notes come from any client, and a line break or an
+ * escape sequence in them could forge a row or reprogram the terminal.
+ */
+
+/** Control characters, line and paragraph separators, and the marks that reorder text. */
+const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+const SHORT: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+
+/** `text` on one line, with each unsafe character written as an escape that is also valid in a JSON string. */
+export function printable(text: string): string {
+  return text.replace(UNSAFE, (unit) => SHORT[unit] ?? `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+/** A value as one line of JSON. `JSON.stringify` alone leaves DEL, C1 controls and reordering marks as they are. */
+export function printableJson(value: unknown): string {
+  return printable(JSON.stringify(value));
+}
+
+/** The password in `scheme://user:password@host`, however malformed the rest is, or in `password=…`. */
+const PASSWORDS = [/(:(?!\/\/))(.+)(@)/s, /(\b(?:password|passwd|pwd)=)(.+)()/is];
+
+/**
+ * Hides the passwords of the command line `words` in a message that quotes them. An address can end up anywhere there,
+ * for example behind a misspelt flag.
+ */
+export function withoutPasswords(message: string, words: readonly string[]): string {
+  let shown = message;
+  for (const found of words.flatMap((word) => PASSWORDS.map((pattern) => pattern.exec(word)))) {
+    if (found === null) continue;
+    const [whole, before = '', , after = ''] = found;
+    for (const form of [whole, JSON.stringify(whole).slice(1, -1)])
+      shown = shown.replaceAll(form, `${before}***${after}`);
+  }
+  return shown;
+}
