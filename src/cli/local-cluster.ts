@@ -8,7 +8,6 @@ import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseAddress } from '../base/address.js';
-import { environmentName, FIELD_NAMES } from '../node/config-fields.js';
 import { NO_HTTP, type NodeConfig } from '../node/config.js';
 import { UsageFaults } from '../node/usage-faults.js';
 import { ask, leaderOf, type NodeStatus } from './commands/status.js';
@@ -112,14 +111,15 @@ export function isFree(address: string): Promise<boolean> {
 
 function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): Running {
   const main = fileURLToPath(new URL('main.js', import.meta.url));
-  const child = spawn(process.execPath, [main, 'start', '--config', node.file], {
+  const preload = new URL('end-with-parent.js', import.meta.url).href;
+  const child = spawn(process.execPath, ['--import', preload, main, 'start', '--config', node.file], {
     // A node of its own group: Ctrl-C reaches this process alone, which then stops the nodes in order.
     detached: true,
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     env: environmentWithoutSettings(io),
   });
   const name = node.config.nodeId;
-  for (const stream of [child.stdout, child.stderr])
+  for (const stream of [child.stdout, child.stderr].filter((each) => each !== null))
     createInterface({ input: stream }).on('line', (line) => {
       const shown = `${toned(name, 'strong', io.colour)}  ${readableLine(line, io.colour)}`;
       if (isRoutine(line)) log.routine(shown);
@@ -141,8 +141,7 @@ function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): Run
 
 /** A setting in the environment would be that of every node; the files say what each is. */
 function environmentWithoutSettings(io: Io): NodeJS.ProcessEnv {
-  const settings = new Set(FIELD_NAMES.map(environmentName));
-  return Object.fromEntries(Object.entries(io.environment).filter(([name]) => !settings.has(name)));
+  return Object.fromEntries(Object.entries(io.environment).filter(([name]) => !name.startsWith('FENCEPOST_')));
 }
 
 /** Waits until every node follows a leader and prints how to go on; gives up when `over` aborts. */

@@ -1,9 +1,11 @@
 /** Runs a node until it ends; what a process does with signals and exit codes. */
 import { readFileSync } from 'node:fs';
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
-import { DirectoryRefused } from '../storage/refused.js';
+import { isDiskFull } from '../storage/database.js';
+import { DirectoryRefused, MAKE_ROOM } from '../storage/refused.js';
 import type { NodeConfig } from './config.js';
 import { createLog } from './log.js';
+import type { Log } from './log.js';
 import { Node } from './node.js';
 import type { Ending } from './node.js';
 import { onStopSignals } from './signals.js';
@@ -18,17 +20,19 @@ export const EXIT = {
   usage: 2,
   /** A defect of Fencepost: an assertion failed. */
   defect: 70,
-  /** A write to the disk failed. */
+  /** The disk is full, or a write to it failed. */
   disk: 74,
 } as const;
 
+const NO_ACCESS = 'this user may not read and write the data directory';
+
 /**
  * Runs a node to its end and exits with a code of {@link EXIT}. After a failed write or assertion the process ends
- * here and at once: nothing of it may be answered any more.
+ * here and at once: nothing of it may be answered any more. `warnings` about the configuration are logged first.
  *
  * @throws `UsageFaults` when an address cannot be listened on, or the certificate files cannot be used.
  */
-export async function runNode(config: NodeConfig): Promise<never> {
+export async function runNode(config: NodeConfig, warnings: readonly string[]): Promise<never> {
   // What it would write to standard error beside our log is reported to us as well, by its callbacks.
   setLogVerbosity(logVerbosity.NONE);
   const log = createLog(config.logLevel, { node: config.nodeId });
@@ -38,15 +42,7 @@ export async function runNode(config: NodeConfig): Promise<never> {
   });
   const end = (ending: Ending): void => {
     if (ending.type === 'disk' || ending.type === 'defect') {
-      log.error(
-        ending.type === 'disk'
-          ? 'a write to the disk failed; the process ends'
-          : 'an assertion failed; the process ends',
-        {
-          error: ending.error.message,
-          stack: ending.error.stack ?? '',
-        },
-      );
+      logFailure(log, ending.type, ending.error);
       log.flushNow();
       process.exit(EXIT[ending.type]);
     }
@@ -58,6 +54,7 @@ export async function runNode(config: NodeConfig): Promise<never> {
     members: config.members.map(({ nodeId, peerAddress }) => `${nodeId}=${peerAddress}`).join(','),
     prefixQuotas: config.prefixQuotas.map((each) => `${each.prefix}=${each.leases}/${each.waiters}`).join(','),
   });
+  for (const warning of warnings) log.warn(warning);
   const offSignals = onStopSignals(() => {
     node.stop();
   });
@@ -79,12 +76,23 @@ export async function runNode(config: NodeConfig): Promise<never> {
   } catch (error) {
     if (!(error instanceof DirectoryRefused)) throw error;
     log.error(error.message);
-    process.exit(EXIT.refused);
+    // A supervisor restarts a node after this exit code, and free space is all that it lacks.
+    process.exit(isDiskFull(error) ? EXIT.disk : EXIT.refused);
   } finally {
     offSignals();
     process.off('uncaughtException', defect);
     process.off('unhandledRejection', defect);
   }
+}
+
+/** An error of the operating system is the operator's to fix. Its stack would only hide what to do. */
+function logFailure(log: Log, type: 'disk' | 'defect', error: Error): void {
+  const message = type === 'disk' ? 'a write to the disk failed' : 'an assertion failed';
+  const detail = type === 'disk' && 'code' in error ? { next: MAKE_ROOM } : { stack: error.stack ?? '' };
+  log.error(`${'code' in error && error.code === 'EACCES' ? NO_ACCESS : message}; the process ends`, {
+    error: error.message,
+    ...detail,
+  });
 }
 
 function ownVersion(): string {

@@ -61,6 +61,11 @@ export function refusedByLevel(location: string, error: unknown): DirectoryRefus
   return new DirectoryRefused(location, `LevelDB cannot use it: ${reason}`, next, { cause: error });
 }
 
+/** Whether LevelDB could not open a directory for lack of space. It reports the system's error only as text. */
+export function isDiskFull({ cause }: DirectoryRefused): boolean {
+  return isLevelError(cause) && /No space left on device|Dis[ck] quota exceeded/.test(cause.message);
+}
+
 /** Carries `read` out; damage that it meets is told of `file`, as {@link DirectoryRefused}. */
 export async function refusing<T>(file: string, read: () => Promise<T>): Promise<T> {
   try {

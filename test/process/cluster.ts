@@ -18,6 +18,9 @@ const ROOT = resolve(import.meta.dirname, '../..');
 /** Only a broken run waits for so long, on the busiest machine, in milliseconds. */
 const LIMIT_MS = 90_000;
 
+/** Without the variables that steer the tests, which a node would warn about. */
+const ENVIRONMENT = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('FENCEPOST_')));
+
 /** One node of a {@link ProcessCluster}. */
 export interface ProcessNode {
   readonly name: string;
@@ -124,7 +127,7 @@ export class ProcessCluster implements AsyncDisposable {
     const main = commandOf(node.package);
     const child = spawn(process.execPath, [main, 'start', '--config', this.#configFile(node), ...flags], {
       stdio: ['ignore', 'ignore', 'pipe'],
-      env: { ...process.env, ...this.#settings.environment?.[node.name] },
+      env: { ...ENVIRONMENT, ...this.#settings.environment?.[node.name] },
     });
     node.child = child;
     node.log = '';

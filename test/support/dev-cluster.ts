@@ -81,7 +81,7 @@ export class DevCluster implements AsyncDisposable {
   }
 
   /** Signals the process group and waits until all output has arrived. */
-  async end(signal: 'SIGINT' | 'SIGTERM'): Promise<{ code: number | null; out: string; err: string }> {
+  async end(signal: 'SIGINT' | 'SIGTERM' | 'SIGKILL'): Promise<{ code: number | null; out: string; err: string }> {
     const { pid } = this.#process;
     if (this.#running && pid !== undefined) process.kill(-pid, signal);
     await this.#closed;

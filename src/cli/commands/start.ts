@@ -2,6 +2,7 @@ import type { NodeConfig } from '../../node/config.js';
 import { FIELD_NAMES, FIELDS, environmentName, flagName } from '../../node/config-fields.js';
 import { loadConfig } from '../../node/load-config.js';
 import { runNode } from '../../node/main.js';
+import { unknownVariables } from '../../node/unknown-variables.js';
 import type { CommandSpec } from '../command.js';
 
 const VALUES = {
@@ -22,7 +23,7 @@ export const spec: CommandSpec = {
   operands: '',
   options: [{ flag: 'config', value: 'FILE', about: 'JSON file with these settings' }, ...fieldOptions],
   notes: `Settings come from the file, then from ${environmentName('cluster')} and so on, then from flags; the later wins.`,
-  exitCodes: `Exit codes: 0 stopped in order; 1 the data directory or the other members refuse it;\n2 configuration or a port in use; 70 a defect; 74 a failed write to disk.`,
+  exitCodes: `Exit codes: 0 stopped in order; 1 the data directory or the other members refuse it;\n2 configuration or a port in use; 70 a defect; 74 a full disk or a failed write.`,
   async run(input, io) {
     const file = input.text('config');
     const flags: Partial<Record<keyof NodeConfig, string | boolean>> = {};
@@ -31,6 +32,7 @@ export const spec: CommandSpec = {
       if (value !== undefined) flags[name] = value;
     }
     input.refuseRest();
-    return await runNode(loadConfig({ file, environment: io.environment, flags, usageFaults: input.faults }));
+    const config = loadConfig({ file, environment: io.environment, flags, usageFaults: input.faults });
+    return await runNode(config, unknownVariables(io.environment, config));
   },
 };
