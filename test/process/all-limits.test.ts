@@ -1,5 +1,6 @@
 /** Every size limit at its maximum at once, on real nodes with a small heap. No node may exit and no stream may break. */
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { SHOWN_WAITERS } from '../../src/base/api.js';
 import type { Call } from '../../src/base/api.js';
 import { MAX_DOMAIN_BYTES } from '../../src/base/domain.js';
 import * as limits from '../../src/base/limits.js';
@@ -13,12 +14,11 @@ import type { ProcessNode } from './cluster.js';
 
 const HEAP = { NODE_OPTIONS: '--max-old-space-size=256' };
 /** Large messages on a busy machine must not cause elections, which would mix up leader and follower. */
-const PATIENT = { electionMinMs: 5_000, electionMaxMs: 7_500, defaultTtlMs: 600_000 };
+const PATIENT = { electionMinMs: 5_000, electionMaxMs: 7_500, defaultTtlMs: 60_000 };
 const CALL_MS = 60_000;
 const NOTE = 'n'.repeat(limits.MAX_NOTE_BYTES);
 const HOLDER = 'h'.repeat(limits.MAX_HOLDER_BYTES);
 const COUNT = Math.max(limits.MAX_PAGE_SIZE, limits.MAX_RENEW_LEASES);
-const SHOWN_WAITERS = 100;
 
 const longest = (prefix: string): string => `${prefix}/`.padEnd(MAX_DOMAIN_BYTES, 'x');
 const largest = (domain: string, metadata = ONE_PAIR, waitMs = 0) =>
@@ -27,7 +27,6 @@ const largest = (domain: string, metadata = ONE_PAIR, waitMs = 0) =>
 let cluster: ProcessCluster;
 let live: Extract<Call, { type: 'renew' }>;
 let ended: typeof live;
-let waiters: Client;
 
 beforeAll(async () => {
   cluster = await ProcessCluster.started({ config: PATIENT, environment: { n1: HEAP, n2: HEAP, n3: HEAP } });
@@ -43,14 +42,6 @@ beforeAll(async () => {
   const gone = await grant(largest('gone'));
   await send({ type: 'forceRelease', ...gone, note: NOTE });
   ended = { type: 'renew', leases: Array<typeof gone>(limits.MAX_RENEW_LEASES).fill(gone) };
-  await grant(largest('queue', MANY_PAIRS));
-  waiters = connect({ endpoints: [leader.clientAddress], holder: HOLDER, callTimeoutMs: CALL_MS });
-  const options = { waitMs: limits.MAX_WAIT_MS, metadata: Object.fromEntries(MANY_PAIRS) };
-  for (let at = 0; at < SHOWN_WAITERS; at++) waiters.acquire(longest('queue'), options).catch(() => undefined);
-  await until('a full page of waiters', async () => {
-    const { domains } = await send({ type: 'list', prefix: 'queue', pageSize: 1, after: '', freshness: 'local' });
-    return domains[0]?.queueLength === SHOWN_WAITERS;
-  });
 });
 
 afterEach(() => {
@@ -58,7 +49,6 @@ afterEach(() => {
 });
 
 afterAll(async () => {
-  await waiters.close();
   await cluster[Symbol.asyncDispose]();
 });
 
@@ -92,17 +82,6 @@ describe.each(['leader', 'follower'])('at the %s', (role) => {
     expect(names).toEqual(live.leases.map(({ domain }) => domain).sort());
   });
 
-  it('Get returns a lease and a full page of waiters', async () => {
-    const { lease, waiters: shown } = await send({
-      type: 'get',
-      domain: largest('queue').domain,
-      freshness: 'linearizable',
-    });
-    expect([lease, ...shown].map((each) => each?.metadata.length)).toEqual(
-      Array(1 + SHOWN_WAITERS).fill(MANY_PAIRS.length),
-    );
-  });
-
   it('Renew returns a result for every lease, as a unary call and on a pipeline', async () => {
     const pipeline = openPipelineChannel(node.clientAddress);
     onTestFinished(() => {
@@ -122,8 +101,9 @@ describe.each(['leader', 'follower'])('at the %s', (role) => {
     const client = clientAt(node, { transport });
     const domain = longest(`${role}/${transport}`);
     const metadata = Object.fromEntries(MANY_PAIRS);
-    const lease = await client.acquire(domain, { metadata });
-    await expect(client.acquire(domain)).rejects.toMatchObject({ current: { holder: HOLDER, metadata } });
+    const ttlMs = limits.MAX_TTL_MS;
+    const lease = await client.acquire(domain, { ttlMs, metadata });
+    await expect(client.acquire(domain, { ttlMs })).rejects.toMatchObject({ current: { holder: HOLDER, metadata } });
     for await (const { changes } of client.observe(domain, { from: lease.token })) {
       if (changes.length === 0) continue;
       expect(changes).toMatchObject([{ lease: { metadata } }]);
@@ -166,4 +146,30 @@ describe.each(['leader', 'follower'])('at the %s', (role) => {
     expect(outcomes).toContain('ok');
     expect(outcomes.filter((each) => each !== 'ok' && each !== 'rejected')).toEqual([]);
   });
+});
+
+// Last, because its waiters keep the leader busy.
+it('Get returns a lease and a full page of waiters at every node', async () => {
+  const leader = await cluster.untilLeader();
+  const { domain } = largest('queue');
+  await cluster.call(leader, largest('queue'), CALL_MS);
+  let waiting = true;
+  const waiters = Array.from({ length: SHOWN_WAITERS }, async () => {
+    const call = largest('queue', MANY_PAIRS, limits.MAX_WAIT_MS);
+    while (waiting) await cluster.call(leader, call, CALL_MS);
+  });
+  // The calls that are still held end with the cluster.
+  for (const waiter of waiters) waiter.catch(() => undefined);
+  onTestFinished(() => {
+    waiting = false;
+  });
+  await until('a full page of waiters', async () => {
+    const list = { type: 'list', prefix: 'queue', pageSize: 1, after: '', freshness: 'local' } as const;
+    return (await cluster.call(leader, list, CALL_MS)).answer.domains[0]?.queueLength === SHOWN_WAITERS;
+  });
+  for (const node of cluster.nodes) {
+    const { answer } = await cluster.call(node, { type: 'get', domain, freshness: 'linearizable' }, CALL_MS);
+    expect(answer.lease?.metadata).toEqual(ONE_PAIR);
+    expect(answer.waiters.map(({ metadata }) => metadata.length)).toEqual(Array(SHOWN_WAITERS).fill(MANY_PAIRS.length));
+  }
 });
