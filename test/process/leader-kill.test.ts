@@ -2,6 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { patchedPackage, ProcessCluster, SLOW_DISK } from './cluster.js';
 import { killRounds } from './kill-rounds.js';
 
+/** A write must stay in memory for longer than a call takes on a busy machine, or a kill finds nothing to lose. */
+const VERY_SLOW_DISK = { ...SLOW_DISK, replacement: 'await new Promise((resolve) => setTimeout(resolve, 200));' };
+
 describe('killing the leader under load', () => {
   it('20 times, all at once in every fourth, all wiped at the end: no acknowledged lease is lost, every token grows', async () => {
     await using cluster = await ProcessCluster.started();
@@ -24,19 +27,19 @@ describe('that check notices', () => {
   });
 
   it('followers that answer before their write is issued, at the kill of all', async () => {
-    await using broken = await patchedPackage(SLOW_DISK, {
+    await using broken = await patchedPackage(VERY_SLOW_DISK, {
       file: 'raft/persist.js',
       text: 'persistence.held.push({ needs, term: raft.hard.term, message });',
       replacement: 'send(raft, message);',
     });
     await using cluster = await ProcessCluster.started({ package: broken.path });
-    const load = await killRounds(cluster, { rounds: 25, allEvery: 1, wipe: false, untilNoticed: true });
+    const load = await killRounds(cluster, { rounds: 10, allEvery: 1, wipe: false, untilNoticed: true });
     // A lost release shows as a domain that is held although its release was acknowledged.
     expect(load.violations.join('\n')).toMatch(/lost|was granted with|is free and was not granted/);
   });
 
   it('and on that slow disk without the break nothing is lost', async () => {
-    await using slow = await patchedPackage(SLOW_DISK);
+    await using slow = await patchedPackage(VERY_SLOW_DISK);
     await using cluster = await ProcessCluster.started({ package: slow.path });
     const load = await killRounds(cluster, { rounds: 3, allEvery: 1, wipe: false });
     expect(load.violations.slice(0, 10), cluster.logs()).toEqual([]);
