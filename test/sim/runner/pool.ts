@@ -17,17 +17,15 @@ const LAST_WORDS = 4_000;
 /** One process; it is started when first needed, and anew after it died. */
 export class Worker {
   readonly #module: string;
-  readonly #hungMs: number;
   #child: ChildProcess | undefined;
 
   /** `module` is a bundle whose entry calls `serve`. */
-  constructor(module: string, hungMs = HUNG_MS) {
+  constructor(module: string) {
     this.#module = module;
-    this.#hungMs = hungMs;
   }
 
   /** Runs one seed. Never rejects: a run that hangs, breaks or takes the process down is a failed run with that seed. */
-  run(seed: number, options: WireOptions = {}): Promise<RunResult> {
+  run(seed: number, options: WireOptions = {}, hungMs = HUNG_MS): Promise<RunResult> {
     const child = (this.#child ??= fork(this.#module, {
       // Runs make much that lives shortly; there is a worker for each core, so none is left to help with collecting it. A
       // young space of 16 or 64 MB takes longer. A run's code is wide and flat: it gains by being compiled at first call.
@@ -73,8 +71,8 @@ export class Worker {
       };
       const timer = setTimeout(() => {
         this.close();
-        end(brokenRun(seed, 'HUNG', `no result within ${this.#hungMs / 1_000} s`));
-      }, this.#hungMs);
+        end(brokenRun(seed, 'HUNG', `no result within ${hungMs / 1_000} s`));
+      }, hungMs);
       child.on('message', answered);
       child.on('exit', died);
       child.stderr?.on('data', listen);

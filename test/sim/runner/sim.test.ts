@@ -87,8 +87,8 @@ describe('a worker', () => {
   });
 
   it('reports a run that never ends', async () => {
-    const worker = new Worker(module, 1_000);
-    const hung = await worker.run(14);
+    const worker = new Worker(module);
+    const hung = await worker.run(14, {}, 1_000);
     expect(hung.failure).toMatchObject({ code: 'HUNG', text: 'no result within 1 s' });
     const next = await worker.run(1);
     expect(next.digest).toBe('digest 1');
