@@ -44,7 +44,7 @@ it('a data directory without permissions gets a plain message', async () => {
   await chmod(join(home, 'n1'), 0o500);
   // Root ignores permissions unless it gives up this capability.
   const prefix = ROOT_USER ? ['setpriv', '--bounding-set=-dac_override'] : ['env'];
-  const [program = '', ...args] = [...prefix, process.execPath, COMMAND, 'start', '--config', 'config/node1.json'];
+  const [program, ...args] = [...prefix, process.execPath, COMMAND, 'start', '--config', 'config/node1.json'];
   const failed = await run(program, args, { cwd: home, timeout: 90_000 }).catch((error: unknown) => error);
   const { code, stderr } = failed as { code: number; stderr: string };
   expect(code, stderr).toBe(74);
