@@ -51,7 +51,7 @@ export async function scriptedNodes(script: Partial<Record<Method, readonly Repl
     (node: number, method: Method): handleUnaryCall<{ requestId?: string }, object> =>
     ({ request }, send) => {
       const replies = script[method] ?? [answer({})];
-      const line = nextLine(replies, heard[method].at(-1), node);
+      const line = nextLine(replies, heard[method].at(-1), node, request.requestId);
       heard[method].push({ node, requestId: request.requestId, line });
       replies[line]?.(send);
     };
@@ -71,9 +71,10 @@ export async function scriptedNodes(script: Partial<Record<Method, readonly Repl
   };
 }
 
-function nextLine(replies: readonly Reply[], last: Heard | undefined, node: number): number {
+function nextLine(replies: readonly Reply[], last: Heard | undefined, node: number, requestId?: string): number {
   if (last === undefined) return 0;
   const reply = replies[last.line];
-  const missed = node !== last.node && reply !== silence && reply !== noLeader;
+  // A new request id shows that the reply arrived, even if a later call timed out before it reached any node.
+  const missed = node !== last.node && requestId === last.requestId && reply !== silence && reply !== noLeader;
   return missed ? last.line : Math.min(last.line + 1, replies.length - 1);
 }
