@@ -29,7 +29,7 @@ const processes = ['test/process/**/*.test.ts'];
 const failover = ['test/process/failover.test.ts'];
 /** Tests that keep the machine under full load. They would gain nothing from a neighbour, and would stall its nodes. */
 const loaded = [
-  'test/process/{all-limits,bad-conditions,leader-kill,leases-through-failures,lock-set,members,members-kill,storm}.test.ts',
+  'test/process/{all-limits,bad-conditions,leader-kill,leases-through-failures,lock-set,members,members-kill,memory,storm}.test.ts',
   'test/process/chaos/chaos.test.ts',
   // The shell workers start buf for every call, which misses their timeouts when another test takes the CPU.
   'test/process/languages/languages.test.ts',

@@ -105,8 +105,8 @@ export const CUT_MS = 1_000;
 export const LOG_KEEP_BYTES = 8 * 1024 * 1024;
 /** Bytes of log kept for the oldest snapshot being sent; more than that ends the transfer. */
 export const LOG_KEEP_TRANSFER_BYTES = 256 * 1024 * 1024;
-/** Bytes of one chunk of a snapshot. */
-export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
+/** Bytes of one chunk of a snapshot. A node encodes or decodes a chunk in one step. */
+export const SNAPSHOT_CHUNK_BYTES = 128 * 1024;
 
 /** A watcher hears at least "nothing happened" this often, in milliseconds; the API promises it every 10 s. */
 export const WATCH_PROGRESS_MS = 5_000;
@@ -114,7 +114,7 @@ export const WATCH_PROGRESS_MS = 5_000;
 export const WATCH_AHEAD_MS = 10_000;
 /** What a node's watchers are limited by. */
 export const WATCH_LIMITS = {
-  /** Bytes of recent changes that a node keeps, once for all watchers: who falls behind further is told `compacted`. */
+  /** Encoded bytes of recent changes that a node keeps, once for all watchers: who falls behind further is told `compacted`. */
   ringBytes: 16 * 1024 * 1024,
   /** Bytes of changes in one message; one is under way to each watcher. A single revision may have more … */
   batchBytes: 32 * 1024,
@@ -134,6 +134,13 @@ export const MAX_MEMBERS = 7;
 export const MEMBER_CHANGE_HOLD_MS = 1_000;
 /** A member that learns may vote once it lacks no more entries than this: what a busy cluster writes in a tenth of a second. */
 export const CAUGHT_UP_ENTRIES = 1_000;
+
+/** The lowest memory quota of a node. Its buffers and open calls are sized from the quota too, and need this much. */
+export const MIN_MEMORY_QUOTA_BYTES = 8 * 1024 * 1024;
+/** The heap that the watch history may take, or the memory quota if that is lower. */
+export const WATCH_HISTORY_HEAP_BYTES = 48 * 1024 * 1024;
+/** The heap that the log behind the last snapshot may take, or the memory quota if that is lower. */
+export const LOG_KEEP_HEAP_BYTES = 24 * 1024 * 1024;
 
 /** A disk with less than this free makes new acquires fail (design 6). */
 export const DISK_FLOOR_BYTES = 512 * 1024 * 1024;

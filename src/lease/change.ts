@@ -5,6 +5,8 @@
 import { assert, AssertionFailed } from '../base/assert.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import { at, shift } from './fifo.js';
+import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
+import { beforeChange } from './hash-scan.js';
 import { addName, removeName } from './names.js';
 import { dequeue, enqueue } from './queue.js';
 import { count, countName, recountPrefixes } from './quotas.js';
@@ -31,6 +33,8 @@ export function grant(state: State, lease: Lease): void {
   if (ended(state.requests, domain, token) !== undefined) {
     throw new AssertionFailed(`${domain} is granted at ${token} a second time`);
   }
+  beforeChange(state, domain);
+  state.footprint += requestFootprint(lease);
   hold(state.requests, requestId, domain);
   markDirty(state, state.changes.dirty.domain, domain, false, recordBytes.asked(lease));
   state.leases.set(domain, lease);
@@ -57,6 +61,7 @@ export function setCheckpoint(state: State, lease: Lease, checkpointLeftMs: numb
     version: lease.version + 1,
     checkpointLeftMs,
   };
+  beforeChange(state, domain);
   markDirty(state, state.changes.dirty.domain, lease.domain, true, recordBytes.asked(changed));
   state.leases.set(lease.domain, changed);
 }
@@ -76,6 +81,8 @@ export function end(
     () => `lease ${token} of ${domain} ends at ${state.revision}, but is not live`,
   );
   assert(token < state.revision, () => `lease ${token} of ${domain} ends at ${state.revision}, not after its grant`);
+  beforeChange(state, domain);
+  state.footprint -= requestFootprint(lease);
   markDirty(state, state.changes.dirty.domain, domain, true, recordBytes.domainKey(domain));
   state.leases.delete(domain);
   dropName(state, domain);
@@ -90,6 +97,8 @@ export function joinQueue(state: State, waiter: Waiter): void {
   if (queuedAt !== state.revision) {
     throw new AssertionFailed(`a waiter for ${domain} at revision ${state.revision} is of ${queuedAt}`);
   }
+  beforeChange(state, domain);
+  state.footprint += requestFootprint(waiter);
   wait(state.requests, waiter);
   const queue = state.queues.get(domain);
   if (queue === undefined) state.queues.set(domain, [waiter]);
@@ -102,6 +111,8 @@ export function joinQueue(state: State, waiter: Waiter): void {
 /** Takes `waiter` out of its queue. Its request is granted or finished next. */
 export function leaveQueue(state: State, waiter: Waiter): void {
   const { domain } = waiter;
+  beforeChange(state, domain);
+  state.footprint -= requestFootprint(waiter);
   const queue = state.queues.get(domain) ?? [];
   dequeue(queue, waiter);
   if (queue.length === 0) {
@@ -132,6 +143,8 @@ export function close(state: State, coolDown: CoolDown): void {
   if (state.leases.has(domain) || state.coolDowns.has(domain)) {
     throw new AssertionFailed(`${domain} is closed at ${state.revision} while it is held or closed`);
   }
+  beforeChange(state, domain);
+  state.footprint += coolDownFootprint(coolDown);
   markDirty(state, state.changes.dirty.coolDown, domain, false, recordBytes.coolDown(domain));
   state.coolDowns.set(domain, coolDown);
   addName(state.names, domain);
@@ -142,6 +155,8 @@ export function close(state: State, coolDown: CoolDown): void {
 export function open(state: State, coolDown: CoolDown): void {
   const { domain } = coolDown;
   if (state.coolDowns.get(domain) !== coolDown) throw new AssertionFailed(`${domain} is opened and was not closed so`);
+  beforeChange(state, domain);
+  state.footprint -= coolDownFootprint(coolDown);
   markDirty(state, state.changes.dirty.coolDown, domain, true, recordBytes.domainKey(domain));
   state.coolDowns.delete(domain);
   dropName(state, domain);
@@ -154,6 +169,7 @@ export function beginCounting(state: State, counting: CountingName): void {
   if (state.slots.has(name)) throw new AssertionFailed(`${name} counts already`);
   markDirty(state, state.changes.dirty.counting, name, false, recordBytes.counting(counting));
   state.slots.set(name, createSlots(counting));
+  state.footprint += semaphoreFootprint(counting);
   countName(state, counting);
 }
 

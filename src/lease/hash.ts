@@ -3,30 +3,58 @@
  * lease, waiter, cool-down, counting name and remembered request) and the summary with the applied revision, so neither
  * the order in which a member holds them nor the rhythm in which it cuts them into records makes a difference: two members
  * at one revision agree or have diverged.
- *
- * Computed from scratch, some microseconds a record, so a full table takes tenths of a second: for diagnosis and tests,
- * not for every entry.
  */
 import { addDigest, digestText, digestValue } from '../base/digest.js';
-import { from } from './fifo.js';
+import { collectNext, createScan } from './hash-scan.js';
+import type { HashScan } from './hash-scan.js';
 import type { State } from './state.js';
 import type { FinishedRequest, Lease, Waiter } from './types.js';
 
-/** 16 hex digits; equal for equal states. */
-export function hashState(state: State): string {
+/** The cost of hashing a record, and of each metadata pair and character in it, in about microseconds. */
+const RECORD_COST = 6;
+const PAIR_COST = 0.2;
+const CHARACTER_COST = 0.01;
+
+/**
+ * Computes the hash of the revision at the first `next()`, as 16 hex digits. Entries may be applied between the steps.
+ * Each step yields its cost. The caller must run it to its end, because the state serves the scan until then.
+ */
+export function* hashInSteps(state: State): Generator<number, string> {
   let sum = digestValue(summaryFields(state));
-  for (const lease of state.leases.values()) sum = addDigest(sum, digestValue(leaseFields(lease)));
-  for (const queue of state.queues.values()) {
-    for (const waiter of queue) sum = addDigest(sum, digestValue(waiterFields(waiter)));
+  const scan = createScan(state);
+  state.scans.push(scan);
+  for (;;) {
+    const record = takeRecord(scan);
+    if (record !== undefined) {
+      sum = addDigest(sum, digestValue(record.fields));
+      yield record.cost;
+    } else if (!collectNext(state, scan)) break;
   }
-  for (const { domain, since, ms } of state.coolDowns.values()) {
-    sum = addDigest(sum, digestValue(['coolDown', domain, since, ms]));
-  }
-  for (const { counting } of state.slots.values()) {
-    sum = addDigest(sum, digestValue(['counting', counting.name, counting.slots, counting.principal]));
-  }
-  for (const request of from(state.requests.order, 0)) sum = addDigest(sum, digestValue(requestFields(request)));
+  state.scans.splice(state.scans.indexOf(scan), 1);
   return digestText(sum);
+}
+
+function takeRecord(scan: HashScan): { readonly fields: readonly unknown[]; readonly cost: number } | undefined {
+  const lease = scan.leases.pop();
+  if (lease !== undefined) return { fields: leaseFields(lease), cost: costOf(lease) };
+  const waiter = scan.waiters.pop();
+  if (waiter !== undefined) return { fields: waiterFields(waiter), cost: costOf(waiter) };
+  const coolDown = scan.coolDowns.pop();
+  if (coolDown !== undefined) {
+    return { fields: ['coolDown', coolDown.domain, coolDown.since, coolDown.ms], cost: RECORD_COST };
+  }
+  const semaphore = scan.semaphores.pop();
+  if (semaphore !== undefined) {
+    return { fields: ['counting', semaphore.name, semaphore.slots, semaphore.principal], cost: RECORD_COST };
+  }
+  const request = scan.finished.pop();
+  return request === undefined ? undefined : { fields: requestFields(request), cost: RECORD_COST };
+}
+
+function costOf({ metadata }: Lease | Waiter): number {
+  let cost = RECORD_COST;
+  for (const [key, value] of metadata) cost += PAIR_COST + CHARACTER_COST * (key.length + value.length);
+  return cost;
 }
 
 function summaryFields({ revision, requests, holding, limits }: State): readonly unknown[] {

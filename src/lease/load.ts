@@ -3,6 +3,7 @@ import { BigMap } from '../base/big-map.js';
 import { leasedDomainFault, MAX_SLOTS, prefixFault, slotOf } from '../base/domain.js';
 import type { History, Revision } from '../base/revision.js';
 import { createFifo, push } from './fifo.js';
+import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
 import { addName } from './names.js';
 import { enqueue } from './queue.js';
 import { count, countName, createCounts } from './quotas.js';
@@ -29,6 +30,10 @@ export class CorruptState extends Error {
   }
 }
 
+/** The cost of sorting one record by kind, and of loading it, in about microseconds. */
+const SORT_COST = 0.5;
+const LOAD_COST = 10;
+
 /** The records of one state, by kind. */
 interface Sorted {
   readonly leases: (readonly [key: string, lease: Lease])[];
@@ -52,6 +57,20 @@ export function createState(
   appliedRevision: Revision,
   records: Iterable<StateRecord>,
 ): State {
+  const steps = loadInSteps(summary, history, appliedRevision, records);
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+/** Does what {@link createState} does, in steps. Each step yields its cost, in about microseconds. */
+export function* loadInSteps(
+  summary: StateSummary,
+  history: History,
+  appliedRevision: Revision,
+  records: Iterable<StateRecord>,
+): Generator<number, State> {
   const { limits, forgotten, holding } = summary;
   checkLimits(limits);
   demand(
@@ -69,7 +88,7 @@ export function createState(
     holding,
     leases: new BigMap(),
     queues: new Map(),
-    coolDowns: new Map(),
+    coolDowns: new BigMap(),
     slots: new Map(),
     names: [],
     requests: createRequests(forgotten),
@@ -81,18 +100,26 @@ export function createState(
       outdated: [],
       bytes: 0,
     },
+    footprint: 0,
+    scans: [],
   };
-  const sorted = sort(state, records);
+  const sorted = yield* sort(state, records);
   // Slots are checked against their names, so the names come first.
-  for (const [key, counting] of sorted.counting) loadCounting(state, key, counting);
-  for (const [key, lease] of sorted.leases) loadLease(state, key, lease);
-  for (const [key, coolDown] of sorted.coolDowns) loadCoolDown(state, key, coolDown);
-  loadWaiters(state, sorted.waiters);
-  for (const names of [state.leases, state.coolDowns, state.queues]) {
-    for (const name of names.keys()) addName(state.names, name);
+  for (const [key, counting] of sorted.counting) {
+    loadCounting(state, key, counting);
+    yield LOAD_COST;
   }
+  for (const [key, lease] of sorted.leases) {
+    loadLease(state, key, lease);
+    yield LOAD_COST;
+  }
+  for (const [key, coolDown] of sorted.coolDowns) {
+    loadCoolDown(state, key, coolDown);
+    yield LOAD_COST;
+  }
+  yield* loadWaiters(state, sorted.waiters);
   loadBatches(state, sorted.batches);
-  loadFinished(state, sorted.finished);
+  yield* loadFinished(state, sorted.finished);
   return state;
 }
 
@@ -116,7 +143,7 @@ function checkLimits(limits: StateLimits): void {
   demand(new Set(prefixes.map(({ prefix }) => prefix)).size === prefixes.length, () => 'two quotas have one prefix');
 }
 
-function sort(state: State, records: Iterable<StateRecord>): Sorted {
+function* sort(state: State, records: Iterable<StateRecord>): Generator<number, Sorted> {
   const sorted: Sorted = { leases: [], waiters: [], coolDowns: [], counting: [], finished: [], batches: [] };
   for (const record of records) {
     switch (record.type) {
@@ -136,6 +163,7 @@ function sort(state: State, records: Iterable<StateRecord>): Sorted {
         loadBatch(state, record.lastRevision, record.requests, sorted.finished);
         sorted.batches.push(record.lastRevision);
     }
+    yield SORT_COST;
   }
   return sorted;
 }
@@ -148,6 +176,7 @@ function loadCounting(state: State, key: string, counting: CountingName): void {
   demand(Number.isInteger(slots) && slots >= 2 && slots <= MAX_SLOTS, () => `counting name ${name} has ${slots} slots`);
   state.slots.set(name, createSlots(counting));
   countName(state, counting);
+  state.footprint += semaphoreFootprint(counting);
 }
 
 function loadLease(state: State, key: string, lease: Lease): void {
@@ -161,6 +190,8 @@ function loadLease(state: State, key: string, lease: Lease): void {
   hold(state.requests, requestId, domain);
   setTaken(state, domain, true);
   count(state, 'leases', lease, 1);
+  addName(state.names, domain);
+  state.footprint += requestFootprint(lease);
 }
 
 function loadCoolDown(state: State, key: string, coolDown: CoolDown): void {
@@ -171,6 +202,8 @@ function loadCoolDown(state: State, key: string, coolDown: CoolDown): void {
   demandPlace(state, domain);
   demandRevision(state, since, () => `domain ${domain} is closed since ${since}`);
   state.coolDowns.set(domain, coolDown);
+  addName(state.names, domain);
+  state.footprint += coolDownFootprint(coolDown);
   setTaken(state, domain, true);
 }
 
@@ -184,7 +217,7 @@ function demandPlace(state: State, domain: Lease['domain']): void {
   }
 }
 
-function loadWaiters(state: State, waiters: Sorted['waiters'][number][]): void {
+function* loadWaiters(state: State, waiters: Sorted['waiters'][number][]): Generator<number, void> {
   waiters.sort(([left], [right]) => left - right);
   for (const [position, [key, waiter]] of waiters.entries()) {
     const { domain, queuedAt, requestId, slots } = waiter;
@@ -201,6 +234,9 @@ function loadWaiters(state: State, waiters: Sorted['waiters'][number][]): void {
     if (queue === undefined) state.queues.set(domain, [waiter]);
     else enqueue(queue, waiter);
     count(state, 'waiters', waiter, 1);
+    addName(state.names, domain);
+    state.footprint += requestFootprint(waiter);
+    yield LOAD_COST;
   }
 }
 
@@ -231,7 +267,7 @@ function loadBatches(state: State, keys: Revision[]): void {
   }
 }
 
-function loadFinished(state: State, requests: FinishedRequest[]): void {
+function* loadFinished(state: State, requests: FinishedRequest[]): Generator<number, void> {
   // Any order within one revision would do: such requests are evicted together, and nothing else looks at the order.
   requests.sort((left, right) => left.finishedAt - right.finishedAt);
   for (const request of requests) {
@@ -250,6 +286,7 @@ function loadFinished(state: State, requests: FinishedRequest[]): void {
       );
     }
     remember(state.requests, request);
+    yield LOAD_COST;
   }
 }
 

@@ -51,6 +51,20 @@ export function namesFrom(names: Names, prefix: string, after: string, limit: nu
   return found;
 }
 
+/** How many names begin with `prefix`. The cost depends on the number of blocks, not of names. */
+export function countNames(names: Names, prefix: string): number {
+  // No name has a character above ASCII.
+  return rankOf(names, `${prefix}\u0080`) - rankOf(names, prefix);
+}
+
+/** How many names sort before `name`. */
+function rankOf(names: Names, name: string): number {
+  const last = blockOf(names, name);
+  let rank = placeIn(names[last] ?? [], name);
+  for (let at = 0; at < last; at++) rank += names[at]?.length ?? 0;
+  return rank;
+}
+
 /** The first block that ends at or behind `name`; the last one for a name behind all. */
 function blockOf(names: Names, name: string): number {
   let low = 0;

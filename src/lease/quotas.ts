@@ -3,7 +3,7 @@
  * go, so a question costs no scan.
  */
 import { AssertionFailed } from '../base/assert.js';
-import { namesFrom } from './names.js';
+import { countNames } from './names.js';
 import type { Counted, Counts, State } from './state.js';
 import type { CountingName, QuotaKind, Result, StateLimits } from './types.js';
 
@@ -43,8 +43,8 @@ export function countName({ counts: { names } }: State, { principal }: CountingN
 }
 
 /**
- * Begins to count below the prefixes that have a quota now. One that had a quota before keeps its count; for a new one
- * everything below it is looked at, some tenths of a microsecond for each name.
+ * Begins to count below the prefixes that have a quota now. One that had a quota before keeps its count. A new one
+ * is counted without visiting its leases, because an entry is applied in one step.
  */
 export function recountPrefixes(state: State): void {
   const { counts, limits } = state;
@@ -53,11 +53,14 @@ export function recountPrefixes(state: State): void {
   );
 }
 
-function below({ names, leases, queues }: State, prefix: string): Counted {
-  const counted = { leases: 0, waiters: 0 };
-  for (const name of namesFrom(names, prefix, '', Infinity)) {
-    if (leases.has(name)) counted.leases++;
-    counted.waiters += queues.get(name)?.length ?? 0;
+function below({ names, leases, queues, coolDowns }: State, prefix: string): Counted {
+  // Every name has a lease, unless it is in a cool-down or only has a queue.
+  const counted = { leases: countNames(names, prefix), waiters: 0 };
+  for (const name of coolDowns.keys()) if (name.startsWith(prefix)) counted.leases--;
+  for (const [name, queue] of queues) {
+    if (!name.startsWith(prefix)) continue;
+    counted.waiters += queue.length;
+    if (!leases.has(name) && !coolDowns.has(name)) counted.leases--;
   }
   return counted;
 }

@@ -6,6 +6,7 @@ import type { BigMap } from '../base/big-map.js';
 import type { Domain } from '../base/ids.js';
 import type { History, Revision } from '../base/revision.js';
 import type { Fifo } from './fifo.js';
+import type { HashScan } from './hash-scan.js';
 import type { Names } from './names.js';
 import type { Queue } from './queue.js';
 import type { RequestTable } from './requests.js';
@@ -25,7 +26,7 @@ export interface State {
   /** By domain or counting name; none is empty. */
   readonly queues: Map<Domain, Queue>;
   /** By domain, or by slot. */
-  readonly coolDowns: Map<Domain, CoolDown>;
+  readonly coolDowns: BigMap<Domain, CoolDown>;
   /** The counting names. */
   readonly slots: Map<Domain, Slots>;
   /** Of all of these that a List shows. */
@@ -33,6 +34,10 @@ export interface State {
   readonly requests: RequestTable;
   readonly counts: Counts;
   readonly changes: ChangeLog;
+  /** The estimated heap of the leases, waiters, cool-downs and semaphores, in bytes. */
+  footprint: number;
+  /** The hashes that are being computed. */
+  readonly scans: HashScan[];
 }
 
 /** A counting name and which of its slots are taken: held, or closed by a cool-down. */

@@ -168,6 +168,12 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     fallback: DISK_FLOOR_BYTES,
     about: 'with less than this free, new leases are refused; renewals and releases go on',
   },
+  memoryQuotaBytes: {
+    kind: 'integer',
+    schema: integer(0, Number.MAX_SAFE_INTEGER),
+    fallback: 0,
+    about: 'heap for leases and waiters, at least 8 MiB; 0 derives it from the heap limit',
+  },
   tickMs: {
     kind: 'integer',
     schema: integer(1, 1_000),

@@ -57,6 +57,8 @@ export interface NodeConfig {
   readonly insecure: boolean;
   /** Bytes that must be free for new leases to be granted. Default 536 870 912 (512 MiB). */
   readonly diskFloorBytes: number;
+  /** Bytes of heap that leases and waiters may take; values below 8 MiB count as 8 MiB. The default, 0, derives it from the heap limit. */
+  readonly memoryQuotaBytes: number;
   /** Milliseconds between two looks at the clock; every time-out is a multiple. 1–1 000, default 10. */
   readonly tickMs: number;
   /** Milliseconds between a leader's heartbeats. Default 100. */

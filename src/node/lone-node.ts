@@ -157,6 +157,7 @@ function configOf(cluster: string): NodeConfig {
     peerCaFile: '',
     insecure: false,
     diskFloorBytes: 0,
+    memoryQuotaBytes: 0,
     tickMs: TICK_MS,
     heartbeatMs: HEARTBEAT_MS,
     electionMinMs: ELECTION_MIN_MS,

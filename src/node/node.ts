@@ -260,6 +260,7 @@ export class Node {
       store.loaded,
       this.#monitor.meter,
     );
+    store.releaseLoaded();
     this.#monitor.runs(replica.context);
     const executor = createExecutor(replica, {
       store,
@@ -307,6 +308,7 @@ export class Node {
       directory,
       boot: this.#boot,
       format: FORMAT,
+      memoryQuotaBytes: replica.context.options.memoryQuotaBytes,
     };
     this.#transport.activate(hello);
     this.#calls.attach(dispatch);

@@ -20,6 +20,7 @@ import {
 import type { StateLimits } from '../lease/types.js';
 import type { ReplicaOptions } from '../replica/types.js';
 import type { NodeConfig } from './config.js';
+import { memoryQuota } from './heap.js';
 
 /** The options of the replica that runs on `directory`, with a new seed. */
 export function replicaOptions(config: NodeConfig, directory: DirectoryId): ReplicaOptions {
@@ -32,6 +33,7 @@ export function replicaOptions(config: NodeConfig, directory: DirectoryId): Repl
     electionMinMs,
     electionMaxMs,
     tickMs,
+    memoryQuotaBytes: memoryQuota(config.memoryQuotaBytes),
     diskFloorBytes,
     maxAppendBytes: MAX_APPEND_BYTES,
     maxInflightAppends: MAX_INFLIGHT_APPENDS,

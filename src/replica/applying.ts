@@ -2,7 +2,7 @@
 import { assert } from '../base/assert.js';
 import { revisionAt } from '../base/revision.js';
 import { apply } from '../lease/apply.js';
-import { createState } from '../lease/load.js';
+import { requestFootprint } from '../lease/footprint.js';
 import type { Applied } from '../lease/types.js';
 import { entriesBetween, step } from '../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../raft/types.js';
@@ -32,14 +32,14 @@ export function applyUpTo(context: Context, index: number): void {
 export function restore(context: Context, meta: SnapshotMeta): void {
   const { incoming, genesis } = context;
   assert(
-    incoming?.meta.index === meta.index && incoming.meta.term === meta.term,
+    incoming?.state !== undefined && incoming.meta.index === meta.index && incoming.meta.term === meta.term,
     () => `no staged snapshot at ${meta.index}`,
   );
   assert(meta.index > context.applied, () => `snapshot at ${meta.index} is behind the applied ${context.applied}`);
   context.incoming = undefined;
   const revision = revisionAt(genesis.history, meta.index);
   const before = context.lease.limits;
-  context.lease = createState(incoming.summary, genesis.history, revision, incoming.records);
+  context.lease = incoming.state;
   tellOfLimits(context, before);
   context.applied = meta.index;
   context.appliedTerm = meta.term;
@@ -73,12 +73,13 @@ function applyEntry(context: Context, entry: Entry): void {
 
 function takePending(leadership: Leadership | undefined, entry: Entry): PendingEntry | undefined {
   const pending = leadership?.pending.get(entry.index);
-  if (pending === undefined) return undefined;
+  if (leadership === undefined || pending === undefined) return undefined;
   assert(
     pending.term === entry.term,
     () => `entry ${entry.index} of term ${entry.term} was proposed in term ${pending.term}`,
   );
-  leadership?.pending.delete(entry.index);
+  leadership.pending.delete(entry.index);
+  if (pending.command.type === 'acquire') leadership.proposedFootprint -= requestFootprint(pending.command);
   return pending;
 }
 

@@ -11,11 +11,16 @@ import { utf8Length } from '../base/utf8.js';
 import type { ChangeView } from '../base/watch.js';
 import { at, createFifo, push, shift } from '../lease/fifo.js';
 import type { Fifo } from '../lease/fifo.js';
+import { bareFootprint } from '../lease/footprint.js';
 import { currentToken, finishedLease, queueOf } from '../lease/lookup.js';
 import type { State } from '../lease/state.js';
 import type { Applied, Lease } from '../lease/types.js';
 import { leaseBytes, RECORD_BYTES } from './sizes.js';
 import { leaseView } from './views.js';
+
+/** The heap of one revision's list of changes, and of one change without its strings, in bytes. */
+const REVISION_HEAP_BYTES = 220;
+const CHANGE_HEAP_BYTES = 160;
 
 /** What an entry changed that a watcher is told. */
 export type Change =
@@ -35,13 +40,14 @@ export interface ChangeRing {
   readonly recent: Fifo<RevisionChanges>;
   /** From this revision on nothing is missing. */
   oldest: Revision;
-  /** About what `recent` takes. */
+  /** The encoded size of `recent`, and the heap that it keeps alive, in bytes. */
   bytes: number;
+  footprint: number;
 }
 
 /** Nothing is known of what was before `oldest`. */
 export function createRing(oldest: Revision): ChangeRing {
-  return { recent: createFifo(), oldest, bytes: 0 };
+  return { recent: createFifo(), oldest, bytes: 0, footprint: 0 };
 }
 
 /** Everything before `oldest` is unknown: the state was replaced. */
@@ -49,6 +55,7 @@ export function clearRing(ring: ChangeRing, oldest: Revision): void {
   while (shift(ring.recent) !== undefined);
   ring.oldest = oldest;
   ring.bytes = 0;
+  ring.footprint = 0;
 }
 
 /** What the entry that was just applied to `state` changed: ends first, then grants, then queues. */
@@ -74,15 +81,17 @@ export function changesOf(state: State, applied: Applied): Change[] {
 }
 
 /** Adds the changes of the newest revision and drops the oldest ones for it; the newest are kept whatever they take. */
-export function remember(ring: ChangeRing, of: RevisionChanges, maxBytes: number): void {
+export function remember(ring: ChangeRing, of: RevisionChanges, maxBytes: number, maxFootprint: number): void {
   const { recent } = ring;
   assert(of.revision >= ring.oldest, () => `changes of ${of.revision} are older than the kept ${ring.oldest}`);
   push(recent, of);
   ring.bytes += sizeOf(of);
-  while (ring.bytes > maxBytes && recent.length > 1) {
+  ring.footprint += footprintOf(of);
+  while ((ring.bytes > maxBytes || ring.footprint > maxFootprint) && recent.length > 1) {
     const dropped = shift(recent);
     assert(dropped !== undefined, 'a ring of several has an oldest');
     ring.bytes -= sizeOf(dropped);
+    ring.footprint -= footprintOf(dropped);
     ring.oldest = (dropped.revision + 1) as Revision;
   }
 }
@@ -129,4 +138,15 @@ export function changeView(revision: Revision, change: Change): ChangeView {
 
 function sizeOf({ changes }: RevisionChanges): number {
   return changes.reduce((sum, change) => sum + bytesOf(change), 0);
+}
+
+/** The history may be the last owner of a lease or a string, so it counts them in full. */
+function footprintOf({ changes }: RevisionChanges): number {
+  let bytes = REVISION_HEAP_BYTES;
+  for (const change of changes) {
+    bytes += CHANGE_HEAP_BYTES + change.domain.length;
+    if (change.type === 'granted') bytes += bareFootprint(change.lease);
+    else if (change.type === 'ended') bytes += 2 * (change.by.length + change.note.length);
+  }
+  return bytes;
 }

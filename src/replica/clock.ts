@@ -46,12 +46,14 @@ export interface ExpiryClock {
   queue: Timed[];
   /** How many in the queue have ended; swept when they are the greater part, so that a long TTL keeps no garbage. */
   dead: number;
+  /** The place in `queue` at which the sweep goes on. */
+  sweepAt: number;
   found: Found | undefined;
 }
 
 /** A clock without leases. */
 export function createClock(): ExpiryClock {
-  return { timed: new BigMap(), queue: [], dead: 0, found: undefined };
+  return { timed: new BigMap(), queue: [], dead: 0, sweepAt: 0, found: undefined };
 }
 
 /** How long the leader lets a lease live after a renewal's arrival: `TTL × 1.01 + 100 ms` (F11, research 5.2 rule 7). */
@@ -135,16 +137,26 @@ export function stopTiming(clock: ExpiryClock, domain: Domain, token: Revision):
   clock.timed.delete(domain);
   if (timed.expiring === undefined) {
     clock.dead++;
-    if (clock.dead > 1_024 && clock.dead * 2 > clock.queue.length) {
-      // A sorted array is a heap.
-      clock.queue = clock.queue.filter((each) => each.live).sort((left, right) => left.queuedAt - right.queuedAt);
-      clock.dead = 0;
-    }
+    if (clock.dead > 1_024 && clock.dead * 2 > clock.queue.length) sweep(clock);
   }
   const { expiring = [], voidWanted } = timed;
   if (voidWanted === undefined) return expiring;
   timed.voidWanted = undefined;
   return [...expiring, ...voidWanted];
+}
+
+/** Places that one sweep looks at. Over half of the queue is dead then, so sweeps remove more than ends add. */
+const SWEEP_PLACES = 8;
+
+/** Removes a few ended leases from the queue. Rebuilding a queue of a million would block the event loop. */
+function sweep(clock: ExpiryClock): void {
+  for (let looks = 0; looks < SWEEP_PLACES; looks++) {
+    if (clock.sweepAt >= clock.queue.length) clock.sweepAt = 0;
+    if (clock.queue[clock.sweepAt]?.live === false) {
+      removeAt(clock.queue, clock.sweepAt);
+      clock.dead--;
+    } else clock.sweepAt++;
+  }
 }
 
 /** An Expire of the lease was decided against: it lives and is timed again. Returns what waited for the outcome. */
@@ -186,7 +198,7 @@ export function takeDue(clock: ExpiryClock, now: number, limit: number, flagged:
   for (let looks = 0; expire.length + checkpoint.length < limit && looks < LOOKS * limit; looks++) {
     const first = clock.queue[0];
     if (first === undefined || first.queuedAt > now) break;
-    dequeue(clock);
+    removeAt(clock.queue, 0);
     if (!first.live) {
       clock.dead--;
       continue;
@@ -203,24 +215,27 @@ export function takeDue(clock: ExpiryClock, now: number, limit: number, flagged:
 /** Queues a lease (again) for `at`. */
 export function enqueue(clock: ExpiryClock, timed: Timed, at: number): void {
   timed.queuedAt = at;
-  const { queue } = clock;
-  let place = queue.length;
-  queue.push(timed);
+  clock.queue.push(timed);
+  moveUp(clock.queue, clock.queue.length - 1, timed);
+}
+
+/** Puts `timed` at `from`, or as far above it as the heap order requires. */
+function moveUp(queue: Timed[], from: number, timed: Timed): void {
+  let place = from;
   while (place > 0) {
     const parent = (place - 1) >> 1;
     const above = queue[parent];
-    if (above === undefined || above.queuedAt <= at) break;
+    if (above === undefined || above.queuedAt <= timed.queuedAt) break;
     queue[place] = above;
     place = parent;
   }
   queue[place] = timed;
 }
 
-function dequeue(clock: ExpiryClock): void {
-  const { queue } = clock;
+function removeAt(queue: Timed[], from: number): void {
   const last = queue.pop();
-  if (last === undefined || queue.length === 0) return;
-  let place = 0;
+  if (last === undefined || from === queue.length) return;
+  let place = from;
   for (;;) {
     let child = 2 * place + 1;
     const left = queue[child];
@@ -232,5 +247,5 @@ function dequeue(clock: ExpiryClock): void {
     queue[place] = smaller;
     place = child;
   }
-  queue[place] = last;
+  moveUp(queue, place, last);
 }

@@ -4,6 +4,7 @@
  * What a conflict cut does not count, though a write under way still holds it: the core knows.
  */
 import { assert } from '../base/assert.js';
+import { LOG_KEEP_HEAP_BYTES } from '../base/limits.js';
 import { changedBytes, takeChanges } from '../lease/records.js';
 import { entryAt } from '../raft/log.js';
 import { step } from '../raft/raft.js';
@@ -14,6 +15,8 @@ import type { Context, CutState } from './state.js';
 
 /** Bytes charged to an entry beside its payload. */
 const ENTRY_OVERHEAD = 32;
+/** The heap that an entry takes beyond that: its object and the view of its payload. */
+const ENTRY_HEAP_BYTES = 170;
 
 /** Nothing cut since the start. */
 export function createCuts(snapshotIndex: number, anchorIndex: number): CutState {
@@ -76,12 +79,12 @@ function advanceKeepFrom(context: Context): void {
     if (keepUntil !== undefined && keepUntil <= context.time.nowMs) outgoing.delete(key);
     else needed = Math.min(needed, index + 1);
   }
-  if (needed <= applied && cuts.keptBytes > options.logKeepTransferBytes) {
+  if (needed <= applied && keepsMoreThan(context, options.logKeepTransferBytes, options.memoryQuotaBytes)) {
     for (const { to, index, keepUntil } of outgoing.values()) {
       if (keepUntil !== undefined) continue;
       log(context, 'warn', 'ended a snapshot transfer that kept too much log', {
         to: to.node,
-        limit: options.logKeepTransferBytes,
+        limit: Math.min(options.logKeepTransferBytes, options.memoryQuotaBytes),
       });
       context.out.push({ type: 'abortSnapshot', to });
       // Nobody reports a transfer that was aborted: the core tries again after a sign of life.
@@ -90,10 +93,21 @@ function advanceKeepFrom(context: Context): void {
     outgoing.clear();
     needed = Infinity;
   }
-  while (cuts.keptBytes > options.logKeepBytes && cuts.keepFrom <= applied && cuts.keepFrom < needed) {
+  const maxHeapBytes = Math.min(LOG_KEEP_HEAP_BYTES, options.memoryQuotaBytes);
+  while (
+    keepsMoreThan(context, options.logKeepBytes, maxHeapBytes) &&
+    cuts.keepFrom <= applied &&
+    cuts.keepFrom < needed
+  ) {
     const entry = entryAt(context.raft.log, cuts.keepFrom);
     assert(entry !== undefined, () => `entry ${cuts.keepFrom} is to be kept and is not in the log`);
     cuts.keptBytes -= entry.payload.length + ENTRY_OVERHEAD;
     cuts.keepFrom = entry.index + 1;
   }
+}
+
+/** Whether the kept log exceeds `maxBytes` on disk or `maxHeapBytes` in memory. */
+function keepsMoreThan({ cuts, applied }: Context, maxBytes: number, maxHeapBytes: number): boolean {
+  const entries = applied - cuts.keepFrom + 1;
+  return cuts.keptBytes > maxBytes || cuts.keptBytes + entries * ENTRY_HEAP_BYTES > maxHeapBytes;
 }

@@ -3,6 +3,7 @@
  * and is thrown away as a whole when the node steps down (S9.1).
  */
 import { assert } from '../base/assert.js';
+import { BigMap } from '../base/big-map.js';
 import { MIN_REVISION_HEADROOM_US } from '../base/limits.js';
 import { revisionAt } from '../base/revision.js';
 import { leaseOf, liveLeases } from '../lease/lookup.js';
@@ -11,6 +12,7 @@ import { createClock, enqueue, expireIgnored, takeDue, takeOver, timeFound } fro
 import type { Timed } from './clock.js';
 import { scanCoolDowns, takeOverCoolDowns } from './cooling.js';
 import { createDueList, MAX_DUE_A_TICK } from './due.js';
+import { createPacedQueue, waitingSince } from './paced.js';
 import { freeingBatches } from './passing.js';
 import { batches } from './batches.js';
 import { foundChange } from './members.js';
@@ -58,8 +60,11 @@ export function followRole(context: Context): void {
       timedOnTheWay: 0,
       voidsWanted: [],
       waiting: [],
+      holderCalls: createPacedQueue(),
+      otherCalls: createPacedQueue(),
+      proposedFootprint: 0,
       waits: createWaits(),
-      cooling: new Map(),
+      cooling: new BigMap(),
       coolingDue: createDueList(),
       coolingFound: undefined,
       endHoldProposed: false,
@@ -90,7 +95,9 @@ export function leaderTick(context: Context, leadership: Leadership): void {
   timeFound(clock, context.options.timedPerTick);
   // No faster than they are applied, or calls would wait behind all leases that are due together.
   const limit = Math.min(TIMED_A_TICK, Math.max(0, MAX_DUE_A_TICK - leadership.timedOnTheWay));
-  const due = takeDue(clock, nowMs, limit, (timed) => isFlagged(context, timed));
+  // A renewal that arrived in time may still wait for its step, and its lease must not expire meanwhile.
+  const dueAt = Math.min(nowMs, waitingSince(leadership.holderCalls));
+  const due = takeDue(clock, dueAt, limit, (timed) => isFlagged(context, timed));
   proposeExpire(context, leadership, due.expire);
   proposeCheckpoints(context, leadership, due.checkpoint);
   if (context.lease.holding && !leadership.endHoldProposed && nowMs - ready.since >= context.genesis.holdMs) {

@@ -13,7 +13,6 @@ import type {
 import type { Domain } from '../base/ids.js';
 import { MAX_PAGE_BYTES } from '../base/limits.js';
 import { revisionAt } from '../base/revision.js';
-import { hashState } from '../lease/hash.js';
 import { leaseOf, listNames, queueOf } from '../lease/lookup.js';
 import { sameMember } from '../raft/member.js';
 import { commitIndex, followers, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../raft/view.js';
@@ -28,7 +27,7 @@ import { directoryAlarms } from './peers.js';
 import { domainBytes } from './sizes.js';
 import { leaseState, leaseView, waiterView } from './views.js';
 
-/** The answer, or undefined when the call has to go to the leader. */
+/** The response to a cheap local call; undefined for any other. */
 export function answerHere(context: Context, call: Call): CallResult | undefined {
   const answer = answerFor(context, call);
   if (answer === undefined) return undefined;
@@ -39,20 +38,12 @@ function answerFor(context: Context, call: Call): Answer | undefined {
   switch (call.type) {
     case 'getStatus':
       return status(context);
-    case 'getStateHash':
-      return {
-        type: 'getStateHash',
-        node: context.options.self.node,
-        revision: revisionAt(context.genesis.history, context.applied),
-        hash: hashState(context.lease),
-      };
     case 'verify':
       if (call.freshness !== 'local') return undefined;
       return { type: 'verify', outcome: leaseState(context.lease, call.lease) };
     case 'get':
-      return call.freshness === 'local' ? domainAnswer(context, call.domain) : undefined;
     case 'list':
-      return call.freshness === 'local' ? listAnswer(context, call) : undefined;
+    case 'getStateHash':
     case 'acquire':
     case 'renew':
     case 'release':

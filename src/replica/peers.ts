@@ -3,7 +3,7 @@
  * leader's messages arrive has ended, (2) a connect begun after that was refused, or met another boot id, and
  * (3) nothing from that leader has arrived since. A process that only stopped answering is left to the time-out.
  */
-import type { BootId, DirectoryId, NodeId } from '../base/ids.js';
+import type { DirectoryId, NodeId } from '../base/ids.js';
 import { sameMember } from '../raft/member.js';
 import { step } from '../raft/raft.js';
 import type { Effect as RaftEffect } from '../raft/types.js';
@@ -11,6 +11,7 @@ import { leaderOf } from '../raft/view.js';
 import { listedMembers } from './listed.js';
 import { log } from './state.js';
 import type { Context, PeerView } from './state.js';
+import type { Event } from './types.js';
 
 /** A dying process may still have its listener when its streams are gone: look again a few times. */
 const PROBES = 5;
@@ -38,10 +39,12 @@ export function probed(context: Context, node: NodeId, outcome: 'refused' | 'oth
 }
 
 /** A hello arrived: who the process is. */
-export function takeHello(context: Context, node: NodeId, directory: DirectoryId, boot: BootId): RaftEffect[] {
+export function takeHello(context: Context, hello: Extract<Event, { type: 'hello' }>): RaftEffect[] {
+  const { node, directory, boot } = hello;
   const peer = viewOf(context, node);
   const before = peer.boot;
   peer.boot = boot;
+  peer.memoryQuotaBytes = hello.memoryQuotaBytes;
   if (peer.directory !== directory) {
     peer.directory = directory;
     const alarm = directoryAlarm(context, node, directory);
@@ -97,7 +100,14 @@ function isLeader(context: Context, node: NodeId): boolean {
 function viewOf(context: Context, node: NodeId): PeerView {
   let peer = context.peers.get(node);
   if (peer === undefined) {
-    peer = { boot: undefined, directory: undefined, silentSince: undefined, probesLeft: 0, nextProbeAt: 0 };
+    peer = {
+      boot: undefined,
+      directory: undefined,
+      memoryQuotaBytes: undefined,
+      silentSince: undefined,
+      probesLeft: 0,
+      nextProbeAt: 0,
+    };
     context.peers.set(node, peer);
   }
   return peer;

@@ -90,6 +90,8 @@ export interface SnapshotReader {
 export interface Store extends LogStore, StateStore {
   /** What was found at the start. */
   readonly loaded: Loaded;
+  /** Drops the records and entries of `loaded`. They would keep every lease of the start in memory after it has ended. */
+  releaseLoaded(): void;
   /** Starts reporting. Called once, before the first write. */
   listen(listener: StoreListener): void;
   /** Waits for what is under way, syncs MARK and closes. */

@@ -5,6 +5,7 @@ import type { Domain } from '../base/ids.js';
 import { ACQUIRE_SHARE } from '../base/limits.js';
 import type { AcquireCommand } from '../lease/acquire.js';
 import type { Command } from '../lease/commands.js';
+import { requestFootprint } from '../lease/footprint.js';
 import { step } from '../raft/raft.js';
 import type { Effect as RaftEffect } from '../raft/types.js';
 import { uncommittedBytes } from '../raft/view.js';
@@ -23,6 +24,7 @@ export function tryPropose(context: Context, leadership: Leadership, command: Co
   assert(effects.length === 1 && effect !== undefined, 'a proposal has one immediate effect');
   if (effect.type === 'proposed') {
     served.proposed = true;
+    if (command.type === 'acquire') leadership.proposedFootprint += requestFootprint(command);
     const frees = freedBy(command);
     const at = context.time.nowMs;
     leadership.pending.set(effect.index, { term: effect.term, command, at, served, resume: undefined, frees });

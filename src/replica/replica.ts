@@ -15,16 +15,27 @@ import { createCuts, cutIfDue, cutWritten, entryApplied } from './cuts.js';
 import { takeDiskFree } from './disk.js';
 import { createDueList } from './due.js';
 import { followRole, leaderTick } from './leading.js';
-import { listedMembers, showMembers } from './listed.js';
+import { configurationInForce, listedMembers, showMembers } from './listed.js';
+import { createLocalReads, resumeHash } from './local-reads.js';
 import { advanceMemberWork, takeIdentified } from './members.js';
+import { checkMemory, updateMemoryLimits } from './memory.js';
 import type { Meter } from './meter.js';
+import { createPacedQueue, resumePaced } from './paced.js';
 import { heardFrom, probeAgain, probed, streamEnded, takeHello } from './peers.js';
 import type { EntryCodec } from './ports.js';
 import { proposeVoids, roundConfirmed } from './renewal.js';
 import { cancelCall, forwardLost, returnResults, routeAll, scanCalls, takeCall, takeForwardResult } from './routing.js';
 import { abandon, complete } from './answers.js';
 import { serve, serveWaiting } from './serving.js';
-import { chunkStaged, chunksEnded, sendSnapshot, snapshotRefused, snapshotSent, takeChunk } from './snapshots.js';
+import {
+  chunkStaged,
+  chunksEnded,
+  loadSnapshot,
+  sendSnapshot,
+  snapshotRefused,
+  snapshotSent,
+  takeChunk,
+} from './snapshots.js';
 import { log, originKey } from './state.js';
 import type { Context, Served } from './state.js';
 import { scanTransfers, transferAborted, transferBeforeStop } from './transfer.js';
@@ -59,6 +70,7 @@ export function createReplica(options: ReplicaOptions, codec: EntryCodec, loaded
       assert(context.out.length === 0, 'a step begins while another is under way');
       context.time = time;
       handle(context, watchLoop(context));
+      resumeDeferred(context);
       const ticks = events.filter((event) => event.type === 'tick');
       for (const event of events) if (event.type !== 'tick') take(context, event);
       if (ticks.length > 0) tick(context);
@@ -97,6 +109,11 @@ function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loade
     calls: new Map(),
     callsDue: createDueList(),
     held: 0,
+    callFootprint: 0,
+    callLimitBytes: options.memoryQuotaBytes,
+    memoryQuota: { node: options.self.node, bytes: options.memoryQuotaBytes },
+    reads: createPacedQueue(),
+    localReads: createLocalReads(),
     leadership: undefined,
     completed: [],
     transfers: [],
@@ -192,7 +209,8 @@ function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
       takeIdentified(context, event);
       return;
     case 'hello':
-      handle(context, takeHello(context, event.node, event.directory, event.boot));
+      handle(context, takeHello(context, event));
+      updateMemoryLimits(context);
       return;
     case 'written':
       context.meter?.written(writeAge(context, `log ${event.seq}`));
@@ -229,6 +247,15 @@ function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
   }
 }
 
+/** Goes on with the work that earlier steps had no budget for. */
+function resumeDeferred({ leadership, reads }: Context): void {
+  if (leadership !== undefined) {
+    resumePaced(leadership.holderCalls);
+    resumePaced(leadership.otherCalls);
+  }
+  resumePaced(reads);
+}
+
 function tick(context: Context): void {
   const { time, options } = context;
   const since = context.lastTickAt === undefined ? options.tickMs : time.nowMs - context.lastTickAt;
@@ -245,6 +272,9 @@ function tick(context: Context): void {
   scanCalls(context);
   scanTransfers(context);
   scanWatchers(context);
+  checkMemory(context);
+  resumeHash(context);
+  handle(context, loadSnapshot(context));
 }
 
 /** Gathers what the batch brought about, until nothing more follows from it. */
@@ -262,6 +292,7 @@ function finishStep(context: Context): void {
   deliverChanges(context);
   cutIfDue(context);
   if (context.cuts.underWay !== undefined && !context.watchdog.writes.has('cut')) writeBegun(context, 'cut');
+  if (context.shownMembers !== configurationInForce(context)) updateMemoryLimits(context);
   showMembers(context);
   showServing(context);
   stopWhenIdle(context);

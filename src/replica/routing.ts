@@ -20,6 +20,8 @@ import { dropDue, setDue, takeDue } from './due.js';
 import { abandon } from './answers.js';
 import { serve } from './serving.js';
 import { answerHere } from './local.js';
+import { takeLocalRead } from './local-reads.js';
+import { callFootprint, overCallLimit } from './memory.js';
 import { failed } from './state.js';
 import { headerOf } from './header.js';
 import type { Context, EntryCall, Served } from './state.js';
@@ -41,6 +43,7 @@ const OPERATORS_CALLS: ReadonlySet<Call['type']> = new Set(['forceRelease', 'tra
 export function takeCall(context: Context, event: Extract<Event, { type: 'call' }>): void {
   const { id, principal, timeoutMs, call } = event;
   assert(!context.calls.has(id), () => `call ${id} is open already`);
+  if (takeLocalRead(context, id, call)) return;
   const here = answerHere(context, call);
   if (here !== undefined) {
     deliver(context, id, here);
@@ -48,6 +51,12 @@ export function takeCall(context: Context, event: Extract<Event, { type: 'call' 
   }
   if (context.stopping !== undefined) {
     fail(context, id, 'SHUTTING_DOWN', `node ${context.options.self.node} is stopping; call another node`, 'not-done');
+    return;
+  }
+  const footprint = callFootprint(call);
+  const overloaded = overCallLimit(context, call, footprint);
+  if (overloaded !== undefined) {
+    fail(context, id, 'OVERLOADED', overloaded, 'not-done');
     return;
   }
   const { nowMs } = context.time;
@@ -61,11 +70,13 @@ export function takeCall(context: Context, event: Extract<Event, { type: 'call' 
     giveUpAt: call.type === 'acquire' || call.type === 'changeMembers' ? answerBy + marginMs * HOLD_MARGIN : answerBy,
     deadline: nowMs + timeoutMs,
     holdUntil: holdUntil(call, nowMs, answerBy),
+    footprint,
     attempted: false,
     at: { type: 'held', since: nowMs, notBefore: nowMs },
     dueAt: Infinity,
   };
   context.calls.set(id, entry);
+  context.callFootprint += footprint;
   context.held++;
   route(context, entry);
 }
@@ -210,6 +221,7 @@ function takeBack(context: Context, entry: EntryCall, outcome: Failure['outcome'
 
 /** The client has gone. */
 export function cancelCall(context: Context, id: CallId): void {
+  context.localReads.open.delete(id);
   const entry = context.calls.get(id);
   if (entry === undefined) return;
   finish(context, id);
@@ -274,6 +286,7 @@ function finish(context: Context, id: CallId): void {
   if (entry === undefined) return;
   if (entry.at.type === 'held') context.held--;
   context.calls.delete(id);
+  context.callFootprint -= entry.footprint;
   dropDue(context.callsDue, entry);
 }
 

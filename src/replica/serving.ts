@@ -3,6 +3,7 @@
  * node has stopped leading: its calls then go back to where they came from (S5). A pending answer needs the entry's
  * index *and* term.
  */
+import type { GetAnswer, ListAnswer } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
@@ -18,6 +19,8 @@ import { diskIsLow } from './disk.js';
 import { stateChange } from './limits.js';
 import { domainAnswer, listAnswer } from './local.js';
 import { changeMembers } from './members.js';
+import { overMemoryQuota } from './memory.js';
+import { callCost, pace, readCost } from './paced.js';
 import { passedOver } from './passing.js';
 import { acquireBytes, acquireCommand, ownerOf, tryPropose } from './proposing.js';
 import { afterRound, renewNow } from './renewal.js';
@@ -52,7 +55,34 @@ export function handBack(context: Context, leadership: Leadership): void {
   leadership.served.clear();
 }
 
+/** Starts a call now, or in a later step if too many have arrived at once. */
 function start(context: Context, leadership: Leadership, served: Served): void {
+  const { type } = served.call;
+  pace(
+    type === 'renew' || type === 'release' ? leadership.holderCalls : leadership.otherCalls,
+    served.arrivedAt,
+    () => {
+      if (served.done) return 1;
+      startNow(context, leadership, served);
+      return callCost(served.call);
+    },
+  );
+}
+
+/**
+ * Responds to a read whose ReadIndex round is confirmed. The response may be built in a later step: a newer state is
+ * still linearizable, and a leader that steps down hands the call back.
+ */
+function answerRead(context: Context, served: Served, build: () => GetAnswer | ListAnswer): void {
+  pace(context.reads, served.arrivedAt, () => {
+    if (served.done) return 1;
+    const response = build();
+    answer(context, served, response);
+    return readCost(response);
+  });
+}
+
+function startNow(context: Context, leadership: Leadership, served: Served): void {
   const { call } = served;
   const owner = ownerOf(served);
   switch (call.type) {
@@ -107,12 +137,12 @@ function start(context: Context, leadership: Leadership, served: Served): void {
       return;
     case 'get':
       afterRound(context, leadership, () => {
-        answer(context, served, domainAnswer(context, call.domain));
+        answerRead(context, served, () => domainAnswer(context, call.domain));
       });
       return;
     case 'list':
       afterRound(context, leadership, () => {
-        answer(context, served, listAnswer(context, call));
+        answerRead(context, served, () => listAnswer(context, call));
       });
       return;
     case 'changeMembers':
@@ -133,15 +163,20 @@ export function startAcquire(context: Context, leadership: Leadership, served: S
   assert(call.type === 'acquire', () => `a ${call.type} is started as an acquire`);
   if (waitsForItsEnd(context, leadership, served)) return;
   const known = findRequest(context.lease, call.requestId);
+  const command = acquireCommand(context, served, call);
   switch (known?.type) {
-    case undefined:
+    case undefined: {
       if (diskIsLow(context)) {
         const floor = context.options.diskFloorBytes;
         const message = `less than ${floor} bytes are free on the leader or on a majority of the members`;
         refuse(context, served, 'DISK_FULL', message);
         return;
       }
-      break;
+      const over = overMemoryQuota(context, leadership, command);
+      if (over === undefined) break;
+      refuse(context, served, 'QUOTA_EXCEEDED', over);
+      return;
+    }
     case 'live': {
       // A repeated Acquire is a renewal in every rule: it moves the clock from its arrival, and waits while the lease's
       // fate is open. The entry appended for it is what confirms the answer.
@@ -156,7 +191,7 @@ export function startAcquire(context: Context, leadership: Leadership, served: S
     }
     case 'waiting': {
       // Needs no entry: it claims nothing. If its domain is free, its entry is proposed from the queue.
-      const difference = differenceOf(context.lease, acquireCommand(context, served, call), known);
+      const difference = differenceOf(context.lease, command, known);
       if (difference === undefined) holdCall(context, leadership, served, known.waiter);
       else refuseReuse(context, served, difference);
       return;
@@ -164,7 +199,7 @@ export function startAcquire(context: Context, leadership: Leadership, served: S
     case 'finished':
       break;
   }
-  propose(context, leadership, acquireCommand(context, served, call), served);
+  propose(context, leadership, command, served);
 }
 
 /** While an EndWait of its id is open a call is answered nothing: it is started again with the outcome (F7). */

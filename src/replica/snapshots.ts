@@ -3,11 +3,14 @@
  * all are there. A transfer is named by (sender, term, request); an unexpected chunk ends it (S5 of the catalogue).
  */
 import { assert } from '../base/assert.js';
+import { revisionAt } from '../base/revision.js';
+import { loadInSteps } from '../lease/load.js';
 import { inForce, isVoter } from '../raft/configuration.js';
 import { keyOf } from '../raft/member.js';
 import { step } from '../raft/raft.js';
 import type { Effect as RaftEffect, Member } from '../raft/types.js';
 import { isInstalling } from '../raft/view.js';
+import { STEP_BUDGET } from './paced.js';
 import type { Context } from './state.js';
 import type { SnapshotChunk } from './types.js';
 
@@ -51,7 +54,10 @@ export function takeChunk(context: Context, from: Member, chunk: SnapshotChunk):
     refuse(context, from, chunk, 'a snapshot is being installed; send again when it is done');
     return;
   }
-  if (sequence === 0) context.incoming = { from, term, request, meta, summary, records: [], next: 0, last: undefined };
+  if (sequence === 0) {
+    const progress = { next: 0, last: undefined, loading: undefined, state: undefined };
+    context.incoming = { from, term, request, meta, summary, records: [], ...progress };
+  }
   const { incoming } = context;
   if (
     incoming === undefined ||
@@ -83,11 +89,30 @@ export function takeChunk(context: Context, from: Member, chunk: SnapshotChunk):
   context.out.push({ type: 'stage', chunk });
 }
 
-/** A staged chunk is durable. After the last one the core decides; its reply goes the usual way. */
+/** A staged chunk is durable. After the last one the state is built. */
 export function chunkStaged(context: Context, request: number, sequence: number): RaftEffect[] {
-  const { incoming, options } = context;
+  const { incoming, genesis } = context;
   if (incoming?.request !== request || incoming.last !== sequence) return [];
-  const { from, term, meta } = incoming;
+  const revision = revisionAt(genesis.history, incoming.meta.index);
+  incoming.loading = loadInSteps(incoming.summary, genesis.history, revision, incoming.records);
+  return loadSnapshot(context);
+}
+
+/**
+ * Builds a part of the staged snapshot's state; called at each tick. The Raft core hears of the snapshot only when the
+ * state is complete, so installing it is a swap of one reference.
+ */
+export function loadSnapshot(context: Context): RaftEffect[] {
+  const { incoming, options } = context;
+  if (incoming?.loading === undefined) return [];
+  for (let left = STEP_BUDGET; incoming.state === undefined;) {
+    if (left <= 0) return [];
+    const next = incoming.loading.next();
+    if (next.done === true) incoming.state = next.value;
+    else left -= next.value;
+  }
+  incoming.loading = undefined;
+  const { from, term, meta, request } = incoming;
   context.out.push({ type: 'chunksDone', from, request });
   return step(context.raft, {
     type: 'message',

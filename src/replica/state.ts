@@ -14,7 +14,10 @@ import type { Raft } from '../raft/raft.js';
 import type { Configuration, Member, SnapshotMeta } from '../raft/types.js';
 import type { ExpiryClock, Timed } from './clock.js';
 import type { Due, DueList } from './due.js';
+import type { LocalReads } from './local-reads.js';
+import type { MemoryQuota } from './memory.js';
 import type { Meter } from './meter.js';
+import type { PacedQueue } from './paced.js';
 import type { EntryCodec } from './ports.js';
 import type {
   CallId,
@@ -41,6 +44,8 @@ export interface EntryCall extends Due {
   readonly deadline: number;
   /** An acquire that is queued then is answered so; counted here over all forwards (design 8). */
   readonly holdUntil: number;
+  /** The heap that the call takes, in bytes. */
+  readonly footprint: number;
   /** True once an attempt that is over may have reached a log: from then on a failure says `unknown`. */
   attempted: boolean;
   at:
@@ -110,9 +115,14 @@ export interface Leadership {
   readonly voidsWanted: Timed[];
   /** Calls that arrived before `ready`, or while leadership is being handed over. */
   readonly waiting: Served[];
+  /** Calls that wait for a later step, because too many arrived at once. Renewals and releases wait behind no others. */
+  readonly holderCalls: PacedQueue;
+  readonly otherCalls: PacedQueue;
+  /** The heap that the acquires in `pending` may add to the state, in bytes. */
+  proposedFootprint: number;
   readonly waits: Waits;
   /** By domain or slot. */
-  readonly cooling: Map<Domain, Cooling>;
+  readonly cooling: BigMap<Domain, Cooling>;
   readonly coolingDue: DueList<Cooling>;
   /** The cool-downs that this leader found, as far as it does not time them yet; undefined when it times all. */
   coolingFound: FoundCoolDowns | undefined;
@@ -205,6 +215,10 @@ export interface Incoming {
   next: number;
   /** The last chunk's number, once it came. */
   last: number | undefined;
+  /** Builds the state in steps, once the last chunk is staged. */
+  loading: Iterator<number, State> | undefined;
+  /** The result of `loading`. */
+  state: State | undefined;
 }
 
 /** A snapshot on its way out. */
@@ -222,6 +236,7 @@ export interface Outgoing {
 export interface PeerView {
   boot: BootId | undefined;
   directory: DirectoryId | undefined;
+  memoryQuotaBytes: number | undefined;
   /** Set while the stream on which its messages arrive is known to have ended and nothing arrived since. */
   silentSince: number | undefined;
   probesLeft: number;
@@ -247,6 +262,14 @@ export interface Context {
   readonly callsDue: DueList<EntryCall>;
   /** How many of `calls` are held. */
   held: number;
+  /** The heap that `calls` take, and the most that they may take, in bytes. */
+  callFootprint: number;
+  callLimitBytes: number;
+  /** The smallest quota among the members. */
+  memoryQuota: MemoryQuota;
+  /** Get and List calls whose responses wait for a later step. */
+  readonly reads: PacedQueue;
+  readonly localReads: LocalReads;
   leadership: Leadership | undefined;
   /** Results of served calls, on their way back to where the calls came from. */
   readonly completed: { readonly served: Served; readonly result: CallResult }[];

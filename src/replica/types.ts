@@ -54,6 +54,8 @@ export interface Hello {
   readonly boot: BootId;
   /** The newest wire format that it speaks. */
   readonly format: number;
+  /** The bytes of leases and waiters that it can hold. A node of the first release sends none. */
+  readonly memoryQuotaBytes?: number | undefined;
 }
 
 /** A question, or an offer, while forming. */
@@ -172,7 +174,7 @@ export type Event =
   /** The answer to an `identify` effect with the same node and address. */
   | { readonly type: 'identified'; readonly node: NodeId; readonly peerAddress: string; readonly outcome: Identity }
   /** A hello arrived on a new stream from `node`. */
-  | { readonly type: 'hello'; readonly node: NodeId; readonly directory: DirectoryId; readonly boot: BootId }
+  | ({ readonly type: 'hello' } & Pick<Hello, 'node' | 'directory' | 'boot' | 'memoryQuotaBytes'>)
   /** The log write with this number is durable. */
   | { readonly type: 'written'; readonly seq: number }
   /** The cut at this applied index is durable. */
@@ -293,6 +295,8 @@ export interface ReplicaOptions {
   readonly electionMinMs: number;
   readonly electionMaxMs: number;
   readonly tickMs: number;
+  /** The heap that leases and waiters may take on this node, in bytes. See `memory.ts`. */
+  readonly memoryQuotaBytes: number;
   /** See `base/limits.ts` for each. */
   readonly diskFloorBytes: number;
   readonly maxAppendBytes: number;

@@ -4,6 +4,7 @@
  * that the others do not wait for it. What the ring no longer has is never passed over in silence.
  */
 import { assert } from '../base/assert.js';
+import { WATCH_HISTORY_HEAP_BYTES } from '../base/limits.js';
 import type { Revision } from '../base/revision.js';
 import type { ChangeView } from '../base/watch.js';
 import { at } from '../lease/fifo.js';
@@ -24,7 +25,8 @@ export function noteChanges(context: Context, revision: Revision, applied: Appli
   const { watching, lease, options } = context;
   const changes = changesOf(lease, applied);
   if (changes.length === 0) return;
-  remember(watching.ring, { revision, changes }, options.watch.ringBytes);
+  const maxFootprint = Math.min(WATCH_HISTORY_HEAP_BYTES, options.memoryQuotaBytes);
+  remember(watching.ring, { revision, changes }, options.watch.ringBytes, maxFootprint);
   if (watching.watchers.size === 0) return;
   for (const { domain } of changes) {
     for (const length of watching.prefixLengths.keys()) {

@@ -21,12 +21,20 @@ export async function loadTable(database: Database): Promise<LoadedTable> {
   const meta = decodeCutMeta(await required(database, metaKey(prefix), "the meta record of the state's cut"));
   if (meta.prefix !== prefix) throw new CorruptBytes("the meta record of the state's cut", 'is that of another table');
   const sum = new TableSum();
-  const found: [Uint8Array, Uint8Array][] = [];
+  const records: StateRecord[] = [];
+  let undecodable: CorruptBytes | undefined;
   for await (const [storedKey, storedValue] of database.iterator(recordRange(prefix))) {
     const key = plainBytes(storedKey).subarray(RECORD_KEY_OFFSET);
     const value = plainBytes(storedValue);
     sum.put(key, value);
-    found.push([key, value]);
+    // Decoded at once, so that the heap never holds the bytes of all records as well.
+    try {
+      records.push(decodeStateRecord(key, value));
+    } catch (error) {
+      if (!(error instanceof CorruptBytes)) throw error;
+      // A wrong sum is the better diagnosis, so it is reported first.
+      undecodable ??= error;
+    }
   }
   if (sum.count !== meta.count || !sameDigest(sum.sum, meta.sum)) {
     throw new CorruptBytes(
@@ -36,7 +44,8 @@ export async function loadTable(database: Database): Promise<LoadedTable> {
         : `has ${sum.count} records instead of ${meta.count}`,
     );
   }
-  return { meta, sum, records: found.map(([key, value]) => decodeStateRecord(key, value)) };
+  if (undecodable !== undefined) throw undecodable;
+  return { meta, sum, records };
 }
 
 /** The value under `key`. Throws `CorruptBytes` when there is none. */

@@ -9,7 +9,7 @@ import { encodeCut } from './write-table.js';
 
 /** See the port for each method. */
 export class LevelStore implements Store {
-  readonly loaded: Loaded;
+  loaded: Loaded;
   readonly #disk: DiskState;
   readonly #queue: WriteQueue;
 
@@ -18,6 +18,10 @@ export class LevelStore implements Store {
     this.loaded = loaded;
     this.#disk = disk;
     this.#queue = queue;
+  }
+
+  releaseLoaded(): void {
+    this.loaded = { ...this.loaded, records: [], entries: [] };
   }
 
   listen(listener: StoreListener): void {

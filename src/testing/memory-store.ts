@@ -89,7 +89,7 @@ export function openMemoryStore(disk: MemoryDisk, options: MemoryStoreOptions = 
 
 /** See the ports. */
 export class MemoryStore implements Store {
-  readonly loaded: Loaded;
+  loaded: Loaded;
   readonly #disk: MemoryDisk;
   readonly #syncs: (kind: MemoryBatch['type']) => boolean;
   readonly #schedule: (complete: () => void) => void;
@@ -105,6 +105,10 @@ export class MemoryStore implements Store {
     this.#disk = disk;
     this.#syncs = typeof sync === 'function' ? sync : () => sync;
     this.#schedule = schedule;
+  }
+
+  releaseLoaded(): void {
+    this.loaded = { ...this.loaded, records: [], entries: [] };
   }
 
   listen(listener: StoreListener): void {

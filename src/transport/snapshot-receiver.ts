@@ -1,6 +1,6 @@
 /**
  * The receiving end of a snapshot. Reads one chunk, hands it over, and reads on when that chunk is durable: so a fast
- * sender never runs further ahead of a slow disk than gRPC's own buffers (16 frames of about 256 KiB).
+ * sender never runs further ahead of a slow disk than gRPC's own buffers (16 frames of about 128 KiB).
  */
 import * as grpc from '@grpc/grpc-js';
 import type { Member } from '../raft/types.js';

@@ -212,7 +212,8 @@ class GrpcTransport implements Transport {
   }
 
   #admitted(incoming: Incoming, hello: Hello): StreamHandler {
-    this.#emit({ type: 'hello', node: hello.node, directory: hello.directory, boot: hello.boot });
+    const { node, directory, boot, memoryQuotaBytes } = hello;
+    this.#emit({ type: 'hello', node, directory, boot, memoryQuotaBytes });
     this.#peers.get(hello.node)?.wake();
     switch (incoming.kind) {
       case 'control':

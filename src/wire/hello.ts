@@ -64,12 +64,14 @@ export function helloFields(hello: Hello): Fields {
     directoryId: hello.directory,
     bootId: hello.boot,
     format: uint32(hello.format, 'format'),
+    memoryQuotaBytes: uint64(hello.memoryQuotaBytes ?? 0, 'memoryQuotaBytes'),
   };
 }
 
 /** From a part of a frame. A greater format than ours is no fault here: the older side decides what is spoken. */
 export function readHello(fields: Fields): Hello {
   const what = 'hello';
+  const memoryQuotaBytes = integer(fields, 'memoryQuotaBytes', what);
   return {
     cluster: name(fields, 'cluster', what),
     incarnation: text(fields, 'incarnation', what) === '' ? '' : incarnation(fields, 'incarnation', what),
@@ -77,6 +79,7 @@ export function readHello(fields: Fields): Hello {
     directory: directoryId(fields, 'directoryId', what),
     boot: bootId(fields, 'bootId', what),
     format: positive(fields, 'format', what),
+    ...(memoryQuotaBytes > 0 && { memoryQuotaBytes }),
   };
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { hashState } from '../../src/lease/hash.js';
+import { hashState } from '../support/hash-state.js';
 import { createState } from '../../src/lease/load.js';
 import { allRecords } from '../../src/lease/records.js';
 import type { State } from '../../src/lease/state.js';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';
-import { hashState } from '../../src/lease/hash.js';
+import { hashState } from '../support/hash-state.js';
 import { createState } from '../../src/lease/load.js';
 import { describeEnd, listNames, position, queueOf } from '../../src/lease/lookup.js';
 import { allRecords, changedBytes } from '../../src/lease/records.js';

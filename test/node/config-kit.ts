@@ -24,6 +24,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     peerCaFile: '',
     insecure: false,
     diskFloorBytes: 0,
+    memoryQuotaBytes: 0,
     tickMs: 10,
     heartbeatMs: 100,
     electionMinMs: 500,

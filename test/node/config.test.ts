@@ -61,6 +61,7 @@ describe('a good configuration', () => {
       peerCaFile: '',
       insecure: false,
       diskFloorBytes: 536_870_912,
+      memoryQuotaBytes: 0,
       tickMs: 10,
       heartbeatMs: 100,
       electionMinMs: 500,

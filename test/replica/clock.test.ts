@@ -138,3 +138,19 @@ describe('endTime', () => {
     expect(clock.dead).toBe(0);
   });
 });
+
+it('ended leases leave the queue a few at a time, and the others stay in order', () => {
+  const clock = createClock();
+  const all = Array.from({ length: 10_000 }, (_, at) => startTiming(clock, leaseOf(at), (at * 7_919) % 10_000, 10_000));
+  for (const [at, { domain, token }] of all.entries()) {
+    if (at % 10 === 0) continue;
+    const before = clock.queue.length;
+    stopTiming(clock, domain, token);
+    if (before - clock.queue.length > 8) expect.fail(`${before - clock.queue.length} leases were swept at once`);
+  }
+  expect(clock.queue.length).toBeLessThan(2_100);
+  const times = takeDue(clock, Infinity, 10_000, FLAGGED).expire.map(({ queuedAt }) => queuedAt);
+  expect(times).toHaveLength(1_000);
+  expect(times).toEqual([...times].sort((left, right) => left - right));
+  expect(clock.dead).toBe(0);
+});

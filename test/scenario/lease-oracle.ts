@@ -7,7 +7,7 @@ import type { Domain } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import { finishedLease, leaseOf } from '../../src/lease/lookup.js';
 import type { State } from '../../src/lease/state.js';
-import { hashState } from '../../src/lease/hash.js';
+import { hashState } from '../support/hash-state.js';
 
 /** The moment after which a client that sent at `sentAt` must not act as holder (contract 3). */
 export function safeDeadline(sentAt: number, ttlMs: number): number {

@@ -1,6 +1,6 @@
 /** The claims of a lease scenario. */
 import type { Domain } from '../../src/base/ids.js';
-import { hashState } from '../../src/lease/hash.js';
+import { hashState } from '../support/hash-state.js';
 import { leaseOf, queueOf } from '../../src/lease/lookup.js';
 import { entryCodec } from '../../src/wire/command.js';
 import type { Claim, Finding } from './claims.js';

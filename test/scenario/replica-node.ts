@@ -27,6 +27,7 @@ export const START_UNIX_MS = 1_800_000_000_000;
 /** The time-outs of the product, and cuts only when the scenario asks. */
 const TIMES = { heartbeatMs: 100, electionMinMs: 500, electionMaxMs: 1000, tickMs: 10, cutMs: 1_000_000 };
 const LIMITS = {
+  memoryQuotaBytes: 2 ** 30,
   diskFloorBytes: 0,
   maxAppendBytes: 10_000,
   maxInflightAppends: 16,
@@ -186,6 +187,9 @@ export class ReplicaNode {
   #announced(store: MemoryStore, world: NodeSurroundings): Store {
     return {
       loaded: store.loaded,
+      releaseLoaded: () => {
+        store.releaseLoaded();
+      },
       listen: (listener) => {
         store.listen(listener);
       },

@@ -217,6 +217,7 @@ function drawReplica(random: Random, scale: number): Omit<ReplicaParameters, 'wa
     heartbeatMs: 125 * scale,
     electionMinMs,
     electionMaxMs,
+    memoryQuotaBytes: 2 ** 30,
     diskFloorBytes: 1_000,
     maxAppendBytes: skewedInt(random, 1, 100_000),
     maxInflightAppends: skewedInt(random, 1, 64),

@@ -30,6 +30,7 @@ export function defaultOptions(self: Member, genesis: Genesis): Omit<ReplicaOpti
     electionMinMs: ELECTION_MIN_MS,
     electionMaxMs: ELECTION_MAX_MS,
     tickMs: TICK_MS,
+    memoryQuotaBytes: 2 ** 30,
     diskFloorBytes: DISK_FLOOR_BYTES,
     maxAppendBytes: MAX_APPEND_BYTES,
     maxInflightAppends: MAX_INFLIGHT_APPENDS,

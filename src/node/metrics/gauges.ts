@@ -1,4 +1,5 @@
 /** Gauges of a replica's state. Each is read when it is scraped and costs nothing in between. */
+import { getHeapStatistics } from 'node:v8';
 import { Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
@@ -52,6 +53,18 @@ export function addGauges(registry: Registry, context: Readonly<Context>, announ
   );
   gauge('fencepost_leases', 'Leases that are held.', () => context.lease.leases.size);
   gauge('fencepost_waiters', 'Requests that wait in a queue.', () => waiters(context));
+  gauge('fencepost_memory_used_bytes', 'Estimated heap of the leases and waiters.', () => context.lease.footprint);
+  gauge(
+    'fencepost_memory_quota_bytes',
+    'The smallest memory quota among the members.',
+    () => context.memoryQuota.bytes,
+  );
+  gauge('fencepost_heap_used_bytes', 'Heap in use, garbage included.', () => getHeapStatistics().used_heap_size);
+  gauge(
+    'fencepost_heap_limit_bytes',
+    'The heap size at which the process ends.',
+    () => getHeapStatistics().heap_size_limit,
+  );
   gauge(
     'fencepost_revision_headroom_seconds',
     'How far the wall clock is ahead of the last revision; below 0, forming anew needs a floor.',

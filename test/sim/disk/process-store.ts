@@ -28,6 +28,10 @@ export class ProcessStore implements Store {
     return this.#store.loaded;
   }
 
+  releaseLoaded(): void {
+    this.#store.releaseLoaded();
+  }
+
   listen(listener: StoreListener): void {
     const process = this.#process;
     this.#store.listen({

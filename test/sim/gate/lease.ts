@@ -278,9 +278,9 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     area: 'lease',
     file: 'src/replica/serving.ts',
     text: `      afterRound(context, leadership, () => {
-        answer(context, served, domainAnswer(context, call.domain));
+        answerRead(context, served, () => domainAnswer(context, call.domain));
       });`,
-    replacement: '      answer(context, served, domainAnswer(context, call.domain));',
+    replacement: '      answerRead(context, served, () => domainAnswer(context, call.domain));',
     rule: 'A linearizable read waits for a confirmation round.',
     source: 'RD2; RD at a deposed leader',
   },

@@ -48,9 +48,9 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
   {
     name: 'limits-of-genesis-after-a-snapshot',
     area: 'storage',
-    file: 'src/replica/applying.ts',
-    text: 'createState(incoming.summary, genesis.history,',
-    replacement: 'createState({ ...incoming.summary, limits: genesis.limits }, genesis.history,',
+    file: 'src/replica/snapshots.ts',
+    text: 'loadInSteps(incoming.summary, genesis.history,',
+    replacement: 'loadInSteps({ ...incoming.summary, limits: genesis.limits }, genesis.history,',
     rule: 'A snapshot brings the limits in force.',
     source: 'design 8, limits; design 6, snapshots',
   },

@@ -1,5 +1,6 @@
 /** The relation's rules of queues, slots and cool-downs: each notices what it is for. */
 import { describe, expect, it } from 'vitest';
+import { BigMap } from '../../../src/base/big-map.js';
 import type { Call } from '../../../src/base/api.js';
 import { TICK_MS } from '../../../src/base/limits.js';
 import type { Effect, Event } from '../../../src/replica/types.js';
@@ -123,13 +124,14 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   [
     'a domain that is open before its cool-down ended',
     /domains are closed|is open|is closed/,
-    tables(({ coolDowns }) => (coolDowns.size === 0 ? undefined : { coolDowns: new Map() })),
+    tables(({ coolDowns }) => (coolDowns.size === 0 ? undefined : { coolDowns: new BigMap() })),
   ],
   [
     'a cool-down of another length',
     /is closed/,
     tables(({ coolDowns }) => {
-      const longer = new Map([...coolDowns].map(([domain, closed]) => [domain, { ...closed, ms: closed.ms + 1 }]));
+      const longer: typeof coolDowns = new BigMap();
+      for (const [domain, closed] of coolDowns) longer.set(domain, { ...closed, ms: closed.ms + 1 });
       return coolDowns.size === 0 ? undefined : { coolDowns: longer };
     }),
   ],

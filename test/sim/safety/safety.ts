@@ -3,7 +3,7 @@
  * states at equal positions, and facts of the log for those who judge what clients saw.
  */
 import { finishedLease, leaseOf } from '../../../src/lease/lookup.js';
-import { hashState } from '../../../src/lease/hash.js';
+import { hashState } from '../../support/hash-state.js';
 import type { State } from '../../../src/lease/state.js';
 import type { Command } from '../../../src/lease/commands.js';
 import { entriesBetween } from '../../../src/raft/raft.js';

@@ -1,0 +1,49 @@
+/**
+ * Upper estimates of the heap that the state's records take on a node, in bytes. They include every index that refers to
+ * a record: the state's maps, the storage checksum and the leader's timers. `test/process/memory.test.ts` compares them
+ * with a real heap.
+ */
+import type { Metadata } from '../base/api.js';
+import type { CoolDown, CountingName, Lease } from './types.js';
+
+/** One lease or waiter, without the characters of its strings. */
+const OBJECT_BYTES = 240;
+/** Its entries in all indexes. */
+const INDEX_BYTES = 560;
+const COOL_DOWN_BYTES = 500;
+const SEMAPHORE_BYTES = 500;
+/** An array and two strings. 4 KiB of metadata can be over 2 000 pairs. */
+const PAIR_BYTES = 128;
+/** One character outside Latin-1 makes V8 store the whole string with two bytes a character. */
+const CHARACTER_BYTES = 2;
+
+/** The fields that decide the size of a lease, of a waiter, or of the acquire that creates one. */
+export type Requested = Pick<Lease, 'domain' | 'requestId' | 'holder' | 'metadata' | 'owner' | 'principal'>;
+
+/** A lease or a waiter in the state. */
+export function requestFootprint(request: Requested): number {
+  return INDEX_BYTES + bareFootprint(request);
+}
+
+/** A lease that no index refers to. */
+export function bareFootprint({ domain, requestId, holder, metadata, owner, principal }: Requested): number {
+  const characters = domain.length + holder.length + owner.length + principal.length;
+  return OBJECT_BYTES + requestId.length + CHARACTER_BYTES * characters + metadataFootprint(metadata);
+}
+
+/** The metadata of a lease, a waiter or a call. */
+export function metadataFootprint(metadata: Metadata): number {
+  let bytes = 0;
+  for (const [key, value] of metadata) bytes += PAIR_BYTES + CHARACTER_BYTES * (key.length + value.length);
+  return bytes;
+}
+
+/** A cool-down. It is smaller than the lease that it follows, so an expiry never raises the total. */
+export function coolDownFootprint({ domain }: CoolDown): number {
+  return COOL_DOWN_BYTES + CHARACTER_BYTES * domain.length;
+}
+
+/** A semaphore with its table of slots. */
+export function semaphoreFootprint({ name, slots, principal }: CountingName): number {
+  return SEMAPHORE_BYTES + 8 * slots + CHARACTER_BYTES * (name.length + principal.length);
+}

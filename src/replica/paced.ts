@@ -1,0 +1,69 @@
+/**
+ * Spreads expensive work over steps. A step blocks the event loop, and a leader that sends no heartbeat for an election
+ * timeout loses its leadership. Costs are counted and not timed, so the replica stays deterministic. One unit is about a
+ * microsecond on a slow core.
+ */
+import type { Call, GetAnswer, LeaseView, ListAnswer } from '../base/api.js';
+import { at, createFifo, push, shift } from '../lease/fifo.js';
+import type { Fifo } from '../lease/fifo.js';
+
+/** What one queue may spend in a step. The task that exceeds it still finishes. */
+export const STEP_BUDGET = 15_000;
+
+/** Does its work and returns the cost. */
+export type Task = () => number;
+
+/** Tasks in the order of their arrival. */
+export interface PacedQueue {
+  readonly waiting: Fifo<{ readonly task: Task; readonly sinceMs: number }>;
+  /** What the current step may still spend. */
+  left: number;
+}
+
+/** An empty queue with a full budget. */
+export function createPacedQueue(): PacedQueue {
+  return { waiting: createFifo(), left: STEP_BUDGET };
+}
+
+/** Runs `task` now if the budget allows it, and otherwise in a later step. `sinceMs` is when its call arrived. */
+export function pace(queue: PacedQueue, sinceMs: number, task: Task): void {
+  if (queue.left > 0 && queue.waiting.length === 0) spend(queue, task);
+  else push(queue.waiting, { task, sinceMs });
+}
+
+/** Renews the budget and runs waiting tasks. Called at the start of a step. */
+export function resumePaced(queue: PacedQueue): void {
+  queue.left = STEP_BUDGET;
+  while (queue.left > 0) {
+    const next = shift(queue.waiting);
+    if (next === undefined) return;
+    spend(queue, next.task);
+  }
+}
+
+/** When the call of the first waiting task arrived; Infinity if none waits. */
+export function waitingSince(queue: PacedQueue): number {
+  return at(queue.waiting, 0)?.sinceMs ?? Infinity;
+}
+
+/** The cost of starting a call at the leader, with its later response. */
+export function callCost(call: Call): number {
+  if (call.type === 'renew') return 20 + 10 * call.leases.length;
+  return call.type === 'acquire' ? 30 + call.metadata.length : 20;
+}
+
+/** The cost of building and encoding the response to a read. */
+export function readCost(answer: GetAnswer | ListAnswer): number {
+  const views = answer.type === 'get' ? [answer.lease, ...answer.waiters] : answer.domains.map(({ lease }) => lease);
+  return views.reduce((sum, view) => sum + 15 + metadataCost(view?.metadata ?? []), 20);
+}
+
+function metadataCost(metadata: LeaseView['metadata']): number {
+  return metadata.reduce((sum, [key, value]) => sum + 2 + (key.length + value.length) / 100, 0);
+}
+
+function spend(queue: PacedQueue, task: Task): void {
+  // A task may run further tasks, so the budget is read after it.
+  const cost = task();
+  queue.left -= cost;
+}
