@@ -86,6 +86,8 @@ export const MAX_UNCOMMITTED_BYTES = 16 * 1024 * 1024;
 export const ACQUIRE_SHARE = 0.75;
 /** Of the leases, the waiters and the cool-downs that a new leader finds, it takes up so many of each in one tick: some milliseconds of work. */
 export const TIMED_PER_TICK = 5_000;
+/** What each kind of paced work may cost in one step, in about microseconds. See `replica/paced.ts`. */
+export const STEP_BUDGET = 15_000;
 /** Entries that may be committed and not yet applied before a leader refuses client commands. */
 export const MAX_UNAPPLIED_ENTRIES = 50_000;
 /** Bytes of entries in one append message. */

@@ -5,7 +5,7 @@ import type { Revision } from '../base/revision.js';
 import { hashInSteps } from '../lease/hash.js';
 import { headerOf } from './header.js';
 import { domainAnswer, listAnswer } from './local.js';
-import { pace, readCost, STEP_BUDGET } from './paced.js';
+import { pace, readCost } from './paced.js';
 import type { Context } from './state.js';
 import type { CallId, CallResult } from './types.js';
 
@@ -22,8 +22,8 @@ export interface LocalReads {
 }
 
 /** No read is open. */
-export function createLocalReads(): LocalReads {
-  return { open: new Set(), hash: undefined, nextHash: [], hashBudget: STEP_BUDGET };
+export function createLocalReads(hashBudget: number): LocalReads {
+  return { open: new Set(), hash: undefined, nextHash: [], hashBudget };
 }
 
 /** Takes `call` if it is such a read, and returns whether it did. */
@@ -38,7 +38,7 @@ export function takeLocalRead(context: Context, id: CallId, call: Call): boolean
 
 /** Goes on with the state hash. Called at each tick. */
 export function resumeHash(context: Context): void {
-  context.localReads.hashBudget = STEP_BUDGET;
+  context.localReads.hashBudget = context.options.stepBudget;
   advanceHash(context);
 }
 

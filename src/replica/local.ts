@@ -11,7 +11,6 @@ import type {
   MemberView,
 } from '../base/api.js';
 import type { Domain } from '../base/ids.js';
-import { MAX_PAGE_BYTES } from '../base/limits.js';
 import { revisionAt } from '../base/revision.js';
 import { leaseOf, listNames, queueOf } from '../lease/lookup.js';
 import { sameMember } from '../raft/member.js';
@@ -70,7 +69,7 @@ export function listAnswer(context: Context, { prefix, after, pageSize }: ListCa
   for (const name of names.slice(0, pageSize)) {
     const view = domainView(context, name);
     bytes += domainBytes(view);
-    if (bytes > MAX_PAGE_BYTES && domains.length > 0) break;
+    if (bytes > context.options.maxPageBytes && domains.length > 0) break;
     domains.push(view);
   }
   return { type: 'list', domains, next: names.length > domains.length ? (domains.at(-1)?.domain ?? '') : '' };

@@ -7,22 +7,21 @@ import type { Call, GetAnswer, LeaseView, ListAnswer } from '../base/api.js';
 import { at, createFifo, push, shift } from '../lease/fifo.js';
 import type { Fifo } from '../lease/fifo.js';
 
-/** What one queue may spend in a step. The task that exceeds it still finishes. */
-export const STEP_BUDGET = 15_000;
-
 /** Does its work and returns the cost. */
 export type Task = () => number;
 
 /** Tasks in the order of their arrival. */
 export interface PacedQueue {
   readonly waiting: Fifo<{ readonly task: Task; readonly sinceMs: number }>;
+  /** What the queue may spend in a step. The task that exceeds it still finishes. */
+  readonly budget: number;
   /** What the current step may still spend. */
   left: number;
 }
 
 /** An empty queue with a full budget. */
-export function createPacedQueue(): PacedQueue {
-  return { waiting: createFifo(), left: STEP_BUDGET };
+export function createPacedQueue(budget: number): PacedQueue {
+  return { waiting: createFifo(), budget, left: budget };
 }
 
 /** Runs `task` now if the budget allows it, and otherwise in a later step. `sinceMs` is when its call arrived. */
@@ -33,7 +32,7 @@ export function pace(queue: PacedQueue, sinceMs: number, task: Task): void {
 
 /** Renews the budget and runs waiting tasks. Called at the start of a step. */
 export function resumePaced(queue: PacedQueue): void {
-  queue.left = STEP_BUDGET;
+  queue.left = queue.budget;
   while (queue.left > 0) {
     const next = shift(queue.waiting);
     if (next === undefined) return;

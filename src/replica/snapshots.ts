@@ -10,7 +10,6 @@ import { keyOf } from '../raft/member.js';
 import { step } from '../raft/raft.js';
 import type { Effect as RaftEffect, Member } from '../raft/types.js';
 import { isInstalling } from '../raft/view.js';
-import { STEP_BUDGET } from './paced.js';
 import type { Context } from './state.js';
 import type { SnapshotChunk } from './types.js';
 
@@ -105,7 +104,7 @@ export function chunkStaged(context: Context, request: number, sequence: number)
 export function loadSnapshot(context: Context): RaftEffect[] {
   const { incoming, options } = context;
   if (incoming?.loading === undefined) return [];
-  for (let left = STEP_BUDGET; incoming.state === undefined;) {
+  for (let left = options.stepBudget; incoming.state === undefined;) {
     if (left <= 0) return [];
     const next = incoming.loading.next();
     if (next.done === true) incoming.state = next.value;

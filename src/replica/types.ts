@@ -304,6 +304,8 @@ export interface ReplicaOptions {
   readonly maxInflightBytes: number;
   readonly maxUncommittedBytes: number;
   readonly maxUnappliedEntries: number;
+  readonly maxPageBytes: number;
+  readonly stepBudget: number;
   readonly timedPerTick: number;
   readonly cutBytes: number;
   readonly cutMs: number;

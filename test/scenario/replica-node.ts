@@ -28,6 +28,8 @@ export const START_UNIX_MS = 1_800_000_000_000;
 const TIMES = { heartbeatMs: 100, electionMinMs: 500, electionMaxMs: 1000, tickMs: 10, cutMs: 1_000_000 };
 const LIMITS = {
   memoryQuotaBytes: 2 ** 30,
+  maxPageBytes: 2 ** 20,
+  stepBudget: 15_000,
   diskFloorBytes: 0,
   maxAppendBytes: 10_000,
   maxInflightAppends: 16,

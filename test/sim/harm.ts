@@ -1,5 +1,5 @@
 /**
- * The codes that say that something went wrong for a user or in Raft itself, however the product is built (issue 3, item 2).
+ * The codes that say that something went wrong for a user or in Raft itself, however the product is built.
  * Every other check states one rule of the design once more, and so notices its removal whether or not anything comes of it.
  */
 export const HARM: ReadonlySet<string> = new Set([
@@ -9,5 +9,5 @@ export const HARM: ReadonlySet<string> = new Set([
   // The history of the clients is that of one lease table.
   ...['LINEAR', 'ANSWER', 'LEASE', 'PHANTOM', 'REVIVED', 'ONCE'],
   ...['TOKEN', 'SHARED', 'STALE', 'OVERLAP', 'EARLY', 'TAKEOVER'],
-  ...['LIVE', 'BOUND', 'LEAK'],
+  ...['LIVE', 'BOUND', 'LEAK', 'SIZE'],
 ]);

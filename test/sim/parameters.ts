@@ -4,8 +4,7 @@
  */
 import type { Domain } from '../../src/base/ids.js';
 import type { Random } from '../../src/base/random.js';
-import { STATE_LIMITS } from '../../src/base/limits.js';
-import { WATCH_LIMITS } from '../../src/base/limits.js';
+import { MAX_PAGE_BYTES, STATE_LIMITS, STEP_BUDGET, WATCH_LIMITS } from '../../src/base/limits.js';
 import { nextInt } from '../../src/base/random.js';
 import type { StateLimits } from '../../src/lease/types.js';
 import type { ReplicaOptions } from '../../src/replica/types.js';
@@ -217,7 +216,10 @@ function drawReplica(random: Random, scale: number): Omit<ReplicaParameters, 'wa
     heartbeatMs: 125 * scale,
     electionMinMs,
     electionMaxMs,
+    // Out of reach here; `tight.test.ts` lowers these three.
     memoryQuotaBytes: 2 ** 30,
+    maxPageBytes: MAX_PAGE_BYTES,
+    stepBudget: STEP_BUDGET,
     diskFloorBytes: 1_000,
     maxAppendBytes: skewedInt(random, 1, 100_000),
     maxInflightAppends: skewedInt(random, 1, 64),

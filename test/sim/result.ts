@@ -1,5 +1,6 @@
 /** What one run came to. */
 import type { Fault } from './observation.js';
+import type { ReplicaParameters } from './parameters.js';
 
 /** See the head of the file. */
 export interface RunResult {
@@ -23,6 +24,8 @@ export interface RunResult {
 export interface RunOptions {
   /** Numbers of injected faults to leave out: to reduce a failure. */
   readonly without?: ReadonlySet<number>;
+  /** Replaces what the seed draws for the replicas. */
+  readonly replica?: Partial<ReplicaParameters>;
   /** Keep the trace though the run is clean. */
   readonly trace?: boolean;
   /** Which judges look at the run. Default: all. `checks`: not the relation; `harm`: of them only those of `harm.ts`. */

@@ -55,7 +55,8 @@ class Run {
   constructor(seed: number, options: RunOptions) {
     this.#seed = seed;
     this.#options = options;
-    const parameters = parametersOf(seed);
+    const drawn = parametersOf(seed);
+    const parameters = { ...drawn, replica: { ...drawn.replica, ...options.replica } };
     this.#world = new World(parameters, options.judges ?? 'all');
     this.#inflictor = new Inflictor(this.#world);
     const plan = planFaults(parameters).filter(({ number }) => options.without?.has(number) !== true);

@@ -14,6 +14,7 @@ import { HARM } from './harm.js';
 import { Patience } from './judges/patience.js';
 import { Queues } from './judges/queues.js';
 import { Replay } from './judges/replay.js';
+import { checkSizes } from './judges/sizes.js';
 import { Watches } from './judges/watches.js';
 import { Machine } from './machine.js';
 import { Moments } from './moments.js';
@@ -297,6 +298,7 @@ export class World {
       },
       stepped: (step) => {
         this.story.stepped(step);
+        checkSizes(step, this.fault, this.coverage);
         this.#safety(step.process).stepped(step);
         for (const each of all()) each.stepped(step);
         this.#note(step);

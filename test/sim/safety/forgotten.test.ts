@@ -5,7 +5,8 @@ import { forgottenCall, isIdle } from './forgotten.js';
 /** It holds one call of this type. */
 function leader(type: string, work: object = {}, role: object = { type: 'leader' }): Context {
   const served = new Map([[1, { at: { type: 'served' }, call: { type } }]]);
-  const leadership = { served, pending: new Map(), rounds: [], waiting: [], ...work };
+  const paced = { holderCalls: { waiting: [] }, otherCalls: { waiting: [] } };
+  const leadership = { served, pending: new Map(), rounds: [], waiting: [], ...paced, ...work };
   return { calls: served, leadership, raft: { role } } as unknown as Context;
 }
 
@@ -28,6 +29,7 @@ describe('BOUND', () => {
   });
 
   it.each([
+    ['a later step', leader('renew', { holderCalls: { waiting: [{}] } })],
     ['an entry', leader('renew', { pending: new Map([[1, {}]]) })],
     ['a round', leader('renew', { rounds: [{}] })],
     ['the leader to serve', leader('renew', { waiting: [{}] })],

@@ -1,10 +1,11 @@
 /** BOUND, at any moment: a call that nothing will ever answer ends at its deadline all the same, so the end of a run hides it. */
 import type { Context } from '../../../src/replica/state.js';
 
-/** It leads, and has no entry, no round and no hand-over under way: whatever it still holds waits for time or for a client. */
+/** It leads, and has no entry, round, deferred call or hand-over under way: whatever it still holds waits for time or for a client. */
 export function isIdle({ leadership, raft: { role } }: Readonly<Context>): boolean {
   if (leadership === undefined || role.type !== 'leader' || role.handover !== undefined) return false;
-  return leadership.pending.size + leadership.rounds.length + leadership.waiting.length === 0;
+  const { pending, rounds, waiting, holderCalls, otherCalls } = leadership;
+  return pending.size + rounds.length + waiting.length + holderCalls.waiting.length + otherCalls.waiting.length === 0;
 }
 
 /** What a process still holds although nothing is under way for it, in words; undefined when there is none. */
