@@ -34,7 +34,8 @@ function subjectOf(certificate: PeerCertificate): string {
   if (subject === undefined) {
     // An empty one is undefined, whatever its type says.
     const lines = new X509Certificate(certificate.raw).subject as string | undefined;
-    subject = lines?.replaceAll('\n', ',') ?? '';
+    // No log entry may contain U+FFFD, so it is escaped as RFC 4514 escapes any character.
+    subject = lines?.replaceAll('\n', ',').replaceAll('\ufffd', '\\EF\\BF\\BD') ?? '';
     subjects.set(certificate, subject);
   }
   return subject;

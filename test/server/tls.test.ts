@@ -16,6 +16,7 @@ import { connect } from '../../src/client/index.js';
 import type { TlsOptions } from '../../src/client/index.js';
 import { securityOf } from '../../src/client/tls.js';
 import type { Security } from '../../src/client/tls.js';
+import { wellFormed } from '../../src/wire/fields.js';
 import {
   asClient,
   AUTHORITY,
@@ -79,6 +80,13 @@ describe('the client port', () => {
       ['O=a,CN=b', 'O=a\\,CN=b', 'O=a\\0ACN=b'].map((name) => ({ name, authenticated: true })),
     );
     expect(JSON.stringify(lines)).toMatch(/has 0 bytes.*has 575 bytes/);
+  });
+
+  it('escapes U+FFFD in a subject, which no log entry may contain', async () => {
+    const { address, principals } = await secured();
+    const garbled = await issue(AUTHORITY, asClient('M\ufffdller'));
+    await ask(address, securityOf(written(garbled)));
+    expect(principals().map(({ name }) => wellFormed(name, 'principal'))).toEqual(['CN=M\\EF\\BF\\BDller']);
   });
 
   it('speaks TLS 1.2, nothing older, and resumes no session', async () => {
