@@ -57,7 +57,9 @@ const REPLACEMENT = '\ufffd';
 
 /** Checks every field of a request against its limits. */
 export function parseRequest(request: WireRequest, limits: TtlLimits): Parsed {
-  if (request.message === undefined) return { faults: [`the bytes are no request message of ${request.type}`] };
+  if (request.message === undefined) {
+    return { faults: [request.fault ?? `the bytes are no request message of ${request.type}`] };
+  }
   const faults: string[] = [];
   const ok = callOf(request as ReadableRequest, limits, faults);
   return faults.length === 0 ? { ok } : { faults };

@@ -38,8 +38,8 @@ const root = new protobuf.Root();
 root.loadSync(join(PROTO_DIRECTORY, 'fencepost/v1/lease.proto'));
 root.resolveAll();
 
-/** PipelineRequest. */
-export const PIPELINE_REQUEST = root.lookupType('fencepost.v1.PipelineRequest');
+/** An element of a PipelineRequest. */
+export const PIPELINE_OPERATION = root.lookupType('fencepost.v1.Operation');
 /** PipelineResponse. */
 export const PIPELINE_RESPONSE = root.lookupType('fencepost.v1.PipelineResponse');
 

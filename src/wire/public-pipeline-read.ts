@@ -2,13 +2,16 @@
  * The messages of a pipeline → requests and responses as the plain calls have them, which are then checked by the same
  * code: `public-parse.ts` for a server, `public-read.ts` for a client. Only what is peculiar to a pipeline is read here.
  */
+import protobuf from 'protobufjs';
 import type { Header } from '../base/api.js';
+import { countElements, densityFault } from './public-elements.js';
 import { StrictReader } from './public-messages.js';
 import {
   endReasonName,
+  MAX_MESSAGE_OPERATIONS,
   notGrantedReasonName,
   PIPELINE_CALLS,
-  PIPELINE_REQUEST,
+  PIPELINE_OPERATION,
   PIPELINE_RESPONSE,
 } from './public-pipeline-messages.js';
 import type { PipelineAnswer, PipelineCall } from './public-pipeline-messages.js';
@@ -35,6 +38,8 @@ export interface PipelineOperation {
   readonly timeoutMs: number;
   /** Undefined when none is set, more than one is, or one that this version does not know. */
   readonly request: PipelineRequest | undefined;
+  /** Set when the request was not decoded because it has too many elements. */
+  readonly fault?: string;
 }
 
 /** A request of one of the four kinds. */
@@ -45,20 +50,71 @@ export type PipelineResult =
   | { readonly id: number; readonly type: 'answer'; readonly answer: PipelineAnswer }
   | ({ readonly id: number; readonly type: 'failure' } & ReceivedFailure);
 
-/** Thrown for bytes that are no PipelineRequest. */
+/** Thrown for bytes that are not a PipelineRequest, or that have too many elements. */
 export class UnreadablePipeline extends Error {
   override readonly name = 'UnreadablePipeline';
 }
 
+/** The number of the field `operations` in a PipelineRequest. */
+const OPERATIONS = 1;
+/** Decodes the id of an Operation and skips the rest. */
+const OPERATION_ID = new protobuf.Type('OperationId').add(new protobuf.Field('id', 1, 'uint32'));
+
 /** The operations in a PipelineRequest. Throws {@link UnreadablePipeline}. */
 export function readOperations(bytes: Buffer): readonly PipelineOperation[] {
-  let message: { readonly operations: readonly RawOperation[] };
   try {
-    message = PIPELINE_REQUEST.decode(new StrictReader(bytes)) as unknown as typeof message;
+    const reader = new StrictReader(bytes);
+    return findOperations(reader).map(({ start, length, fault }) => {
+      reader.pos = start;
+      const raw = (fault === undefined ? PIPELINE_OPERATION : OPERATION_ID).decode(
+        reader,
+        length,
+      ) as unknown as RawOperation;
+      if (fault !== undefined) return { id: raw.id, timeoutMs: 0, request: undefined, fault };
+      return { id: raw.id, timeoutMs: raw.timeoutMs, request: requestIn(raw) };
+    });
   } catch (error) {
+    if (error instanceof UnreadablePipeline) throw error;
     throw new UnreadablePipeline('the bytes are no PipelineRequest', { cause: error });
   }
-  return message.operations.map((raw) => ({ id: raw.id, timeoutMs: raw.timeoutMs, request: requestIn(raw) }));
+}
+
+/** The error text for a message with too few or too many operations. */
+export function operationCountFault(count: number): string {
+  return `operations has ${count} elements; it must have 1 to ${MAX_MESSAGE_OPERATIONS}`;
+}
+
+interface FoundOperation {
+  readonly start: number;
+  readonly length: number;
+  readonly fault: string | undefined;
+}
+
+/** Counts everything before anything is decoded. An operation with too many elements fails alone. */
+function findOperations(reader: protobuf.Reader): FoundOperation[] {
+  const found: FoundOperation[] = [];
+  let count = 0;
+  let elements = 0;
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    if (tag >>> 3 !== OPERATIONS) {
+      reader.skipType(tag & 7);
+      continue;
+    }
+    const length = reader.uint32();
+    const start = reader.pos;
+    if (++count > MAX_MESSAGE_OPERATIONS) {
+      reader.skip(length);
+      continue;
+    }
+    const counted = countElements(PIPELINE_OPERATION, reader, start + length);
+    const fault = counted.fault ?? densityFault(counted.elements, length);
+    if (fault === undefined) elements += counted.elements;
+    found.push({ start, length, fault });
+  }
+  const fault = count > MAX_MESSAGE_OPERATIONS ? operationCountFault(count) : densityFault(elements, reader.len);
+  if (fault !== undefined) throw new UnreadablePipeline(fault);
+  return found;
 }
 
 /** The header and the results of a PipelineResponse. Throws {@link UnexpectedResponse}. */

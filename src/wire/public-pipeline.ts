@@ -74,6 +74,11 @@ export class ResponseBatch {
     return this.#count;
   }
 
+  /** The encoded size of its results. */
+  get bytes(): number {
+    return this.#writer.len;
+  }
+
   /** True when nothing more should be added: {@link finish} it. */
   get full(): boolean {
     return this.#writer.len >= MESSAGE_BYTES;

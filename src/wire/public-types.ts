@@ -126,7 +126,12 @@ export interface RequestMessages {
 
 /** A request that is not checked yet. `message` is undefined when the bytes were no such message. */
 export type WireRequest = {
-  readonly [T in CallType]: { readonly type: T; readonly message: RequestMessages[T] | undefined };
+  readonly [T in CallType]: {
+    readonly type: T;
+    readonly message: RequestMessages[T] | undefined;
+    /** Set when the message was not decoded because it has too many elements. */
+    readonly fault?: string;
+  };
 }[CallType];
 
 /** ResponseHeader. */

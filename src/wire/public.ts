@@ -6,6 +6,7 @@
 import type { Call } from '../base/api.js';
 import { responseOf } from './public-answer.js';
 import type { PublicResponse } from './public-answer.js';
+import { elementsFault, requestTypeOf } from './public-elements.js';
 import { decodeRequest, decodeResponse, encodeRequest, encodeResponse, pathOf } from './public-messages.js';
 import { readResponse } from './public-read.js';
 import { requestOf } from './public-request.js';
@@ -101,6 +102,8 @@ function method(type: CallType): PublicMethod {
 
 function readableRequest(type: CallType, bytes: Buffer): WireRequest {
   try {
+    const fault = elementsFault(requestTypeOf(pathOf(type)), bytes);
+    if (fault !== undefined) return { type, message: undefined, fault };
     return { type, message: decodeRequest(type, bytes) } as WireRequest;
   } catch {
     return { type, message: undefined };

@@ -7,7 +7,7 @@ import type { Revision } from '../../src/base/revision.js';
 import { responseOf } from '../../src/wire/public-answer.js';
 import { encodeRequest, encodeResponse, decodeRequest, decodeResponse } from '../../src/wire/public-messages.js';
 import { parseRequest } from '../../src/wire/public-parse.js';
-import { OPERATION_FIELDS, PIPELINE_CALLS, PIPELINE_REQUEST } from '../../src/wire/public-pipeline-messages.js';
+import { OPERATION_FIELDS, PIPELINE_CALLS, PIPELINE_OPERATION } from '../../src/wire/public-pipeline-messages.js';
 import type { PipelineAnswer, PipelineCall } from '../../src/wire/public-pipeline-messages.js';
 import { readOperations, readResults, UnreadablePipeline } from '../../src/wire/public-pipeline-read.js';
 import { writeAnswer, writeCall } from '../../src/wire/public-pipeline-write.js';
@@ -308,10 +308,10 @@ describe('results', () => {
 });
 
 it('the method and the numbers are those of the file', () => {
-  const service = PIPELINE_REQUEST.root.lookupService('fencepost.v1.LeaseService');
+  const service = PIPELINE_OPERATION.root.lookupService('fencepost.v1.LeaseService');
   const method = service.methods['Pipeline'];
   expect([method?.requestStream, method?.responseStream]).toEqual([true, true]);
   expect(PIPELINE_METHOD.path).toBe('/fencepost.v1.LeaseService/Pipeline');
-  const operation = PIPELINE_REQUEST.root.lookupType('fencepost.v1.Operation');
+  const operation = PIPELINE_OPERATION.root.lookupType('fencepost.v1.Operation');
   for (const type of PIPELINE_CALLS) expect(operation.fields[type]?.id).toBe(OPERATION_FIELDS[type]);
 });
