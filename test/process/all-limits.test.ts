@@ -1,14 +1,17 @@
 /** Every size limit at its maximum at once, on real nodes with a small heap. No node may exit and no stream may break. */
+import type { ServiceError } from '@grpc/grpc-js';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { SHOWN_WAITERS } from '../../src/base/api.js';
 import type { Call } from '../../src/base/api.js';
 import { MAX_DOMAIN_BYTES } from '../../src/base/domain.js';
+import type { NodeId } from '../../src/base/ids.js';
 import * as limits from '../../src/base/limits.js';
 import { connect } from '../../src/client/index.js';
 import type { Client, ConnectOptions } from '../../src/client/index.js';
 import { openPipelineChannel } from '../../src/client/pipeline-channel.js';
 import { acquireOf } from '../replica/helpers.js';
 import { MANY_PAIRS, ONE_PAIR } from '../support/largest.js';
+import { freePort } from '../support/ports.js';
 import { ProcessCluster, until } from './cluster.js';
 import type { ProcessNode } from './cluster.js';
 
@@ -18,6 +21,7 @@ const PATIENT = { electionMinMs: 5_000, electionMaxMs: 7_500, defaultTtlMs: 60_0
 const CALL_MS = 60_000;
 const NOTE = 'n'.repeat(limits.MAX_NOTE_BYTES);
 const HOLDER = 'h'.repeat(limits.MAX_HOLDER_BYTES);
+const LONGEST_NODE = 'n'.repeat(63) as NodeId;
 const COUNT = Math.max(limits.MAX_PAGE_SIZE, limits.MAX_RENEW_LEASES);
 
 const longest = (prefix: string): string => `${prefix}/`.padEnd(MAX_DOMAIN_BYTES, 'x');
@@ -59,6 +63,10 @@ async function inBatches<T>(count: number, work: (at: number) => Promise<T>): Pr
     results.push(...(await Promise.all(Array.from({ length: 50 }, (_, at) => work(from + at)))));
   }
   return results;
+}
+
+function reasonOf(error: unknown): string {
+  return String((error as ServiceError).metadata.get('fencepost-reason')[0] ?? error);
 }
 
 function clientAt(node: ProcessNode, options: Partial<ConnectOptions> = {}): Client {
@@ -124,6 +132,47 @@ describe.each(['leader', 'follower'])('at the %s', (role) => {
     expect(after.prefixQuotas).toHaveLength(prefixQuotas.length);
   });
 
+  it('Withdraw ends the largest lease, as a unary call and on a pipeline', async () => {
+    const pipeline = openPipelineChannel(node.clientAddress);
+    onTestFinished(() => {
+      pipeline.close();
+    });
+    const pipelined = (call: Call) => new Promise((done) => pipeline.send(call, CALL_MS, done));
+    for (const withdraw of [send, pipelined]) {
+      const call = largest(`${role}/withdrawn`, MANY_PAIRS);
+      expect(await send(call)).toMatchObject({ outcome: { type: 'granted' } });
+      await withdraw({ type: 'withdraw', domain: call.domain, requestId: call.requestId });
+      expect(await send(call)).toMatchObject({ outcome: { ended: { reason: 'withdrawn' } } });
+    }
+  });
+
+  it('status and state hash cover the largest state', async () => {
+    await until('the quotas to be applied', async () => {
+      const status = await send({ type: 'getStatus' });
+      return status.limits?.prefixQuotas.length === limits.MAX_PREFIX_QUOTAS;
+    });
+    expect((await send({ type: 'getStateHash' })).hash).toMatch(/^[0-9a-f]{16}$/);
+  });
+
+  it('member changes with the longest name and address are rejected with a reason', async () => {
+    // Leading zeros make 127.0.0.1 as long as an address may be. Nobody listens on the port.
+    const peerAddress = `127.0.0.${`1:${await freePort()}`.padStart(limits.MAX_ADDRESS_BYTES - 8, '0')}`;
+    for (const type of ['add', 'promote', 'remove', 'replace', 'setAddress'] as const) {
+      const change = { type, node: LONGEST_NODE, peerAddress };
+      const outcome = await send({ type: 'changeMembers', change, force: true }).then(
+        ({ members }) => `${members.length} members`,
+        reasonOf,
+      );
+      expect(outcome, type).toMatch(/^(3 members|MEMBER_REFUSED|UNKNOWN_MEMBER)$/);
+    }
+  });
+
+  it('a leadership transfer to the longest name is rejected with a reason', async () => {
+    expect(await send({ type: 'transferLeadership', to: LONGEST_NODE }).catch(reasonOf)).toMatch(
+      /^(NOT_A_VOTER|UNKNOWN_MEMBER)$/,
+    );
+  });
+
   it.each([
     ['is very long', ' '.repeat(400_000)],
     ['is cut within a surrogate pair', '😀'.repeat(100)],
@@ -145,6 +194,21 @@ describe.each(['leader', 'follower'])('at the %s', (role) => {
     const outcomes = await Promise.all(reads);
     expect(outcomes).toContain('ok');
     expect(outcomes.filter((each) => each !== 'ok' && each !== 'rejected')).toEqual([]);
+  });
+});
+
+it('a new leader takes over the largest state, and all nodes have the same hash', async () => {
+  const old = await cluster.untilLeader();
+  const [target = expect.fail('no follower')] = cluster.others(old);
+  const transfer = { type: 'transferLeadership', to: target.name as NodeId } as const;
+  expect((await cluster.call(target, transfer, CALL_MS)).answer.leader).toBe(target.name);
+  await cluster.untilAllServe();
+  expect((await cluster.call(old, live, CALL_MS)).answer.results).toMatchObject(Array(COUNT).fill({ type: 'live' }));
+  await until('one hash at every node', async () => {
+    const replies = await Promise.all(
+      cluster.nodes.map((each) => cluster.call(each, { type: 'getStateHash' }, CALL_MS)),
+    );
+    return new Set(replies.map(({ answer }) => answer.hash)).size === 1;
   });
 });
 
