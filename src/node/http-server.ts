@@ -2,10 +2,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 import { parseAddress } from '../base/address.js';
+import type { ConnectionPool } from '../base/connection-pool.js';
 
-/** Probes and scrapers are few; whoever else connects must not take the file descriptors of clients and LevelDB. */
-const MAX_CONNECTIONS = 256;
+/** A client may send requests without reading the responses, and each of them would keep a page in memory. */
+const MAX_OPEN_REQUESTS = 16;
 /** A connection on which nothing moves for so long is closed. */
 const IDLE_MS = 10_000;
 
@@ -29,14 +31,26 @@ export interface HttpServer {
 }
 
 /** A server of `pages` for `address` (`host:port`). `report` is told of what goes wrong once it listens. */
-export function createHttpServer(address: string, pages: Pages, report: (error: unknown) => void): HttpServer {
+export function createHttpServer(
+  address: string,
+  pool: ConnectionPool,
+  pages: Pages,
+  report: (error: unknown) => void,
+): HttpServer {
   const server = createServer((request, response) => {
+    const { socket } = request;
+    pool.callOpened(socket);
+    response.once('close', () => {
+      pool.callClosed(socket);
+    });
+    if (pool.openCalls(socket) > MAX_OPEN_REQUESTS) pool.shed(socket);
+    if (socket.destroyed) return;
     pageFor(request, pages, report).then(({ status, body, contentType = 'text/plain; charset=utf-8' }) => {
       response.writeHead(status, { 'content-type': contentType, 'cache-control': 'no-store', allow: 'GET, HEAD' });
       response.end(body);
     }, report);
   });
-  server.maxConnections = MAX_CONNECTIONS;
+  server.on('connection', (socket: Socket) => pool.admit(socket));
   server.timeout = IDLE_MS;
   return {
     listen: async () => {

@@ -1,5 +1,6 @@
 /** What a node shows of itself on its HTTP port. It only looks: nothing here changes what the node does. */
 import { Registry } from 'prom-client';
+import type { ConnectionPool } from '../base/connection-pool.js';
 import type { Meter } from '../replica/meter.js';
 import type { Context } from '../replica/state.js';
 import type { Event } from '../replica/types.js';
@@ -35,7 +36,7 @@ export class Monitor {
   #announced = 0;
 
   /** `address` is `host:port`, or {@link NO_HTTP}. */
-  constructor(address: string, log: Log, view: () => NodeView) {
+  constructor(address: string, pool: ConnectionPool, log: Log, view: () => NodeView) {
     this.#view = view;
     if (address === NO_HTTP) return;
     const pages = new Map<string, () => Page | Promise<Page>>([
@@ -44,7 +45,7 @@ export class Monitor {
       ['/readyz', () => this.#readyz()],
       ['/metrics', () => this.#metrics()],
     ]);
-    this.#server = createHttpServer(address, pages, (error) => {
+    this.#server = createHttpServer(address, pool, pages, (error) => {
       log.error('a request to the HTTP port failed', { error: String(error) });
     });
   }

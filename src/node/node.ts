@@ -25,11 +25,13 @@ import { DirectoryRefused } from '../storage/refused.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/command.js';
 import type { NodeConfig } from './config.js';
+import { Connections } from './connections.js';
 import { createExecutor } from './executor.js';
 import type { Executor } from './executor.js';
 import { FormingDriver } from './forming.js';
 import type { Log } from './log.js';
 import { addCertificateGauges } from './metrics/certificates.js';
+import { addConnectionMetrics } from './metrics/connections.js';
 import { Monitor } from './monitor.js';
 import { systemPorts } from './ports.js';
 import type { NodePorts } from './ports.js';
@@ -101,8 +103,10 @@ export class Node {
     const { nodeId: node, cluster } = config;
     const tls = loadTls(config, log);
     this.#timers.push(tls.watch());
+    const connections = new Connections(log);
     this.#server = createClientServer(
       config.clientAddress,
+      connections.pools.client,
       {
         node,
         cluster,
@@ -122,14 +126,16 @@ export class Node {
       },
       tls.client,
     );
-    this.#monitor = new Monitor(config.httpAddress, log, () => ({
+    this.#monitor = new Monitor(config.httpAddress, connections.pools.http, log, () => ({
       waitingFor: this.#waitingFor,
       stopping: this.#stopping,
     }));
     addCertificateGauges(this.#monitor.registry, tls.certificates);
+    addConnectionMetrics(this.#monitor.registry, connections, this.#server.backlog);
     this.#transport = ports.createTransport({
       node,
       bind: config.peerAddress,
+      pool: connections.pools.peer,
       tls: tls.peer,
       listener: (event) => {
         this.#monitor.heard(event);

@@ -2,8 +2,13 @@
 import type { Socket } from 'node:net';
 import { Server } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
+import type { ConnectionPool } from '../base/connection-pool.js';
 import { PIPELINE_METHOD } from '../wire/public-pipeline.js';
 import { CLUSTER_SERVICE, LEASE_SERVICE } from '../wire/public.js';
+import { Backlog, BACKLOG_LIMITS } from './backlog.js';
+import type { BacklogBytes, BacklogLimits } from './backlog.js';
+import { MAX_REQUEST_BYTES } from './call-account.js';
+import { CallAccounts } from './call-accounts.js';
 import { createHandler } from './handler.js';
 import type { HandlerContext } from './handler.js';
 import { Listener } from './listener.js';
@@ -12,8 +17,6 @@ import type { Caller } from './principal.js';
 import { addReflection } from './reflection.js';
 import { createWatchHandler } from './watch-handler.js';
 
-/** Bytes of one request; the largest one allowed, a Renew of 1 000 leases, has about 300 KiB. */
-const MAX_REQUEST_BYTES = 1024 * 1024;
 const MAX_STREAMS_A_CONNECTION = 10_000;
 /** A client that vanished without a word is noticed after the sum of the two. Its own pings are never refused. */
 const KEEPALIVE_MS = 10_000;
@@ -25,6 +28,8 @@ const ALWAYS = 'fencepost.v1.ClusterService';
 
 /** Serves the clients of one node. */
 export interface ClientServer {
+  /** The bytes that the node currently holds for all client connections. */
+  readonly backlog: BacklogBytes;
   /** Binds; rejects with the address in the message when that cannot be. Resolves with the port. */
   listen(): Promise<number>;
   /** What `grpc.health.v1` says of the lease service. */
@@ -44,9 +49,11 @@ export interface ClientTls {
 /** A server for `address` (`host:port`); without `tls` in the clear. */
 export function createClientServer(
   address: string,
+  pool: ConnectionPool,
   context: HandlerContext,
   report: (error: unknown) => void,
   tls?: ClientTls,
+  limits: BacklogLimits = BACKLOG_LIMITS,
 ): ClientServer {
   const server = new Server({
     'grpc.max_receive_message_length': MAX_REQUEST_BYTES,
@@ -55,15 +62,17 @@ export function createClientServer(
     'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
     'grpc.enable_channelz': 0,
   });
-  const listener = new Listener(server, tls?.acceptor, report);
+  const backlog = new Backlog(limits);
+  const accounts = new CallAccounts(pool, backlog);
+  const listener = new Listener(server, pool, accounts, tls?.acceptor, report);
   // The certificate goes with its connection. A call that has outlived it is not served as that of nobody.
   const identified =
     <C extends Caller, A extends unknown[]>(handle: (call: C, ...rest: A) => void) =>
     (call: C, ...rest: A): void => {
       if (tls?.authenticates !== true || call.getAuthContext().sslPeerCertificate !== undefined) handle(call, ...rest);
     };
-  const handler = identified(createHandler(context, report));
-  const pipelines = new Pipelines(context, report);
+  const handler = identified(createHandler(context, accounts, report));
+  const pipelines = new Pipelines(context, accounts, report);
   const leaseService = { ...LEASE_SERVICE, Pipeline: PIPELINE_METHOD };
   server.addService(leaseService, {
     Pipeline: identified(pipelines.handler),
@@ -74,7 +83,7 @@ export function createClientServer(
     Verify: handler,
     Get: handler,
     List: handler,
-    Watch: identified(createWatchHandler(context, report)),
+    Watch: identified(createWatchHandler(context, accounts, report)),
   });
   server.addService(CLUSTER_SERVICE, {
     GetStatus: handler,
@@ -90,8 +99,9 @@ export function createClientServer(
   };
   setServing(false);
   health.addToServer(server);
-  addReflection(server);
+  addReflection(server, accounts);
   return {
+    backlog,
     setServing,
     listen: () => listener.listen(address),
     close: (graceMs) =>

@@ -13,6 +13,9 @@ import type { PublicResponse } from '../wire/public-answer.js';
 import { parseRequest } from '../wire/public-parse.js';
 import type { ParsedCall, TtlLimits } from '../wire/public-parse.js';
 import type { WireRequest } from '../wire/public-types.js';
+import { bulkOverload } from './bulk.js';
+import type { CallAccount } from './call-account.js';
+import type { CallAccounts } from './call-accounts.js';
 import type { CallTable } from './call-table.js';
 import { callerOf } from './principal.js';
 import { endOf } from './status.js';
@@ -37,6 +40,7 @@ type Respond = sendUnaryData<PublicResponse>;
 /** The handler of every method. It never throws: an unexpected error is answered INTERNAL, and told to `report`. */
 export function createHandler(
   context: HandlerContext,
+  accounts: CallAccounts,
   report: (error: unknown) => void,
 ): (call: ServerUnaryCall<WireRequest, PublicResponse>, respond: Respond) => void {
   return (call, respond) => {
@@ -49,13 +53,14 @@ export function createHandler(
       }
     };
     guarded(() => {
-      handle(context, call, respond, guarded);
+      handle(context, accounts.of(call), call, respond, guarded);
     });
   };
 }
 
 function handle(
   context: HandlerContext,
+  account: CallAccount | undefined,
   incoming: ServerUnaryCall<WireRequest, PublicResponse>,
   respond: Respond,
   guarded: (work: () => void) => void,
@@ -78,7 +83,9 @@ function handle(
       assert(result.answer.type === call.type, () => `a call of ${call.type} was answered by ${result.answer.type}`);
     }
     guarded(() => {
-      respondWith(context, header, result, respond);
+      const overload = result.type === 'answer' ? bulkOverload(result.answer, account) : undefined;
+      if (overload === undefined) respondWith(context, header, result, respond);
+      else fail(respond, overload);
     });
   });
   incoming.on('cancelled', () => {

@@ -5,6 +5,8 @@ import type { AddressInfo, Socket } from 'node:net';
 import { ServerCredentials } from '@grpc/grpc-js';
 import type { Server } from '@grpc/grpc-js';
 import { parseAddress } from '../base/address.js';
+import type { ConnectionPool } from '../base/connection-pool.js';
+import type { CallAccounts } from './call-accounts.js';
 
 type Take = (socket: Socket) => void;
 
@@ -13,23 +15,42 @@ export class Listener {
   readonly #server: Server;
   readonly #report: (error: unknown) => void;
   readonly #listener = createServer({ noDelay: true });
-  readonly #sockets = new Set<Socket>();
+  readonly #pool: ConnectionPool;
   #bound: Promise<unknown> | undefined;
 
   /** `report` is told of connections that could not be accepted, for want of file descriptors say. */
-  constructor(server: Server, acceptor: ((secured: Take) => Take) | undefined, report: (error: unknown) => void) {
+  constructor(
+    server: Server,
+    pool: ConnectionPool,
+    accounts: CallAccounts,
+    acceptor: ((secured: Take) => Take) | undefined,
+    report: (error: unknown) => void,
+  ) {
+    this.#pool = pool;
     this.#server = server;
     this.#report = report;
     const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
+    // TLS wraps a socket in a new one. The addresses lead back to the one that the pool knows.
+    const accepted = new Map<string, Socket>();
     const inject: Take = (socket) => {
+      const tcp = accepted.get(addressesOf(socket));
       // A handshake may end after the port was closed.
-      if (this.#listener.listening) injector.injectConnection(socket);
-      else socket.destroy();
+      if (!this.#listener.listening || tcp === undefined) {
+        socket.destroy();
+        return;
+      }
+      accounts.meter(server, tcp, () => {
+        injector.injectConnection(socket);
+      });
     };
     const accept = acceptor?.(inject) ?? inject;
     this.#listener.on('connection', (socket) => {
-      this.#sockets.add(socket);
-      socket.on('close', () => this.#sockets.delete(socket));
+      if (!pool.admit(socket)) return;
+      const key = addressesOf(socket);
+      accepted.set(key, socket);
+      socket.once('close', () => {
+        if (accepted.get(key) === socket) accepted.delete(key);
+      });
       accept(socket);
     });
   }
@@ -62,9 +83,13 @@ export class Listener {
     this.#server.tryShutdown(() => undefined);
     draining();
     const force = setTimeout(() => {
-      for (const socket of this.#sockets) socket.destroy();
+      this.#pool.destroyAll();
     }, graceMs);
     await closed;
     clearTimeout(force);
   }
+}
+
+function addressesOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return [remoteAddress, remotePort, localAddress].join(' ');
 }

@@ -7,6 +7,8 @@ import type { OperationOutcome } from '../wire/public-pipeline.js';
 export interface Outlet {
   /** False when no more should be written before {@link Answers.drained}. */
   write(bytes: Buffer): boolean;
+  /** Told how many more bytes of results wait to be written or read. */
+  queued(bytes: number): void;
 }
 
 /** See the head of the file. */
@@ -39,7 +41,9 @@ export class Answers {
     const seen = this.#header;
     this.#header =
       seen === undefined || seen.revision <= header.revision ? header : { ...header, revision: seen.revision };
+    const before = this.#batch.bytes;
     this.#batch.add(id, outcome);
+    this.#outlet.queued(this.#batch.bytes - before);
     this.#unsent++;
     if (this.#batch.full) this.#pack();
     if (this.#scheduled) return;
@@ -64,8 +68,10 @@ export class Answers {
 
   #pack(): void {
     if (this.#header === undefined || this.#batch.count === 0) return;
-    const { count } = this.#batch;
-    this.#messages.push({ bytes: this.#batch.finish(this.#header), count });
+    const { count, bytes: resultBytes } = this.#batch;
+    const bytes = this.#batch.finish(this.#header);
+    this.#outlet.queued(bytes.length - resultBytes);
+    this.#messages.push({ bytes, count });
     this.#header = undefined;
   }
 

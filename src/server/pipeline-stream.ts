@@ -11,9 +11,8 @@ import type { Failure } from '../base/errors.js';
 import type { RequestId } from '../base/ids.js';
 import { ANSWER_BEFORE_DEADLINE_MS, MAX_CALL_MS } from '../base/limits.js';
 import type { CallId } from '../replica/types.js';
-import { MAX_MESSAGE_OPERATIONS } from '../wire/public-pipeline-messages.js';
 import type { PipelineCall } from '../wire/public-pipeline-messages.js';
-import { readOperations } from '../wire/public-pipeline-read.js';
+import { operationCountFault, readOperations } from '../wire/public-pipeline-read.js';
 import type { PipelineOperation } from '../wire/public-pipeline-read.js';
 import type { OperationOutcome } from '../wire/public-pipeline.js';
 import { Answers } from './pipeline-answers.js';
@@ -24,6 +23,8 @@ import type { Sharer, Shares } from './pipeline-shares.js';
 
 /** A stream is not read on while it has this many operations open, acquires that may wait left out. */
 export const STREAM_WINDOW = 2_048;
+/** This many leases or metadata entries count as one more operation in the window, because they take as much heap. */
+const ELEMENTS_PER_OPERATION = 32;
 /** Operations that a stream may have under way at once. */
 export const MAX_STREAM_RUNNING = 1_024;
 /** Acquires that may wait, and that a stream may have open: reading never stops for them, so they are refused beyond. */
@@ -83,6 +84,8 @@ export class PipelineStream implements Sharer {
   #lookedAt = 0;
   #running = 0;
   #patient = 0;
+  /** The share of the window that open operations take. */
+  #weight = 0;
   #paused = false;
   /** Nothing more is coming, or wanted: the stream ends with its last result. */
   #ending = false;
@@ -201,14 +204,11 @@ export class PipelineStream implements Sharer {
 
   /** What reading on depends on. */
   get #pressure(): number {
-    return this.#open.size - this.#patient + this.#answers.unsent;
+    return this.#weight + this.#answers.unsent;
   }
 
   #faultOf(operations: readonly PipelineOperation[]): string | undefined {
-    const { length } = operations;
-    if (length < 1 || length > MAX_MESSAGE_OPERATIONS) {
-      return `operations has ${length} elements; it must have 1 to ${MAX_MESSAGE_OPERATIONS}`;
-    }
+    if (operations.length === 0) return operationCountFault(0);
     const ids = new Set<number>();
     const twice = new Set<number>();
     for (const { id } of operations) {
@@ -244,6 +244,7 @@ export class PipelineStream implements Sharer {
     };
     this.#open.set(operation.id, operation);
     if (patient) this.#patient++;
+    else this.#weight += weightOf(call);
     if (this.#order.enter(operation)) this.#ready.push(operation);
     else {
       operation.phase = 'blocked';
@@ -272,6 +273,7 @@ export class PipelineStream implements Sharer {
     operation.phase = 'done';
     this.#open.delete(operation.id);
     if (isPatient(operation.call)) this.#patient--;
+    else this.#weight -= weightOf(operation.call);
     this.#answers.add(operation.id, header, outcome);
     this.#ports.shares.want(this);
   }
@@ -308,6 +310,11 @@ export class PipelineStream implements Sharer {
 /** It may be held for long; what a stream reads must not depend on when it is answered. */
 function isPatient(call: PipelineCall): boolean {
   return call.type === 'acquire' && call.waitMs > 0;
+}
+
+function weightOf(call: PipelineCall): number {
+  const elements = call.type === 'renew' ? call.leases.length : call.type === 'acquire' ? call.metadata.length : 0;
+  return 1 + Math.floor(elements / ELEMENTS_PER_OPERATION);
 }
 
 function namesOf(call: PipelineCall): readonly string[] {

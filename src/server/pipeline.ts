@@ -12,10 +12,13 @@ import type { PipelineCall } from '../wire/public-pipeline-messages.js';
 import { UnreadablePipeline } from '../wire/public-pipeline-read.js';
 import type { PipelineOperation } from '../wire/public-pipeline-read.js';
 import type { OperationOutcome } from '../wire/public-pipeline.js';
+import { bulkOverload } from './bulk.js';
+import type { CallAccount } from './call-account.js';
+import type { CallAccounts } from './call-accounts.js';
 import { notFormed, unformedHeader } from './handler.js';
 import type { HandlerContext } from './handler.js';
 import { PipelineStream } from './pipeline-stream.js';
-import type { StreamPorts } from './pipeline-stream.js';
+import type { Inlet, StreamPorts } from './pipeline-stream.js';
 import { Shares } from './pipeline-shares.js';
 import { callerOf } from './principal.js';
 import { endOf } from './status.js';
@@ -28,6 +31,7 @@ type RawStream = ServerDuplexStream<Buffer, Buffer>;
 /** All streams of a node. */
 export class Pipelines {
   readonly #context: HandlerContext;
+  readonly #accounts: CallAccounts;
   readonly #report: (error: unknown) => void;
   readonly #shares = new Shares();
   readonly #streams = new Set<PipelineStream>();
@@ -37,7 +41,8 @@ export class Pipelines {
   #closing = false;
 
   /** `report` is told of unexpected errors. */
-  constructor(context: HandlerContext, report: (error: unknown) => void) {
+  constructor(context: HandlerContext, accounts: CallAccounts, report: (error: unknown) => void) {
+    this.#accounts = accounts;
     this.#context = context;
     this.#report = report;
     this.#header = unformedHeader(context);
@@ -45,7 +50,8 @@ export class Pipelines {
 
   /** The handler of the method; never throws. */
   readonly handler = (raw: RawStream): void => {
-    const stream = new PipelineStream(raw, this.#portsFor(callerOf(raw)));
+    const account = this.#accounts.of(raw)?.bidirectional();
+    const stream = new PipelineStream(inletOf(raw, account), this.#portsFor(callerOf(raw), account));
     const over = (): void => {
       stream.drop();
       this.#streams.delete(stream);
@@ -56,6 +62,7 @@ export class Pipelines {
     };
     this.#streams.add(stream);
     raw.on('data', (bytes: Buffer) => {
+      account?.requestTaken();
       // What had arrived before the end was told to the client is not begun any more.
       if (!this.#streams.has(stream)) return;
       try {
@@ -89,7 +96,7 @@ export class Pipelines {
     for (const stream of this.#streams) stream.finish();
   }
 
-  #portsFor(principal: Principal): StreamPorts {
+  #portsFor(principal: Principal, account: CallAccount | undefined): StreamPorts {
     const { calls, isWaiting } = this.#context;
     return {
       shares: this.#shares,
@@ -100,7 +107,9 @@ export class Pipelines {
         return calls.open(principal, timeoutMs, call, (header, result) => {
           // Runs inside the replica's turn. A wrong answer is a defect and ends the node.
           this.#header = header;
-          answered(header, outcomeOf(call.type, result));
+          const outcome = outcomeOf(call.type, result);
+          const overload = outcome.type === 'answer' ? bulkOverload(outcome.answer, account) : undefined;
+          answered(header, overload === undefined ? outcome : { type: 'failure', failure: overload });
         });
       },
       cancel: (id) => {
@@ -115,7 +124,8 @@ export class Pipelines {
     };
   }
 
-  #parse({ request }: PipelineOperation): PipelineCall | Failure {
+  #parse({ request, fault }: PipelineOperation): PipelineCall | Failure {
+    if (fault !== undefined) return failure('INVALID_REQUEST', fault);
     if (request === undefined) {
       const text = 'operation must be exactly one of acquire, renew, release and withdraw';
       return failure('INVALID_REQUEST', text);
@@ -139,6 +149,16 @@ export class Pipelines {
     clearInterval(this.#timer);
     this.#timer = undefined;
   }
+}
+
+function inletOf(raw: RawStream, account: CallAccount | undefined): Inlet {
+  return {
+    write: (bytes) => raw.write(bytes, () => account?.responseSent(bytes.length)),
+    queued: (bytes) => account?.responseQueued(bytes),
+    pause: () => raw.pause(),
+    resume: () => raw.resume(),
+    end: () => raw.end(),
+  };
 }
 
 function outcomeOf(type: string, result: CallResult): OperationOutcome {

@@ -9,6 +9,8 @@ import type { Server, ServerDuplexStream } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { PROTO_DIRECTORY } from '../wire/public-directory.js';
+import { elementsFault } from '../wire/public-elements.js';
+import type { CallAccounts } from './call-accounts.js';
 
 /** The descriptor set, made by `npm run fix:descriptor`; a test compares it with the sources. */
 export const DESCRIPTOR_SET = join(PROTO_DIRECTORY, 'fencepost-v1.binpb');
@@ -44,6 +46,7 @@ const { root } = protobuf.parse(`
   message Service { string name = 1; }
   message Fault { int32 error_code = 1; string error_message = 2; }
 `);
+root.resolveAll();
 const REQUEST = root.lookupType('Request');
 const RESPONSE = root.lookupType('Response');
 
@@ -63,7 +66,7 @@ interface Index {
 }
 
 /** Registers both versions of the reflection service. */
-export function addReflection(server: Server): void {
+export function addReflection(server: Server, accounts: Pick<CallAccounts, 'of'>): void {
   const index = readIndex(readFileSync(DESCRIPTOR_SET));
   for (const version of ['v1', 'v1alpha']) {
     server.addService(
@@ -80,11 +83,15 @@ export function addReflection(server: Server): void {
       },
       {
         ServerReflectionInfo: (stream: ServerDuplexStream<Buffer, Buffer>) => {
+          const account = accounts.of(stream)?.bidirectional();
           // A client that goes away shows up as an error here.
           stream.on('error', () => undefined);
           stream.on('data', (bytes: Buffer) => {
+            account?.requestTaken();
+            const response = answer(index, bytes);
+            account?.responseQueued(response.length);
             // An answer is a thousand times its question: a client that does not read is not read either.
-            if (!stream.write(answer(index, bytes))) stream.pause();
+            if (!stream.write(response, () => account?.responseSent(response.length))) stream.pause();
           });
           stream.on('drain', () => {
             stream.resume();
@@ -101,6 +108,7 @@ export function addReflection(server: Server): void {
 function answer(index: Index, bytes: Buffer): Buffer {
   let question: Question;
   try {
+    if (elementsFault(REQUEST, bytes) !== undefined) throw new RangeError('too many elements');
     question = REQUEST.decode(bytes) as unknown as Question;
   } catch {
     return Buffer.from(

@@ -7,6 +7,7 @@ import { failure } from '../base/errors.js';
 import type { Failure } from '../base/errors.js';
 import { parseWatch } from '../wire/public-watch.js';
 import type { UnreadWatch, WatchMessage } from '../wire/public-watch.js';
+import type { CallAccounts } from './call-accounts.js';
 import type { HandlerContext } from './handler.js';
 import { notFormed } from './handler.js';
 import { callerOf } from './principal.js';
@@ -17,6 +18,7 @@ type Stream = ServerWritableStream<UnreadWatch, WatchMessage>;
 /** The handler of `Watch`. It never throws: an unexpected error ends the stream as INTERNAL, and is told to `report`. */
 export function createWatchHandler(
   context: HandlerContext,
+  accounts: CallAccounts,
   report: (error: unknown) => void,
 ): (stream: Stream) => void {
   return (stream) => {
@@ -37,6 +39,11 @@ export function createWatchHandler(
     try {
       const id = context.watches.open(callerOf(stream), parsed.ok, {
         send: (message, sent) => {
+          const overload = message.news.type === 'events' ? accounts.of(stream)?.overload('not-done') : undefined;
+          if (overload !== undefined) {
+            end(overload);
+            return;
+          }
           stream.write(message, (error?: Error | null) => {
             if (error === undefined || error === null) sent();
           });

@@ -8,6 +8,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import type { PeerCertificate } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
+import type { ConnectionPool } from '../base/connection-pool.js';
 import type { BootId, NodeId } from '../base/ids.js';
 import type { FormRequest, FormResponse, Hello } from '../replica/types.js';
 import { decodeFormRequest, encodeFormResponse, encodeHello } from '../wire/hello.js';
@@ -32,6 +33,7 @@ const NOTHING = Buffer.alloc(0);
 export interface PeerServerOptions {
   /** `host:port` to listen on; port 0 takes a free one. */
   readonly bind: string;
+  readonly pool: ConnectionPool;
   readonly tls: PeerTls | undefined;
   /** Makes the handler of a stream that is being admitted; called before the answering hello leaves. */
   readonly admitted: (incoming: Incoming, hello: Hello) => StreamHandler;
@@ -45,7 +47,10 @@ export class PeerServer implements IncomingOwner {
   readonly #options: PeerServerOptions;
   readonly #server = new grpc.Server(SERVER_OPTIONS);
   readonly #listener = createServer({ noDelay: true });
-  readonly #sockets = new Set<Socket>();
+  /** Accepted sockets by remote address and port, as gRPC names them. */
+  readonly #sockets = new Map<string, Socket>();
+  /** The socket of each admitted stream. Only such a stream protects its connection from eviction. */
+  readonly #protected = new Map<Incoming, Socket>();
   readonly #streams = new Set<Incoming>();
   readonly #challenges = new Set<NodeJS.Timeout>();
   readonly #reported = new Map<NodeId, string>();
@@ -63,8 +68,12 @@ export class PeerServer implements IncomingOwner {
     };
     const accept = options.tls?.acceptor(inject) ?? inject;
     this.#listener.on('connection', (socket) => {
-      this.#sockets.add(socket);
-      socket.on('close', () => this.#sockets.delete(socket));
+      if (!options.pool.admit(socket)) return;
+      const remote = [socket.remoteAddress, socket.remotePort].join(':');
+      this.#sockets.set(remote, socket);
+      socket.once('close', () => {
+        if (this.#sockets.get(remote) === socket) this.#sockets.delete(remote);
+      });
       accept(socket);
     });
     this.#server.addService(
@@ -131,7 +140,7 @@ export class PeerServer implements IncomingOwner {
     for (const incoming of this.#streams) incoming.refuse(grpc.status.UNAVAILABLE, 'this node is stopping');
     this.#server.tryShutdown(() => undefined);
     const force = setTimeout(() => {
-      for (const socket of this.#sockets) socket.destroy();
+      this.#options.pool.destroyAll();
     }, CLOSE_GRACE_MS);
     // Called when the last connection has closed; at once, with an error, when it never listened.
     await new Promise((resolve) => this.#listener.close(resolve));
@@ -157,6 +166,9 @@ export class PeerServer implements IncomingOwner {
 
   over(incoming: Incoming): void {
     this.#streams.delete(incoming);
+    const socket = this.#protected.get(incoming);
+    this.#protected.delete(incoming);
+    if (socket !== undefined) this.#options.pool.callClosed(socket);
   }
 
   fault(incoming: Incoming, reason: string): void {
@@ -222,6 +234,11 @@ export class PeerServer implements IncomingOwner {
     const older = this.#of(hello.node, (boot) => boot === hello.boot).filter(({ kind }) => kind === incoming.kind);
     for (const each of older) each.refuse(grpc.status.ABORTED, 'replaced by a newer stream of this node', true);
     this.#reported.delete(hello.node);
+    const socket = this.#sockets.get(incoming.remote);
+    if (socket !== undefined) {
+      this.#protected.set(incoming, socket);
+      this.#options.pool.callOpened(socket);
+    }
     incoming.admit(helloFrame(encodeHello(self)), this.#options.admitted(incoming, hello));
   }
 

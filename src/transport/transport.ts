@@ -6,6 +6,7 @@
  * member's process ends. Without TLS the peer port trusts whoever reaches it, with the principals they state (S6).
  */
 import { assert } from '../base/assert.js';
+import type { ConnectionPool } from '../base/connection-pool.js';
 import { failure } from '../base/errors.js';
 import type { NodeId } from '../base/ids.js';
 import type { Member, MemberAddress, Message } from '../raft/types.js';
@@ -36,6 +37,8 @@ export interface TransportOptions {
   readonly node: NodeId;
   /** `host:port` of this node's peer listener. */
   readonly bind: string;
+  /** Caps the connections that the listener accepts. */
+  readonly pool: ConnectionPool;
   /** Mutual TLS, for the listener and every dial; without it plain TCP. */
   readonly tls?: PeerTls | undefined;
   /** Takes every event, in order. Never called from within `perform`. */
@@ -95,6 +98,7 @@ class GrpcTransport implements Transport {
     placeOf(options.bind);
     this.#server = new PeerServer({
       bind: options.bind,
+      pool: options.pool,
       tls: options.tls,
       admitted: (incoming, hello) => this.#admitted(incoming, hello),
       onForm: options.onForm,

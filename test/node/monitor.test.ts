@@ -4,6 +4,7 @@ import type { NodeId } from '../../src/base/ids.js';
 import { createHttpServer } from '../../src/node/http-server.js';
 import { createLog } from '../../src/node/log.js';
 import { Monitor } from '../../src/node/monitor.js';
+import { poolOf } from '../support/pools.js';
 import { freePorts } from '../support/ports.js';
 import { probe } from '../process/http.js';
 import { acquireOf } from '../replica/helpers.js';
@@ -16,7 +17,10 @@ const freeAddress = async () => `127.0.0.1:${(await freePorts(1)).join()}`;
 /** Gives a node of `cluster` an HTTP port; returns what gets a page of it. */
 async function monitored(cluster: MemoryCluster, name: string) {
   const httpAddress = await freeAddress();
-  const monitor = new Monitor(httpAddress, createLog('error', {}), () => ({ waitingFor: [], stopping: false }));
+  const monitor = new Monitor(httpAddress, poolOf('http'), createLog('error', {}), () => ({
+    waitingFor: [],
+    stopping: false,
+  }));
   monitor.runs(cluster.replica(name).context);
   const dispatchTo = cluster.dispatchTo.bind(cluster);
   cluster.dispatchTo = (node, event) => {
@@ -100,7 +104,7 @@ it('the HTTP port refuses other paths and methods, and outlives a page that fail
     ['/good', () => Promise.resolve({ status: 200, body: 'ok' })],
     ['/bad', () => Promise.reject(new Error('broken'))],
   ]);
-  const server = createHttpServer(httpAddress, pages, (error) => reported.push(error));
+  const server = createHttpServer(httpAddress, poolOf('http'), pages, (error) => reported.push(error));
   await server.listen();
   onTestFinished(() => server.close());
   expect(await probe({ httpAddress }, '/bad')).toMatch(/^500 /);

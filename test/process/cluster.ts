@@ -42,6 +42,8 @@ export interface ProcessSettings {
   readonly nodes?: number;
   /** The package to run: a copy made by {@link patchedPackage}; the repository itself by default. */
   readonly package?: string;
+  /** The open-file limit of each node; that of the tests by default. */
+  readonly openFiles?: number;
   /** More fields of each node's configuration file. */
   readonly config?: Readonly<Record<string, unknown>>;
   /** More variables for one node's environment, by its name. */
@@ -125,7 +127,10 @@ export class ProcessCluster implements AsyncDisposable {
   start(node: ProcessNode, ...flags: string[]): void {
     if (node.child !== undefined) throw new Error(`${node.name} runs already`);
     const main = commandOf(node.package);
-    const child = spawn(process.execPath, [main, 'start', '--config', this.#configFile(node), ...flags], {
+    const { openFiles } = this.#settings;
+    const words = [main, 'start', '--config', this.#configFile(node), ...flags];
+    if (openFiles !== undefined) words.unshift('-c', `ulimit -n ${openFiles} && exec "$0" "$@"`, process.execPath);
+    const child = spawn(openFiles === undefined ? process.execPath : 'sh', words, {
       stdio: ['ignore', 'ignore', 'pipe'],
       env: { ...ENVIRONMENT, ...this.#settings.environment?.[node.name] },
     });

@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { CallTable } from '../../src/server/call-table.js';
 import { createClientServer } from '../../src/server/client-server.js';
 import type { ClientServer } from '../../src/server/client-server.js';
+import { poolOf } from '../support/pools.js';
 import {
   ANSWERING,
   atEnd,
@@ -29,7 +30,7 @@ const NEVER_MS = 3_600_000;
 
 /** A server that does not listen yet. */
 function serverAt(address: string): ClientServer {
-  return createClientServer(address, contextOf(new CallTable()), () => undefined);
+  return createClientServer(address, poolOf('client'), contextOf(new CallTable()), () => undefined);
 }
 
 describe('close', () => {

@@ -4,10 +4,12 @@ import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import type { CallOptions, ClientReadableStream, ClientUnaryCall, MethodDefinition, ServiceError } from '@grpc/grpc-js';
 import { service as HEALTH } from 'grpc-health-check';
 import type { Answer, Call, EndedView, Header, LeaseView, MemberView } from '../../src/base/api.js';
+import type { ConnectionPool } from '../../src/base/connection-pool.js';
 import type { DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { SharedLimits } from '../../src/base/shared-limits.js';
 import type { Event } from '../../src/replica/types.js';
+import type { BacklogLimits } from '../../src/server/backlog.js';
 import { CallTable } from '../../src/server/call-table.js';
 import { WatchTable } from '../../src/server/watch-table.js';
 import { createClientServer } from '../../src/server/client-server.js';
@@ -19,6 +21,7 @@ import { requestOf } from '../../src/wire/public-request.js';
 import type { CallType } from '../../src/wire/public-types.js';
 import { METHOD_OF } from '../../src/wire/public.js';
 import { domainAnswer, notGranted } from '../support/answers.js';
+import { poolOf } from '../support/pools.js';
 
 export type CallEvent = Extract<Event, { readonly type: 'call' }>;
 
@@ -232,6 +235,7 @@ export async function serve(
   bind = '127.0.0.1:0',
   isWaiting?: HandlerContext['isWaiting'],
   tls?: ClientTls,
+  { pool = poolOf('client'), limits }: { readonly pool?: ConnectionPool; readonly limits?: BacklogLimits } = {},
 ): Promise<Served> {
   const calls = new CallTable();
   const watches = new WatchTable();
@@ -239,11 +243,13 @@ export async function serve(
   const reported: unknown[] = [];
   const server = createClientServer(
     bind,
+    pool,
     contextOf(calls, watches, isWaiting),
     (error) => {
       reported.push(error);
     },
     tls,
+    limits,
   );
   if (script !== undefined) {
     calls.attach((event) => {

@@ -9,7 +9,7 @@ import { readResults } from '../../src/wire/public-pipeline-read.js';
 import { parseRequest } from '../../src/wire/public-parse.js';
 import type { PipelineCall } from '../../src/wire/public-pipeline-messages.js';
 import { answerTo, HEADER } from './kit.js';
-import { acquireOf } from './pipeline-kit.js';
+import { acquireOf, renewOf } from './pipeline-kit.js';
 
 const LIMITS = { minTtlMs: 3_000, maxTtlMs: 86_400_000, defaultTtlMs: 15_000 };
 
@@ -33,6 +33,7 @@ class Bench {
         this.written.push(bytes);
         return this.room;
       },
+      queued: () => undefined,
       pause: () => (this.paused = true),
       resume: () => (this.paused = false),
       end: () => (this.ended = true),
@@ -155,4 +156,17 @@ describe('turns', () => {
     for (const bench of greedy) bench.stream.drop();
     expect(shares.running).toBe(0);
   });
+});
+
+it('a stream stops reading after far fewer operations when each of them is large', async () => {
+  const bench = new Bench();
+  for (let id = 1; id <= 64; id++) {
+    const batch = new RequestBatch();
+    batch.add(id, 600_000, renewOf(...Array.from({ length: 1_000 }, (_, at) => `d/${id}/${at}`)));
+    bench.stream.receive(batch.finish());
+  }
+  await turn();
+  expect(bench.paused).toBe(true);
+  await bench.answer(64);
+  expect(bench.paused).toBe(false);
 });

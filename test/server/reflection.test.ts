@@ -133,7 +133,7 @@ describe('what reflection gives', () => {
       addService: (_: object, { ServerReflectionInfo }: { ServerReflectionInfo: (stream: Duplex) => void }) =>
         handlers.push(ServerReflectionInfo),
     };
-    addReflection(server as unknown as Server);
+    addReflection(server as unknown as Server, { of: () => undefined });
     const written: Buffer[] = [];
     const blocked: (() => void)[] = [];
     const stream = new Duplex({

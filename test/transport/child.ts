@@ -3,6 +3,7 @@ import type { MemberAddress } from '../../src/raft/types.js';
 import { randomBytes } from 'node:crypto';
 import type { BootId } from '../../src/base/ids.js';
 import { createTransport } from '../../src/transport/transport.js';
+import { poolOf } from '../support/pools.js';
 import { addressOf, INCARNATION, member } from './harness.js';
 
 const peers = JSON.parse(process.argv[2] ?? '[]') as MemberAddress[];
@@ -10,6 +11,7 @@ const self = member('n2');
 const transport = createTransport({
   node: self.node,
   bind: addressOf(peers, 'n2'),
+  pool: poolOf('peer'),
   listener: () => undefined,
   onForm: () => Promise.reject(new Error('does not form')),
   openSnapshot: () => {

@@ -1,4 +1,5 @@
 /** Members on loopback, with what they reported. */
+import type { ConnectionPool } from '../../src/base/connection-pool.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import type { Heartbeat, Member, MemberAddress, Message } from '../../src/raft/types.js';
 import type { SnapshotReader } from '../../src/replica/ports.js';
@@ -6,6 +7,7 @@ import type { Event, FormRequest, FormResponse, Hello } from '../../src/replica/
 import type { PeerTls } from '../../src/transport/peer-tls.js';
 import type { Transport } from '../../src/transport/transport.js';
 import { createTransport } from '../../src/transport/transport.js';
+import { poolOf } from '../support/pools.js';
 import { freePort } from '../support/ports.js';
 
 export const INCARNATION = 'a'.repeat(32) as Incarnation;
@@ -45,6 +47,7 @@ export interface TestNodeOptions {
   readonly incarnation?: Incarnation;
   readonly directory?: number;
   readonly boot?: number;
+  readonly pool?: ConnectionPool;
   readonly tls?: PeerTls | undefined;
   readonly onForm?: (request: FormRequest) => Promise<FormResponse>;
   readonly openSnapshot?: () => SnapshotReader;
@@ -80,6 +83,7 @@ export class TestNode {
     this.transport = createTransport({
       node: this.self.node,
       bind,
+      pool: options.pool ?? poolOf('peer'),
       tls: options.tls,
       listener: (event) => {
         this.events.push(event);

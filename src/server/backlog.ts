@@ -1,0 +1,123 @@
+/**
+ * Bounds what client connections make a node hold: unread responses, pending requests and open calls. At a soft limit,
+ * large messages fail their own call. Small ones, such as renewals, still pass, so a hard limit closes the connection.
+ */
+import { getHeapStatistics } from 'node:v8';
+
+const MIB = 1024 * 1024;
+
+/** Bytes held, by direction. */
+export interface BacklogBytes {
+  readonly requests: number;
+  readonly responses: number;
+}
+/** A key of {@link BacklogBytes}. */
+export type Direction = keyof BacklogBytes;
+
+/** The limits of a {@link Backlog}, in bytes except for `nodeCalls`. */
+export interface BacklogLimits {
+  readonly connectionSoft: BacklogBytes;
+  readonly connectionHard: number;
+  readonly nodeSoft: number;
+  /** `nodeSoft` spares a connection that holds less than this, so that others cannot use up its share. */
+  readonly guaranteed: number;
+  readonly nodeHard: number;
+  readonly nodeCalls: number;
+}
+
+/** The limits of a real node. */
+export const BACKLOG_LIMITS: BacklogLimits = {
+  // One message of 32 KiB to each of a principal's 1 000 watches fits.
+  connectionSoft: { requests: 16 * MIB, responses: 32 * MIB },
+  connectionHard: 64 * MIB,
+  nodeSoft: 64 * MIB,
+  guaranteed: MIB,
+  nodeHard: 256 * MIB,
+  // An open call takes some KiB of heap. The minimum leaves room for the 10 000 calls of one full connection.
+  nodeCalls: Math.max(12_000, Math.floor(getHeapStatistics().heap_size_limit / (32 * 1024))),
+};
+
+/** What one connection holds. Only {@link Backlog} changes it. */
+export interface Holding {
+  requests: number;
+  responses: number;
+  calls: number;
+  /** Orders connections by when they last freed bytes or began to hold some. */
+  progress: number;
+  readonly close: () => void;
+}
+
+/** The accounts of all client connections of a node. */
+export class Backlog implements BacklogBytes {
+  requests = 0;
+  responses = 0;
+  readonly #limits: BacklogLimits;
+  readonly #holdings = new Set<Holding>();
+  #calls = 0;
+  #clock = 0;
+
+  constructor(limits: BacklogLimits) {
+    this.#limits = limits;
+  }
+
+  /** Opens the account of a connection. `close` is called when the connection has to go. */
+  open(close: () => void): Holding {
+    const holding = { requests: 0, responses: 0, calls: 0, progress: 0, close };
+    this.#holdings.add(holding);
+    return holding;
+  }
+
+  /** Writes off a closed connection. Later changes to its account are ignored. */
+  forget(holding: Holding): void {
+    if (!this.#holdings.delete(holding)) return;
+    this.requests -= holding.requests;
+    this.responses -= holding.responses;
+    this.#calls -= holding.calls;
+  }
+
+  /** Whether the connection may take on another large message. */
+  hasRoom(holding: Holding, direction: Direction): boolean {
+    const { connectionSoft, nodeSoft, guaranteed } = this.#limits;
+    if (!this.#holdings.has(holding) || holding[direction] >= connectionSoft[direction]) return false;
+    return holding[direction] < guaranteed || bytesOf(this) < nodeSoft;
+  }
+
+  /** Adds bytes, or frees them when `bytes` is negative. May close this connection or another. */
+  addBytes(holding: Holding, direction: Direction, bytes: number): void {
+    if (bytes === 0 || !this.#holdings.has(holding)) return;
+    if (bytes < 0 || bytesOf(holding) === 0) holding.progress = ++this.#clock;
+    holding[direction] += bytes;
+    this[direction] += bytes;
+    if (bytesOf(holding) > this.#limits.connectionHard) this.#close(holding);
+    while (bytesOf(this) > this.#limits.nodeHard) this.#close(this.#longestStalled() ?? holding);
+  }
+
+  /** Counts a call that opens (1) or closes (-1). May close the connection with the most calls. */
+  addCall(holding: Holding, change: 1 | -1): void {
+    if (!this.#holdings.has(holding)) return;
+    holding.calls += change;
+    this.#calls += change;
+    if (this.#calls <= this.#limits.nodeCalls) return;
+    this.#close([...this.#holdings].reduce((most, each) => (each.calls > most.calls ? each : most)));
+  }
+
+  /** Size alone could pick a client that has just been sent a page, and age alone one with a single paused watch. */
+  #longestStalled(): Holding | undefined {
+    const holders = [...this.#holdings].filter((each) => bytesOf(each) > 0);
+    const halfAverage = bytesOf(this) / holders.length / 2;
+    let found: Holding | undefined;
+    for (const each of holders) {
+      if (bytesOf(each) >= halfAverage && each.progress < (found?.progress ?? Infinity)) found = each;
+    }
+    return found;
+  }
+
+  #close(holding: Holding): void {
+    this.forget(holding);
+    holding.close();
+  }
+}
+
+function bytesOf({ requests, responses }: BacklogBytes): number {
+  return requests + responses;
+}

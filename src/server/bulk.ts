@@ -1,0 +1,24 @@
+import type { Answer } from '../base/api.js';
+import type { Failure } from '../base/errors.js';
+import type { CallAccount } from './call-account.js';
+
+/** An ended lease takes up to 1.3 KiB of a Renew response, and a live one a few bytes. */
+const FEW_ENDED_LEASES = 16;
+
+/**
+ * The error that replaces a response which may be large while its client is too far behind; otherwise undefined. The
+ * kind of response decides, because encoding a page only to discard it would take milliseconds. Grants, releases and
+ * renewals of live leases are never replaced.
+ */
+export function bulkOverload(answer: Answer, account: CallAccount | undefined): Failure | undefined {
+  if (!isBulk(answer)) return undefined;
+  return account?.overload(answer.type === 'list' || answer.type === 'get' ? 'not-done' : 'unknown');
+}
+
+function isBulk(answer: Answer): boolean {
+  if (answer.type === 'renew') return answer.results.filter(({ type }) => type === 'ended').length > FEW_ENDED_LEASES;
+  if (answer.type === 'acquire') {
+    return 'current' in answer.outcome && (answer.outcome.current?.metadata.length ?? 0) > 0;
+  }
+  return answer.type === 'list' || answer.type === 'get';
+}

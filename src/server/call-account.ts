@@ -1,0 +1,134 @@
+import type { ServerHttp2Stream } from 'node:http2';
+import { failure } from '../base/errors.js';
+import type { Failure, Outcome } from '../base/errors.js';
+import type { Backlog, Direction, Holding } from './backlog.js';
+import { MessageFrames } from './message-frames.js';
+import { endOf } from './status.js';
+
+/** Bytes of one request; the largest one allowed, a Renew of 1 000 leases, has about 300 KiB. */
+export const MAX_REQUEST_BYTES = 1024 * 1024;
+/** Every Acquire is smaller. Acquires may wait for long, and must not crowd out their client's renewals. */
+const LARGE_REQUEST_BYTES = 32 * 1024;
+/** The objects around a queued message, so that empty messages count too. */
+const MESSAGE_OVERHEAD_BYTES = 256;
+
+type WriteCallback = (error?: Error | null) => void;
+
+/** Charges the bytes that one call holds to its connection, and frees them when its HTTP/2 stream closes. */
+export class CallAccount {
+  readonly #stream: ServerHttp2Stream;
+  readonly #backlog: Backlog;
+  readonly #holding: Holding;
+  readonly #active: () => void;
+  readonly #held: Record<Direction, number> = { requests: 0, responses: 0 };
+  /** The sizes of the messages that a bidirectional handler has not taken yet; undefined for other calls. */
+  #queued: number[] | undefined;
+  #closed = false;
+
+  /** `active` is called whenever a whole message has been received or sent. */
+  constructor(stream: ServerHttp2Stream, backlog: Backlog, holding: Holding, active: () => void) {
+    this.#stream = stream;
+    this.#backlog = backlog;
+    this.#holding = holding;
+    this.#active = active;
+    const frames = new MessageFrames((length) => {
+      this.#requestBegan(length);
+    }, active);
+    // Unlike `on`, this does not start the flow: gRPC decides when to read.
+    stream.prependListener('data', (chunk: Buffer) => {
+      frames.write(chunk);
+    });
+    stream.once('end', () => {
+      const { requests } = this.#held;
+      if (this.#queued === undefined && requests <= LARGE_REQUEST_BYTES) this.#add('requests', -requests);
+    });
+    this.#meterWrites();
+  }
+
+  /**
+   * Declares the call bidirectional. Its handler queues messages in both directions, so the handler reports them
+   * through {@link requestTaken}, {@link responseQueued} and {@link responseSent}.
+   */
+  bidirectional(): this {
+    this.#queued = [];
+    return this;
+  }
+
+  /** The handler has taken the oldest request message. */
+  requestTaken(): void {
+    this.#add('requests', -(this.#queued?.shift() ?? 0));
+  }
+
+  /** The node holds this many more bytes for the client. */
+  responseQueued(bytes: number): void {
+    this.#add('responses', bytes);
+  }
+
+  /** A response of this size has left the process. */
+  responseSent(bytes: number): void {
+    this.#add('responses', -bytes);
+    this.#active();
+  }
+
+  /** The error that replaces a large response while the client is too far behind; undefined when there is room. */
+  overload(outcome: Outcome): Failure | undefined {
+    if (this.#backlog.hasRoom(this.#holding, 'responses')) return undefined;
+    const text = `${this.#holding.responses} bytes of responses on this connection are unread; read them, then repeat`;
+    return failure('OVERLOADED', text, { outcome });
+  }
+
+  /** The stream has closed. */
+  close(): void {
+    this.#add('requests', -this.#held.requests);
+    this.#add('responses', -this.#held.responses);
+    this.#closed = true;
+  }
+
+  /** The announced length is charged at once, so that a request that was admitted can always be completed. */
+  #requestBegan(length: number): void {
+    // gRPC rejects a longer message and discards what follows on a closed stream.
+    if (length > MAX_REQUEST_BYTES || this.#stream.closed) return;
+    const rejectable = this.#queued === undefined && length > LARGE_REQUEST_BYTES;
+    if (rejectable && !this.#backlog.hasRoom(this.#holding, 'requests')) {
+      const text = `${this.#holding.requests} bytes of requests on this connection are pending; send fewer at a time`;
+      this.#reject(failure('OVERLOADED', text));
+      return;
+    }
+    this.#queued?.push(length + MESSAGE_OVERHEAD_BYTES);
+    this.#add('requests', length + MESSAGE_OVERHEAD_BYTES);
+  }
+
+  /** gRPC has not called a handler yet, and treats the closed stream as cancelled. */
+  #reject(fault: Failure): void {
+    const stream = this.#stream;
+    if (stream.destroyed) return;
+    if (!stream.headersSent) {
+      const { code, details, metadata } = endOf(fault);
+      const status = { 'grpc-status': code, 'grpc-message': encodeURI(details), ...metadata.toHttp2Headers() };
+      stream.respond({ ':status': 200, 'content-type': 'application/grpc+proto', ...status }, { endStream: true });
+    }
+    stream.close();
+  }
+
+  /** Only the stream sees the encoded size of a response, and when flow control has let it go. */
+  #meterWrites(): void {
+    const write: (chunk: Buffer, done: WriteCallback) => boolean = this.#stream.write.bind(this.#stream);
+    const metered: typeof write = (chunk, done) => {
+      if (this.#queued !== undefined) return write(chunk, done);
+      const { length } = chunk;
+      const accepted = write(chunk, (error) => {
+        this.responseSent(length);
+        done(error);
+      });
+      this.responseQueued(length);
+      return accepted;
+    };
+    Object.assign(this.#stream, { write: metered });
+  }
+
+  #add(direction: Direction, bytes: number): void {
+    if (this.#closed) return;
+    this.#held[direction] += bytes;
+    this.#backlog.addBytes(this.#holding, direction, bytes);
+  }
+}

@@ -1,0 +1,82 @@
+import { describe, expect, it } from 'vitest';
+import { ConnectionPool } from '../../src/base/connection-pool.js';
+
+class FakeSocket {
+  destroyed = false;
+  close: () => void = () => undefined;
+  destroy(): void {
+    this.destroyed = true;
+  }
+  once(_: 'close', listener: () => void): void {
+    this.close = listener;
+  }
+}
+
+/** A full port of 16 connections, each with one open call. */
+function fullPort() {
+  const clock = { nowMs: 0 };
+  const dropped: string[] = [];
+  const limits = { connections: 16, idleMs: 1_000, silentMs: 30_000 };
+  const pool = new ConnectionPool(
+    limits,
+    () => clock.nowMs,
+    (reason) => dropped.push(reason),
+  );
+  const connect = (): FakeSocket => {
+    const socket = new FakeSocket();
+    pool.admit(socket);
+    return socket;
+  };
+  const sockets = Array.from({ length: limits.connections }, connect);
+  for (const socket of sockets) pool.callOpened(socket);
+  const at = (index: number): FakeSocket => sockets[index] ?? expect.fail('no such socket');
+  const destroyed = (): number[] => sockets.flatMap((socket, index) => (socket.destroyed ? [index] : []));
+  return { pool, clock, dropped, connect, at, destroyed };
+}
+
+describe('a full port', () => {
+  it('rejects a new connection while all others work, and accepts one after a close', () => {
+    const { pool, connect, at, dropped, destroyed } = fullPort();
+    pool.callClosed(at(0));
+    expect(connect().destroyed).toBe(true);
+    at(1).close();
+    expect(connect().destroyed).toBe(false);
+    expect([dropped, destroyed(), pool.size]).toEqual([['full'], [], 16]);
+  });
+
+  it('evicts the connection that has been idle longest', () => {
+    const { pool, clock, connect, at, dropped, destroyed } = fullPort();
+    for (const index of [5, 3, 7]) pool.callClosed(at(index));
+    pool.callOpened(at(5));
+    clock.nowMs = 1_000;
+    expect(connect().destroyed).toBe(false);
+    expect([dropped, destroyed(), pool.size]).toEqual([['evicted'], [3], 16]);
+  });
+
+  it('evicts a connection with an open call only when no message has moved for long', () => {
+    const { pool, clock, connect, at, destroyed } = fullPort();
+    clock.nowMs = 29_999;
+    expect(connect().destroyed).toBe(true);
+    pool.active(at(0));
+    clock.nowMs = 30_000;
+    expect(connect().destroyed).toBe(false);
+    expect(destroyed()).toEqual([1]);
+  });
+
+  it('lets a few new connections finish their handshake, and lets a flood of them evict only itself', () => {
+    const { pool, clock, connect, at, destroyed } = fullPort();
+    for (let index = 0; index < 16; index++) pool.callClosed(at(index));
+    clock.nowMs = 5_000;
+    expect([connect(), connect(), connect()].map((socket) => socket.destroyed)).toEqual([false, false, false]);
+    for (let count = 0; count < 100; count++) connect();
+    expect(destroyed()).toEqual([0, 1, 2]);
+  });
+
+  it('ignores late news of a connection that it has closed', () => {
+    const { pool, at, dropped } = fullPort();
+    pool.shed(at(0));
+    pool.callClosed(at(0));
+    pool.shed(at(0));
+    expect([dropped, pool.size]).toEqual([['backlog'], 15]);
+  });
+});

@@ -1,0 +1,11 @@
+import type { ConnectionPool } from '../../src/base/connection-pool.js';
+import { connectionLimits } from '../../src/node/connection-limits.js';
+import type { PortName } from '../../src/node/connection-limits.js';
+import { Connections } from '../../src/node/connections.js';
+
+/** The connection pool of a port, with the eviction rules of a real node. */
+export function poolOf(port: PortName, connections = 1_000, nowMs?: () => number): ConnectionPool {
+  const limits = connectionLimits(Infinity, Infinity);
+  limits[port] = { ...limits[port], connections };
+  return new Connections({ warn: () => undefined }, limits, nowMs).pools[port];
+}
