@@ -226,7 +226,7 @@ describe('unfinished requests', () => {
   it('without any bytes close the connection that has the most open calls', async () => {
     const served = await limited(SILENT);
     const modest = sessionAt(served);
-    void call(modest, 'get');
+    open(modest, pathOf('get')).end(framed(encodeCall(CALLS.get)));
     await until('the modest call', () => served.calls.size === 1);
     const greedy = sessionAt(served);
     for (let count = 0; count < LIMITS.nodeCalls; count++) open(greedy, pathOf('get'));
