@@ -18,6 +18,8 @@ import type { ProcessNode } from './cluster.js';
 const HEAP = { NODE_OPTIONS: '--max-old-space-size=256' };
 /** Large messages on a busy machine must not cause elections, which would mix up leader and follower. */
 const PATIENT = { electionMinMs: 5_000, electionMaxMs: 7_500, defaultTtlMs: 60_000 };
+/** The default quota of this heap would reject the largest waiters before the test has a full page of them. */
+const CONFIG = { ...PATIENT, memoryQuotaBytes: 128 * 1024 * 1024 };
 const CALL_MS = 60_000;
 const NOTE = 'n'.repeat(limits.MAX_NOTE_BYTES);
 const HOLDER = 'h'.repeat(limits.MAX_HOLDER_BYTES);
@@ -33,7 +35,7 @@ let live: Extract<Call, { type: 'renew' }>;
 let ended: typeof live;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.started({ config: PATIENT, environment: { n1: HEAP, n2: HEAP, n3: HEAP } });
+  cluster = await ProcessCluster.started({ config: CONFIG, environment: { n1: HEAP, n2: HEAP, n3: HEAP } });
   const leader = await cluster.untilLeader();
   const send = async <T extends Call>(call: T) => (await cluster.call(leader, call, CALL_MS)).answer;
   const grant = async (call: ReturnType<typeof largest>) => {
