@@ -31,5 +31,8 @@ export interface Channel {
   close(): void;
 }
 
+/** A function that works as {@link Channel.send} does. */
+export type Send = Channel['send'];
+
 /** Makes the channel for an endpoint, `host:port`. */
 export type OpenChannel = (endpoint: string) => Channel;

@@ -12,6 +12,7 @@ import { replyFor, sendUnary } from './grpc-channel.js';
 import { GrpcConnection } from './grpc-connection.js';
 import { PipelineStream } from './pipeline-stream.js';
 import type { OpenOperation } from './pipeline-stream.js';
+import { ReleaseOrder } from './release-order.js';
 import { PLAIN } from './tls.js';
 import type { Security } from './tls.js';
 
@@ -30,6 +31,7 @@ class PipelineChannel implements Channel {
    * have a stream of their own, so that a holder never queues behind the acquires of its own process.
    */
   readonly #streams = new Map<'holders' | 'contenders', PipelineStream>();
+  readonly #order = new ReleaseOrder((call, timeoutMs, done) => this.#sendNow(call, timeoutMs, done));
   #unaryUntil = -Infinity;
 
   constructor(endpoint: string, security: Security) {
@@ -37,6 +39,19 @@ class PipelineChannel implements Channel {
   }
 
   send(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
+    return this.#order.send(call, timeoutMs, done);
+  }
+
+  close(): void {
+    const why = 'the connection was closed';
+    // First, because the end of a release would start the calls that wait for it.
+    this.#order.failDeferred(why);
+    // grpc-js lets a stream go on when its client is closed.
+    for (const stream of this.#streams.values()) stream.abort({ type: 'silent', reached: true, why });
+    this.#connection.close();
+  }
+
+  #sendNow(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
     if (!isPipelined(call) || performance.now() < this.#unaryUntil) {
       return sendUnary(this.#connection, call, timeoutMs, done);
     }
@@ -47,14 +62,6 @@ class PipelineChannel implements Channel {
       this.#streams.set(kind, stream);
     }
     return stream.send(call, timeoutMs, done);
-  }
-
-  close(): void {
-    // grpc-js lets a stream go on when its client is closed.
-    for (const stream of this.#streams.values()) {
-      stream.abort({ type: 'silent', reached: true, why: 'the connection was closed' });
-    }
-    this.#connection.close();
   }
 
   #begin(): PipelineStream {

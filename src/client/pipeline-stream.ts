@@ -6,14 +6,11 @@ import type { Client, ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
 import type { PipelineCall } from '../wire/public-pipeline-messages.js';
 import { readResults } from '../wire/public-pipeline-read.js';
 import { PIPELINE_METHOD, RequestBatch } from '../wire/public-pipeline.js';
-import type { Reply } from './channel.js';
+import type { Reply, Send } from './channel.js';
 
 /** A stream without calls ends after this, in milliseconds. */
 const IDLE_MS = 100;
 const MAX_ID = 0xffff_ffff;
-
-/** A way to make a call, as `Channel.send` is one. */
-export type Send = (call: PipelineCall, timeoutMs: number, done: (reply: Reply) => void) => () => boolean;
 
 /** A call that is not answered. */
 export interface OpenOperation {

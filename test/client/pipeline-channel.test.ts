@@ -126,6 +126,73 @@ describe('messages', () => {
   });
 });
 
+describe('order for one name', () => {
+  const releaseOf = (domain: string): Call => ({
+    type: 'release',
+    lease: { domain: domain as Domain, token: 7 as never },
+  });
+  const RELEASED = { type: 'failure', failure: failure('OVERLOADED', 'any response ends the release') } as const;
+
+  /** A server that leaves releases open, and a channel on which one release of `domain` has arrived there. */
+  async function releasing(domain: string) {
+    const server = await serve((request) => (request.type === 'release' ? undefined : generously()(request)));
+    const channel = open(server.address);
+    const giveUp = channel.send(releaseOf(domain), 60_000, () => undefined);
+    await until('the release', () => server.calls.length === 1);
+    /** What has arrived, after a round trip that follows everything sent so far. */
+    const arrived = async (): Promise<string[]> => {
+      await send(channel, acquireOf('other'), 20_000);
+      return server.calls.flatMap(({ type, message }) => {
+        const { domain: name, holder } = message as { domain?: string; holder?: string };
+        return name === 'other' ? [] : [holder ?? type];
+      });
+    };
+    return { server, channel, giveUp, arrived };
+  }
+
+  test.each(['d', 'd#2'])('acquires and withdrawals wait for an earlier release of %s, in order', async (domain) => {
+    const { channel, giveUp, arrived } = await releasing(domain);
+    const calls = [
+      { ...acquireOf('d'), holder: 'first' },
+      { type: 'withdraw', domain: 'd', requestId: requestId(2) },
+      { ...acquireOf('d'), holder: 'second' },
+    ] as Call[];
+    const replies = calls.map((call) => send(channel, call, 20_000));
+    expect(await arrived()).toEqual(['release']);
+    giveUp();
+    await Promise.all(replies);
+    expect(await arrived()).toEqual(['release', 'first', 'withdraw', 'second']);
+  });
+
+  test('an acquire waits for every earlier release and for no later one', async () => {
+    const { server, channel, giveUp, arrived } = await releasing('d#0');
+    const second = send(channel, releaseOf('d#1'), 60_000);
+    const acquired = send(channel, acquireOf('d'), 20_000);
+    void send(channel, releaseOf('d#2'), 60_000);
+    await until('the releases', () => server.calls.length === 3);
+    server.answer(2, RELEASED);
+    await second;
+    expect(await arrived()).toEqual(['release', 'release', 'release']);
+    giveUp();
+    expect((await acquired).type).toBe('answer');
+  });
+
+  test('a waiting acquire that times out or is cancelled is never sent', async () => {
+    const { channel, giveUp, arrived } = await releasing('d');
+    expect(channel.send(acquireOf('d'), 20_000, () => undefined)()).toBe(false);
+    expect(await send(channel, acquireOf('d'), 20)).toMatchObject({ type: 'silent', reached: false });
+    giveUp();
+    expect(await arrived()).toEqual(['release']);
+  });
+
+  test('closing the channel ends a waiting acquire', async () => {
+    const { channel } = await releasing('d');
+    const reply = send(channel, acquireOf('d'), 60_000);
+    channel.close();
+    expect(await reply).toEqual({ type: 'silent', reached: false, why: 'the connection was closed' });
+  });
+});
+
 describe('a stream', () => {
   test('that breaks leaves what was sent unknown, and the next call begins another', async () => {
     const server = await serve(({ message }) =>

@@ -101,6 +101,18 @@ it('a renewal and a release overtake 1 000 acquires of their own client', async 
   await Promise.all(waiters);
 });
 
+it('an acquire does not overtake a release that was not awaited', async () => {
+  const client = clientOf();
+  let lease = await client.acquire('again', LONG);
+  for (let round = 0; round < 20; round++) {
+    // An acquire of another domain makes the stream of the acquires the first to be written.
+    const other = client.acquire(`again/${round}`, LONG);
+    void lease.release();
+    lease = await client.acquire('again', LONG);
+    await other;
+  }
+});
+
 describe.each(['pipelined', 'unary'] as const)('a %s client with one address', (transport) => {
   it('replaces a connection that has gone silent', async () => {
     const [hung, healthy] = [await proxy(), await proxy()];
