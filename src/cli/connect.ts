@@ -1,7 +1,7 @@
 import type { Call } from '../base/api.js';
 import { Timeline } from '../client/clock.js';
 import { openGrpcChannel } from '../client/grpc-channel.js';
-import { openGrpcWatch } from '../client/grpc-watch.js';
+import { grpcWatches } from '../client/grpc-watch.js';
 import { observe } from '../client/observe.js';
 import { observeSettings } from '../client/options.js';
 import { ReconnectingChannel } from '../client/reconnecting-channel.js';
@@ -31,7 +31,7 @@ export function connect(endpoints: readonly string[], timeoutMs: number, tls?: T
       observe(
         {
           endpoints,
-          open: (endpoint, call, listener) => openGrpcWatch(endpoint, call, listener, security),
+          open: grpcWatches(security),
           timeline,
           surroundings,
           giveUpMs: timeoutMs,

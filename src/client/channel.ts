@@ -1,6 +1,7 @@
 /** The way to one endpoint: one call at a time in each `send`, no retry, no choice. `grpc-channel.ts` is the real one. */
 import type { Answer, Call, Header } from '../base/api.js';
 import type { Failure } from '../base/errors.js';
+import type { Phase } from './connect-phase.js';
 
 /** How one attempt ended. */
 export type Reply =
@@ -28,7 +29,15 @@ export interface Channel {
    * function gives up at once; `done` is then not called. It returns `reached`, as a silent reply has it.
    */
   send(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean;
+  /** How far connecting has come; undefined while connected. Only error messages use it. */
+  connectingPhase?(): Phase | undefined;
   close(): void;
+}
+
+/** The `why` of a call that timed out; `phase` is given if it was still waiting for its connection. */
+export function timeoutReason(timeoutMs: number, phase?: Phase): string {
+  const within = `within ${Math.ceil(timeoutMs)} ms`;
+  return phase === undefined ? `no answer ${within}` : `no connection ${within} (waiting for the ${phase})`;
 }
 
 /** A function that works as {@link Channel.send} does. */

@@ -2,10 +2,12 @@
 import { Metadata, status } from '@grpc/grpc-js';
 import type { ServiceError, StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../base/api.js';
-import { handshakeFaultIn } from '../base/handshake.js';
+import { HANDSHAKE_FAILED, handshakeFaultIn } from '../base/handshake.js';
 import { failureFromTrailers } from '../wire/public-error.js';
 import { METHOD_OF, encodeCall } from '../wire/public.js';
+import { timeoutReason } from './channel.js';
 import type { Channel, Reply } from './channel.js';
+import type { Phase } from './connect-phase.js';
 import { GrpcConnection } from './grpc-connection.js';
 import { PLAIN } from './tls.js';
 
@@ -14,6 +16,7 @@ export function openGrpcChannel(endpoint: string, security = PLAIN): Channel {
   const connection = new GrpcConnection(endpoint, security);
   return {
     send: (call, timeoutMs, done) => sendUnary(connection, call, timeoutMs, done),
+    connectingPhase: () => connection.connectingPhase(),
     close() {
       connection.close();
     },
@@ -27,7 +30,8 @@ export function sendUnary(
   timeoutMs: number,
   done: (reply: Reply) => void,
 ): () => boolean {
-  const through = connection.client();
+  const link = connection.link();
+  const mayHaveSent = link.mayHaveSent();
   let open = true;
   const finish = (reply: Reply): void => {
     if (!open) return;
@@ -35,7 +39,7 @@ export function sendUnary(
     unwatch();
     done(reply);
   };
-  const unary = through.makeUnaryRequest(
+  const unary = link.client.makeUnaryRequest(
     METHOD_OF[call.type].path,
     asIs,
     asIs,
@@ -43,24 +47,23 @@ export function sendUnary(
     new Metadata(),
     { deadline: Date.now() + timeoutMs },
     (error: ServiceError | null, bytes?: Buffer) => {
-      finish(
-        error === null
-          ? answerIn(call.type, bytes)
-          : replyFor(error, connection.wasReady(through), Math.ceil(timeoutMs)),
-      );
+      if (error === null) finish(answerIn(call.type, bytes));
+      else if (error.code === status.DEADLINE_EXCEEDED && !mayHaveSent())
+        finish({ type: 'silent', reached: false, why: timeoutReason(timeoutMs, connection.connectingPhase()) });
+      else finish(replyFor(error, mayHaveSent(), timeoutMs));
     },
   );
-  const unwatch = connection.watch(through, (silent) => {
-    finish(silent);
+  const unwatch = connection.watch(link, (why) => {
+    finish({ type: 'silent', reached: mayHaveSent(), why });
     unary.cancel();
   });
   return () => {
-    const reached = connection.wasReady(through);
+    const reached = mayHaveSent();
     if (!open) return reached;
     open = false;
     unwatch();
     unary.cancel();
-    connection.dropUnlessReady(through);
+    connection.dropUnlessReady(link);
     return reached;
   };
 }
@@ -140,15 +143,21 @@ const SYSTEM_ERRORS: Readonly<Record<string, string>> = {
   EACCES: 'connecting is forbidden here',
 };
 
+function during(phase: Phase, what: string): string {
+  return `${what} (during the ${phase})`;
+}
+
 function inPlainWords({ code, details }: StatusObject, timeoutMs: number): string {
   const handshake = handshakeFaultIn(details);
-  if (handshake !== undefined) return handshake;
+  if (handshake !== undefined)
+    return handshake.startsWith(HANDSHAKE_FAILED) ? handshake : during('HTTP/2 handshake', handshake);
   const system = /\bE[A-Z_]{3,}\b/.exec(details)?.[0];
   const known = system === undefined ? undefined : SYSTEM_ERRORS[system];
+  if (details.startsWith(NO_ADDRESS)) return during('DNS lookup', known ?? 'this host name is not known');
+  if (details.startsWith(NO_CONNECTION))
+    return system === undefined ? 'no connection' : during('TCP connect', known ?? `no connection (${system})`);
   if (known !== undefined) return known;
-  if (details.startsWith(NO_ADDRESS)) return 'this host name is not known';
-  if (details.startsWith(NO_CONNECTION)) return system === undefined ? 'no connection' : `no connection (${system})`;
-  if (code === status.DEADLINE_EXCEEDED) return `no answer within ${timeoutMs} ms`;
+  if (code === status.DEADLINE_EXCEEDED) return timeoutReason(timeoutMs);
   if (code === status.UNAVAILABLE || code === status.CANCELLED || details.startsWith('Received RST_STREAM'))
     return 'the connection broke';
   return `the call broke (${status[code]}: ${details})`;

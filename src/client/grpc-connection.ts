@@ -1,11 +1,13 @@
 /**
- * One gRPC connection to one endpoint, for both kinds of channel. Adds to grpc-js what it lacks: a limit on connecting,
+ * One gRPC connection to one endpoint, for calls or for a watch. Adds to grpc-js what it lacks: a limit on connecting,
  * because a peer that accepts and stays silent keeps a grpc-js channel connecting for ever (grpc-node #2785, seen on
  * 1.14; `grpc-channel.test.ts` fails without the watchdog; remove it when that is fixed).
  */
-import { Client, connectivityState } from '@grpc/grpc-js';
 import type { ChannelOptions } from '@grpc/grpc-js';
-import type { Reply } from './channel.js';
+import { timeoutReason } from './channel.js';
+import { furthest } from './connect-phase.js';
+import type { Phase } from './connect-phase.js';
+import { GrpcLink } from './grpc-link.js';
 import type { Security } from './tls.js';
 
 /** How long a call waits for its connection, with the HTTP/2 handshake, before it tries elsewhere, in milliseconds. */
@@ -16,7 +18,7 @@ const SLOW_CONNECT_MS = 30_000;
 const MAX_SLOW_ATTEMPTS = 2;
 
 /** Of every connection of this package. */
-export const CHANNEL_OPTIONS: ChannelOptions = {
+const CHANNEL_OPTIONS: ChannelOptions = {
   // A call is repeated by the client's own rules, with the moment of each send known.
   'grpc.enable_retries': 0,
   'grpc.service_config_disable_resolution': 1,
@@ -33,54 +35,49 @@ export const CHANNEL_OPTIONS: ChannelOptions = {
   'grpc.dns_min_time_between_resolutions_ms': 5_000,
 };
 
-/** See the head of the file. */
+/** The connection to one endpoint: a series of links, of which calls use one at a time. */
 export class GrpcConnection {
   readonly #endpoint: string;
   readonly #security: Security;
-  #client: Client | undefined;
+  readonly #options: ChannelOptions;
+  #link: GrpcLink | undefined;
   /**
    * Attempts that no call waits for any more, with their timers. A slow attempt cannot be told from a hung one, so each
    * call makes a new attempt until one of these succeeds.
    */
-  readonly #slow = new Map<Client, NodeJS.Timeout>();
+  readonly #slow = new Map<GrpcLink, NodeJS.Timeout>();
   #closed = false;
-  /** Clients that were connected at least once: only through them can a call have left. */
-  readonly #wasReady = new WeakSet<Client>();
 
-  /** `endpoint` is `host:port`. Connects with the first call. */
-  constructor(endpoint: string, security: Security) {
+  /** `endpoint` is `host:port`. Connects with the first call. `options` override the defaults. */
+  constructor(endpoint: string, security: Security, options: ChannelOptions = {}) {
     this.#security = security;
     this.#endpoint = endpoint;
+    this.#options = { ...CHANNEL_OPTIONS, ...options };
   }
 
-  /** To make a call with: the one there is, or a new one. Throws when the connection was closed. */
-  client(): Client {
+  /** The link for the next call. Throws when the connection was closed. */
+  link(): GrpcLink {
     if (this.#closed) throw new Error(`the channel to ${this.#endpoint} is closed`);
-    this.#client ??= this.#takeFinishedAttempt();
-    if (this.#client !== undefined) return this.#client;
-    const made = new Client(this.#endpoint, this.#security(this.#endpoint), CHANNEL_OPTIONS);
-    // Called at each change, before anything else can happen: a short connection is not missed.
-    const watch = (): void => {
-      const state = made.getChannel().getConnectivityState(false);
-      if (state === connectivityState.READY) this.#wasReady.add(made);
-      else if (state !== connectivityState.SHUTDOWN) made.getChannel().watchConnectivityState(state, Infinity, watch);
-    };
-    watch();
-    this.#client = made;
-    return made;
+    this.#link ??=
+      this.#takeFinishedAttempt() ?? new GrpcLink(this.#endpoint, this.#security(this.#endpoint), this.#options);
+    return this.#link;
   }
 
-  /** False only when no call made with it can have left. */
-  wasReady(client: Client): boolean {
-    return this.#wasReady.has(client);
+  /** Undefined while connected. Slow attempts count too: the newest attempt may not have met the obstacle yet. */
+  connectingPhase(): Phase | undefined {
+    if (this.#link?.isReady() === true) return undefined;
+    const attempts = [this.#link ?? [], ...this.#slow.keys()].flat();
+    return attempts.length === 0 ? undefined : furthest(attempts.map(({ phase }) => phase));
   }
 
-  /** Calls `hung` once if `client` is not connected within a second, and drops it. The returned function ends the watch. */
-  watch(client: Client, hung: (reply: Extract<Reply, { readonly type: 'silent' }>) => void): () => void {
+  /** Drops `link` and calls `hung` if it is not connected after a second. The returned function ends the watch. */
+  watch(link: GrpcLink, hung: (why: string) => void): () => void {
     const watchdog = setTimeout(() => {
-      if (isReady(client)) return;
-      hung({ type: 'silent', reached: this.wasReady(client), why: `no connection within ${CONNECT_MS} ms` });
-      this.#drop(client);
+      if (link.isReady()) return;
+      const why = timeoutReason(CONNECT_MS, this.connectingPhase() ?? link.phase);
+      // First, because `hung` may send the next call.
+      this.#drop(link);
+      hung(why);
     }, CONNECT_MS);
     watchdog.unref();
     return () => {
@@ -92,50 +89,46 @@ export class GrpcConnection {
    * A call was given up: a connection that has not come about by then is not waited for by the next one. True when it was
    * dropped.
    */
-  dropUnlessReady(client: Client): boolean {
-    if (this.#closed || isReady(client)) return false;
-    this.#drop(client);
+  dropUnlessReady(link: GrpcLink): boolean {
+    if (this.#closed || link.isReady()) return false;
+    this.#drop(link);
     return true;
   }
 
   /** Ends the connection, and every call on it. */
   close(): void {
     this.#closed = true;
-    this.#client?.close();
-    this.#client = undefined;
-    for (const client of this.#slow.keys()) this.#endAttempt(client);
+    this.#link?.client.close();
+    this.#link = undefined;
+    for (const link of this.#slow.keys()) this.#endAttempt(link);
   }
 
   /** Stops using a connection that has not come about. The caller cancels its call, which therefore never leaves. */
-  #drop(client: Client): void {
-    if (this.#client !== client) return;
-    this.#client = undefined;
+  #drop(link: GrpcLink): void {
+    if (this.#link !== link) return;
+    this.#link = undefined;
     if (this.#slow.size >= MAX_SLOW_ATTEMPTS) {
-      client.close();
+      link.client.close();
       return;
     }
     const timer = setTimeout(() => {
-      this.#endAttempt(client);
+      this.#endAttempt(link);
     }, SLOW_CONNECT_MS);
-    this.#slow.set(client, timer.unref());
+    this.#slow.set(link, timer.unref());
   }
 
-  #takeFinishedAttempt(): Client | undefined {
-    const finished = [...this.#slow.keys()].find(isReady);
+  #takeFinishedAttempt(): GrpcLink | undefined {
+    const finished = [...this.#slow.keys()].find((link) => link.isReady());
     if (finished === undefined) return undefined;
     clearTimeout(this.#slow.get(finished));
     this.#slow.delete(finished);
-    for (const client of this.#slow.keys()) this.#endAttempt(client);
+    for (const link of this.#slow.keys()) this.#endAttempt(link);
     return finished;
   }
 
-  #endAttempt(client: Client): void {
-    clearTimeout(this.#slow.get(client));
-    this.#slow.delete(client);
-    client.close();
+  #endAttempt(link: GrpcLink): void {
+    clearTimeout(this.#slow.get(link));
+    this.#slow.delete(link);
+    link.client.close();
   }
-}
-
-function isReady(client: Client): boolean {
-  return client.getChannel().getConnectivityState(true) === connectivityState.READY;
 }

@@ -1,41 +1,73 @@
 /** The real {@link OpenWatch}: one gRPC connection, and one stream over it. */
-import { Client, connectivityState } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
+import type { ChannelOptions, ServiceError } from '@grpc/grpc-js';
 import type { WatchCall } from '../base/watch.js';
 import { WATCH_METHOD } from '../wire/public-watch.js';
+import { onAbort } from './abort.js';
 import { replyFor } from './grpc-channel.js';
-import { CHANNEL_OPTIONS, CONNECT_MS } from './grpc-connection.js';
+import { GrpcConnection } from './grpc-connection.js';
 import { PLAIN } from './tls.js';
-import type { OpenedWatch, WatchEnd, WatchListener } from './watch-channel.js';
+import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from './watch-channel.js';
 
-/** Connects and watches. */
-export function openGrpcWatch(
-  endpoint: string,
+/**
+ * A quiet watch gets a message only every ten seconds, and it makes no calls that could time out. HTTP/2 pings find a dead
+ * connection sooner. A false alarm costs only a reconnect, because an observer resumes at its revision.
+ */
+const PINGS: ChannelOptions = { 'grpc.keepalive_time_ms': 3_000, 'grpc.keepalive_timeout_ms': 3_000 };
+
+/** A connection that no watch uses, and whose slow attempts go on. */
+interface Spare {
+  readonly connection: GrpcConnection;
+  readonly unsubscribe: () => void;
+}
+
+/**
+ * Makes the {@link OpenWatch} of one client. A watch that is not connected after a second ends, so that its observer tries
+ * another endpoint. Its attempt goes on, and the next watch at that endpoint takes it over.
+ */
+export function grpcWatches(security = PLAIN): OpenWatch {
+  const spares = new Map<string, Spare[]>();
+  return (endpoint, call, listener, closed) => {
+    const here = spares.get(endpoint) ?? [];
+    spares.set(endpoint, here);
+    const spare = here.shift();
+    spare?.unsubscribe();
+    const connection = spare?.connection ?? new GrpcConnection(endpoint, security, PINGS);
+    const close = (): void => {
+      connection.close();
+    };
+    return watchOver(connection, call, listener, (stillConnecting) => {
+      if (stillConnecting) here.push({ connection, unsubscribe: onAbort(closed, close) });
+      else close();
+    });
+  };
+}
+
+/** `giveBack` is called once, when the watch no longer needs the connection. */
+function watchOver(
+  connection: GrpcConnection,
   call: WatchCall,
   listener: WatchListener,
-  security = PLAIN,
+  giveBack: (stillConnecting: boolean) => void,
 ): OpenedWatch {
-  const client = new Client(endpoint, security(endpoint), CHANNEL_OPTIONS);
+  const link = connection.link();
   const { path, requestSerialize, responseDeserialize } = WATCH_METHOD;
-  const stream = client.makeServerStreamRequest(path, requestSerialize, asIs, call);
+  const stream = link.client.makeServerStreamRequest(path, requestSerialize, asIs, call);
   let open = true;
-  const close = (): void => {
-    open = false;
-    clearTimeout(watchdog);
-    stream.cancel();
-    client.close();
-  };
-  const end = (why: WatchEnd): void => {
+  const close = (stillConnecting: boolean): void => {
     if (!open) return;
-    close();
+    open = false;
+    unwatch();
+    stream.cancel();
+    giveBack(stillConnecting);
+  };
+  const end = (why: WatchEnd, stillConnecting = false): void => {
+    if (!open) return;
+    close(stillConnecting);
     listener.end(why);
   };
-  // A peer that accepts and stays silent would keep it connecting for ever (see `grpc-connection.ts`).
-  const watchdog = setTimeout(() => {
-    if (client.getChannel().getConnectivityState(false) === connectivityState.READY) return;
-    end({ type: 'silent', reached: false, why: `no connection within ${CONNECT_MS} ms` });
-  }, CONNECT_MS);
-  watchdog.unref();
+  const unwatch = connection.watch(link, (why) => {
+    end({ type: 'silent', reached: false, why }, true);
+  });
   stream.on('data', (bytes: Buffer) => {
     if (!open) return;
     const message = read(bytes);
@@ -55,7 +87,9 @@ export function openGrpcWatch(
     resume: () => {
       stream.resume();
     },
-    close,
+    close: () => {
+      close(false);
+    },
   };
 
   function read(bytes: Buffer): ReturnType<typeof responseDeserialize> | { readonly why: string } {

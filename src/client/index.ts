@@ -6,7 +6,7 @@
 import { createClient } from './client.js';
 import type { Client } from './client.js';
 import { openGrpcChannel } from './grpc-channel.js';
-import { openGrpcWatch } from './grpc-watch.js';
+import { grpcWatches } from './grpc-watch.js';
 import type { ConnectOptions } from './options.js';
 import { openPipelineChannel } from './pipeline-channel.js';
 import { ReconnectingChannel } from './reconnecting-channel.js';
@@ -26,7 +26,7 @@ export function connect(options: ConnectOptions): Client {
     options,
     systemSurroundings(),
     (endpoint) => new ReconnectingChannel(() => open(endpoint, security)),
-    (endpoint, call, listener) => openGrpcWatch(endpoint, call, listener, security),
+    grpcWatches(security),
   );
 }
 

@@ -8,6 +8,7 @@ import type { Call } from '../base/api.js';
 import { PIPELINE_CALLS } from '../wire/public-pipeline-messages.js';
 import type { PipelineCall } from '../wire/public-pipeline-messages.js';
 import type { Channel, Reply } from './channel.js';
+import type { Phase } from './connect-phase.js';
 import { replyFor, sendUnary } from './grpc-channel.js';
 import { GrpcConnection } from './grpc-connection.js';
 import { PipelineStream } from './pipeline-stream.js';
@@ -42,6 +43,10 @@ class PipelineChannel implements Channel {
     return this.#order.send(call, timeoutMs, done);
   }
 
+  connectingPhase(): Phase | undefined {
+    return this.#connection.connectingPhase();
+  }
+
   close(): void {
     const why = 'the connection was closed';
     // First, because the end of a release would start the calls that wait for it.
@@ -65,21 +70,27 @@ class PipelineChannel implements Channel {
   }
 
   #begin(): PipelineStream {
-    const client = this.#connection.client();
-    const stream = new PipelineStream(client, {
+    const link = this.#connection.link();
+    const mayHaveSent = link.mayHaveSent();
+    const stream = new PipelineStream(link.client, {
       ended: (end, open) => {
         unwatch();
+        unsubscribe();
         if (end.code === status.UNIMPLEMENTED && end.metadata.get('fencepost-reason').length === 0) this.#goUnary(open);
-        else this.#fail(end, open, this.#connection.wasReady(client));
+        else this.#fail(end, open, mayHaveSent());
       },
-      mayHaveLeft: () => this.#connection.wasReady(client),
+      hasConnected: mayHaveSent,
+      connectingPhase: () => this.connectingPhase(),
       deserted: () => {
-        if (this.#connection.dropUnlessReady(client))
+        if (this.#connection.dropUnlessReady(link))
           stream.abort({ type: 'silent', reached: false, why: 'no connection' });
       },
     });
-    const unwatch = this.#connection.watch(client, (silent) => {
-      stream.abort(silent);
+    const unsubscribe = link.onReady(() => {
+      stream.connected();
+    });
+    const unwatch = this.#connection.watch(link, (why) => {
+      stream.abort({ type: 'silent', reached: mayHaveSent(), why });
     });
     return stream;
   }

@@ -6,7 +6,9 @@ import type { Client, ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
 import type { PipelineCall } from '../wire/public-pipeline-messages.js';
 import { readResults } from '../wire/public-pipeline-read.js';
 import { PIPELINE_METHOD, RequestBatch } from '../wire/public-pipeline.js';
+import { timeoutReason } from './channel.js';
 import type { Reply, Send } from './channel.js';
+import type { Phase } from './connect-phase.js';
 
 /** A stream without calls ends after this, in milliseconds. */
 const IDLE_MS = 100;
@@ -25,9 +27,10 @@ export interface OpenOperation {
 export interface PipelineOwner {
   /** Called once. The stream ended, with these calls open. */
   ended(status: StatusObject, open: readonly OpenOperation[]): void;
-  /** False when nothing can have left through the connection. */
-  mayHaveLeft(): boolean;
-  /** A call was given up after it was sent, and no other is open. */
+  /** Whether the connection has been ready since the stream began. The owner calls `connected` when that changes. */
+  hasConnected(): boolean;
+  connectingPhase(): Phase | undefined;
+  /** A call was given up after it was sent or had waited for the connection, and no other is open. */
   deserted(): void;
 }
 
@@ -43,6 +46,7 @@ export class PipelineStream {
   #usable = true;
   #scheduled = false;
   #clogged = false;
+  #awaitsConnection = false;
   #usedAt = 0;
   #idle: NodeJS.Timeout | undefined;
   #deadline: NodeJS.Timeout | undefined;
@@ -85,6 +89,11 @@ export class PipelineStream {
     return () => this.#giveUp(operation);
   }
 
+  /** Sends the calls that have waited for the connection. */
+  connected(): void {
+    this.#schedule();
+  }
+
   /** Ends it at once; each open call gets this reply, one that was not sent never left. */
   abort(reply: Extract<Reply, { readonly type: 'silent' | 'foreign' }>): void {
     for (const operation of this.#over()) {
@@ -110,6 +119,9 @@ export class PipelineStream {
   }
 
   #flush(): void {
+    // grpc-js would buffer the calls and send them once it is connected, even those that have timed out by then.
+    this.#awaitsConnection = !this.#owner.hasConnected();
+    if (this.#awaitsConnection) return;
     const waiting = this.#waiting;
     let at = 0;
     for (; at < waiting.length && !this.#clogged && this.#usable; at++) {
@@ -151,13 +163,10 @@ export class PipelineStream {
 
   #giveUp(operation: Operation): boolean {
     if (operation.givenUp !== undefined) return operation.givenUp();
-    const wasOpen = this.#open.delete(operation.id);
-    // A stream that stays open for other calls still sends this one once it is connected.
-    const reached = operation.sent && (this.#open.size > 0 || this.#owner.mayHaveLeft());
-    if (!wasOpen) return reached;
+    if (!this.#open.delete(operation.id)) return operation.sent;
     this.#restSoon();
-    if (operation.sent && this.#open.size === 0) this.#owner.deserted();
-    return reached;
+    if ((operation.sent || this.#awaitsConnection) && this.#open.size === 0) this.#owner.deserted();
+    return operation.sent;
   }
 
   /** Nothing is open: ends the stream if that lasts. */
@@ -204,9 +213,8 @@ export class PipelineStream {
         next = Math.min(next, operation.deadline);
         continue;
       }
-      const reached = this.#giveUp(operation);
-      const why = `no answer within ${Math.ceil(operation.timeoutMs)} ms`;
-      operation.done({ type: 'silent', reached, why });
+      const why = timeoutReason(operation.timeoutMs, operation.sent ? undefined : this.#owner.connectingPhase());
+      operation.done({ type: 'silent', reached: this.#giveUp(operation), why });
     }
     if (next < this.#deadlineAt) this.#setDeadline(next);
   }

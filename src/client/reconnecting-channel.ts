@@ -4,6 +4,7 @@
  */
 import type { Call } from '../base/api.js';
 import type { Channel, Reply } from './channel.js';
+import type { Phase } from './connect-phase.js';
 
 /** The silence that ends a connection, in milliseconds: just under the time limit of a call's first attempt. */
 const SILENCE_MS = 900;
@@ -48,6 +49,10 @@ export class ReconnectingChannel implements Channel {
       unanswered(reached);
       return reached;
     };
+  }
+
+  connectingPhase(): Phase | undefined {
+    return this.#channel.connectingPhase?.();
   }
 
   close(): void {

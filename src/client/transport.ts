@@ -6,6 +6,7 @@ import type { Answer, Call, Header } from '../base/api.js';
 import { ERRORS } from '../base/errors.js';
 import { ZERO_REVISION } from '../base/revision.js';
 import type { Revision } from '../base/revision.js';
+import { timeoutReason } from './channel.js';
 import type { OpenChannel, Reply } from './channel.js';
 import type { Moment, Timeline } from './clock.js';
 import { Endpoints } from './endpoints.js';
@@ -226,8 +227,9 @@ export class Transport {
       done(reply, sentAt);
     };
     const cancelTimer = this.#ports.timers.set(timeoutMs, () => {
+      const phase = endpoint.channel.connectingPhase?.();
       const reached = giveUp();
-      finish({ type: 'silent', reached, why: `no answer within ${Math.ceil(timeoutMs)} ms` });
+      finish({ type: 'silent', reached, why: timeoutReason(timeoutMs, reached ? undefined : phase) });
     });
     const giveUp = endpoint.channel.send(call, timeoutMs, finish);
     return () => {

@@ -24,5 +24,5 @@ export interface OpenedWatch {
   close(): void;
 }
 
-/** Watches at an endpoint, `host:port`. */
-export type OpenWatch = (endpoint: string, call: WatchCall, listener: WatchListener) => OpenedWatch;
+/** Watches at an endpoint, `host:port`. `closed` aborts with the client, and ends connection attempts that outlive a watch. */
+export type OpenWatch = (endpoint: string, call: WatchCall, listener: WatchListener, closed?: AbortSignal) => OpenedWatch;

@@ -9,7 +9,7 @@ import { onAbort } from './abort.js';
 import { errorOf, UnexpectedAnswerError, UnreachableError } from './errors.js';
 import type { FencepostError } from './errors.js';
 import type { Surroundings } from './surroundings.js';
-import type { OpenedWatch, OpenWatch, WatchEnd } from './watch-channel.js';
+import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from './watch-channel.js';
 
 /** Why a watch gives no further message. */
 export type Ending =
@@ -44,7 +44,7 @@ export class WatchReader {
     this.#ports = ports;
     this.#endpoint = endpoint;
     this.#signals = signal === undefined ? [ports.closed] : [ports.closed, signal];
-    this.#watch = ports.open(endpoint, call, {
+    const listener: WatchListener = {
       message: (message) => {
         if (this.#waiting === undefined) {
           this.#queue.push(message);
@@ -54,7 +54,8 @@ export class WatchReader {
       end: (end) => {
         this.#end({ type: 'failed', error: errorFor(end, endpoint) });
       },
-    });
+    };
+    this.#watch = ports.open(endpoint, call, listener, ports.closed);
     this.#subscriptions = this.#signals.map((each) => onAbort(each, this.#abort));
     if (this.#signals.some(({ aborted }) => aborted)) this.#abort();
   }

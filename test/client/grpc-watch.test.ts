@@ -1,13 +1,15 @@
 /** The real way to watch, against real sockets: a server that sends what the test says, and peers that behave badly. */
+import dns from 'node:dns';
 import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Metadata, Server, ServerCredentials } from '@grpc/grpc-js';
 import type { ServerWritableStream } from '@grpc/grpc-js';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { Header } from '../../src/base/api.js';
 import { failure } from '../../src/base/errors.js';
 import type { Revision } from '../../src/base/revision.js';
-import { openGrpcWatch } from '../../src/client/grpc-watch.js';
+import { grpcWatches } from '../../src/client/grpc-watch.js';
 import { connect } from '../../src/client/index.js';
 import type { OpenedWatch, WatchEnd } from '../../src/client/watch-channel.js';
 import { failureToStatus } from '../../src/wire/public-error.js';
@@ -49,7 +51,7 @@ function watch(endpoint: string, startRevision = 7): Heard {
   const heard: Heard = {
     messages,
     end: undefined,
-    watch: openGrpcWatch(
+    watch: grpcWatches()(
       endpoint,
       { prefix: 'orders/', startRevision: startRevision as Revision },
       {
@@ -117,7 +119,7 @@ describe('a watch over gRPC', () => {
     await new Promise((resolve) => gone.close(resolve));
     const refused = watch(`127.0.0.1:${nobody}`);
     await until('the refusal', () => refused.end !== undefined);
-    expect(refused.end).toMatchObject({ type: 'silent', why: 'connection refused' });
+    expect(refused.end).toMatchObject({ type: 'silent', why: 'connection refused (during the TCP connect)' });
 
     const sockets: Socket[] = [];
     const mute = createServer((socket) => {
@@ -159,6 +161,19 @@ describe('a watch over gRPC', () => {
     expect(broken.end).toMatchObject({ type: 'silent', reached: true });
   });
 
+  it('ends when its connection dies without a word', async () => {
+    const port = await serve((stream) => {
+      stream.write({ header: at(7), news: { type: 'progress' } });
+    });
+    const proxy = await TcpProxy.start(port);
+    cleanUp.push(() => proxy.close());
+    const heard = watch(proxy.address);
+    await until('the first message', () => heard.messages.length === 1);
+    proxy.cut();
+    await until('the end', () => heard.end !== undefined);
+    expect(heard.end).toMatchObject({ type: 'silent' });
+  });
+
   it('that is paused leaves what it does not read at the server; closed it hears nothing more', async () => {
     let taken = 0;
     let over = false;
@@ -196,6 +211,21 @@ describe('a watch over gRPC', () => {
 });
 
 describe('observe over gRPC', () => {
+  it('connects although each DNS lookup takes longer than a watch waits for it', async () => {
+    const port = await serve((stream) => {
+      stream.write({ header: at(7), news: { type: 'progress' } });
+    });
+    const slowly = (): Promise<unknown> => sleep(1_500, [{ address: '127.0.0.1', family: 4 }]);
+    const lookup = vi.spyOn(dns.promises, 'lookup').mockImplementation(slowly as never);
+    const client = connect({ endpoints: [`slow.test:${port}`], callTimeoutMs: 15_000 });
+    cleanUp.push(() => {
+      lookup.mockRestore();
+      return client.close();
+    });
+    const firsts = await Promise.all([client.observe().next(), client.observe().next()]);
+    expect(firsts).toMatchObject([{ value: { revision: 7n } }, { value: { revision: 7n } }]);
+  });
+
   it('goes past a refusing and a silent endpoint', async () => {
     const port = await serve((stream) => {
       stream.write({ header: at(7), news: { type: 'progress' } });

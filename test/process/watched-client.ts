@@ -9,7 +9,7 @@ import type { Client } from '../../src/client/client.js';
 import type { Reading } from '../../src/client/clock.js';
 import { safeMs } from '../../src/client/deadline.js';
 import { openGrpcChannel } from '../../src/client/grpc-channel.js';
-import { openGrpcWatch } from '../../src/client/grpc-watch.js';
+import { grpcWatches } from '../../src/client/grpc-watch.js';
 import type { Lease } from '../../src/client/index.js';
 import { systemSurroundings } from '../../src/client/surroundings.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
@@ -119,7 +119,7 @@ export class WatchedClient implements AsyncDisposable {
           },
         };
       },
-      openGrpcWatch,
+      grpcWatches(),
     );
   }
 

@@ -1,0 +1,58 @@
+import { Client, connectivityState } from '@grpc/grpc-js';
+import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
+import { PhaseTracker } from './connect-phase.js';
+import type { Phase } from './connect-phase.js';
+
+/** One grpc-js client and the state of its connection. grpc-js connects it for the first call, and again after a break. */
+export class GrpcLink {
+  readonly client: Client;
+  readonly #tracker: PhaseTracker;
+  readonly #listeners = new Set<() => void>();
+  #state = connectivityState.IDLE;
+  /** How often the connection has become ready. */
+  #connects = 0;
+
+  constructor(endpoint: string, credentials: ChannelCredentials, options: ChannelOptions) {
+    this.#tracker = new PhaseTracker(credentials);
+    this.client = new Client(endpoint, this.#tracker, options);
+    this.#followState();
+  }
+
+  /** How far connecting has come. It has no meaning while the connection is ready. */
+  get phase(): Phase {
+    return this.#tracker.phase;
+  }
+
+  /** Whether the connection is ready now. If it is idle, this starts to connect it. */
+  isReady(): boolean {
+    if (this.#state === connectivityState.SHUTDOWN) return false;
+    return this.client.getChannel().getConnectivityState(true) === connectivityState.READY;
+  }
+
+  /** For a call that begins now: the returned function is false only while that call cannot have been sent. */
+  mayHaveSent(): () => boolean {
+    const before = this.#state === connectivityState.READY ? -1 : this.#connects;
+    return () => this.#connects > before;
+  }
+
+  /** Calls `listener` whenever the connection becomes ready. Returns a function that unsubscribes. */
+  onReady(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => {
+      this.#listeners.delete(listener);
+    };
+  }
+
+  /** grpc-js reports each change synchronously, so even a short connection is counted. */
+  #followState(): void {
+    const channel = this.client.getChannel();
+    this.#state = channel.getConnectivityState(false);
+    if (this.#state === connectivityState.SHUTDOWN) return;
+    channel.watchConnectivityState(this.#state, Infinity, () => {
+      this.#followState();
+    });
+    if (this.#state !== connectivityState.READY) return;
+    this.#connects++;
+    for (const listener of this.#listeners) listener();
+  }
+}
