@@ -1,4 +1,5 @@
 /** The fences of the DynamoDB guard as items of a table, and the actions of a transaction that compare and raise them. */
+import { serializable } from '../base/json.js';
 import { fenceOf, isToken } from './fence.js';
 import type { Fence } from './fence.js';
 import type { FencedLease } from './types.js';
@@ -82,7 +83,7 @@ export function fenceIn(table: string, domain: string, item: unknown): Fence | u
   if (typeof issuer?.S !== 'string' || issuer.S === '') faults.push('issuer is no text');
   if (typeof incarnation?.S !== 'string') faults.push('incarnation is no text');
   if (faults.length === 0) {
-    return { token: BigInt(digits as string), issuer: issuer?.S as string, incarnation: incarnation?.S as string };
+    return serializable({ token: BigInt(digits as string), issuer: issuer?.S as string, incarnation: incarnation?.S as string });
   }
   throw new Error(
     `the item ${domain} of table ${table} is no fence: ${faults.join('; ')}. Nothing was changed. Set it right with reset, and ` +

@@ -11,6 +11,7 @@
  * @packageDocumentation
  */
 import { randomUUID } from 'node:crypto';
+import { serializable } from '../base/json.js';
 import { repeated } from './again.js';
 import type { Attempt } from './again.js';
 import { fenceIn, reasonsOf, standing, storing } from './dynamodb-fences.js';
@@ -166,7 +167,7 @@ export function dynamoFence<W extends DynamoWrite>(
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
-      return { ...raised, value: { domain, token, run: (work) => run(opened, work) } };
+      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
     },
     fence: read,
     async allowIssuer(domain, cluster) {

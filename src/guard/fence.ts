@@ -1,5 +1,6 @@
 /** The comparison at the heart of every guard that compares tokens itself. Pure. */
 import { leasedDomainFault } from '../base/domain.js';
+import { serializable } from '../base/json.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
 /** What is stored for a domain. It outlives the data that it guards. */
@@ -45,7 +46,7 @@ export function issuerOf(cluster: string): string {
 
 /** The fence when this lease's operation was the last that was accepted. */
 export function fenceOf({ token, cluster, incarnation }: FencedLease): Fence {
-  return { token, issuer: issuerOf(cluster), incarnation };
+  return serializable({ token, issuer: issuerOf(cluster), incarnation });
 }
 
 /** Throws a TypeError, with every fault, when this is no lease. */
@@ -104,7 +105,7 @@ export function admit(fence: Fence | undefined, lease: FencedLease): Admitted | 
         'If the domain has moved for good, and nobody writes under the old cluster any more, call allowIssuer.',
     };
   }
-  if (wanted.token < fence.token) return { status: 'stale', fence: fence.token };
+  if (wanted.token < fence.token) return serializable({ status: 'stale', fence: fence.token });
   const same = wanted.incarnation === fence.incarnation;
   if (wanted.token - fence.token > MAX_JUMP) {
     return {

@@ -1,6 +1,7 @@
 /** Refusals as the status of a gRPC call with `google.rpc.ErrorInfo`, and back. */
 import { Metadata, status } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
+import { serializable } from '../base/json.js';
 import type { IncomingMetadata } from './grpc-metadata.js';
 import type { LeaseMalformed, LeaseRequired } from './presented.js';
 import type { FencedLease, Missing, Rejected, Retry, Stale } from './types.js';
@@ -115,7 +116,7 @@ export function outcomeFrom(error: GrpcError): Stale | Rejected | Missing | Retr
   if (rejected !== undefined) return { status: 'rejected', reason: rejected, message };
   switch (info.reason) {
     case KINDS.stale.reason:
-      return /^[0-9]{1,19}$/.test(fence) ? { status: 'stale', fence: BigInt(fence) } : undefined;
+      return /^[0-9]{1,19}$/.test(fence) ? serializable({ status: 'stale', fence: BigInt(fence) }) : undefined;
     case KINDS.missing.reason:
       return { status: 'missing' };
     case KINDS.retry.reason:

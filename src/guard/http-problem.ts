@@ -1,4 +1,5 @@
 /** Refusals as `application/problem+json` (RFC 9457), and back. */
+import { serializable } from '../base/json.js';
 import type { LeaseMalformed, LeaseRequired } from './presented.js';
 import type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from './types.js';
 
@@ -105,7 +106,7 @@ export function refusalFrom(mediaType: string | null, body: string): ReceivedRef
       return { status: kind, message };
     case 'stale':
       return typeof fence === 'string' && /^[0-9]{1,19}$/.test(fence)
-        ? { status: kind, fence: BigInt(fence) }
+        ? serializable({ status: kind, fence: BigInt(fence) })
         : undefined;
     case 'missing':
       return { status: kind };

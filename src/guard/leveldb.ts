@@ -5,6 +5,7 @@
  *
  * @packageDocumentation
  */
+import { serializable } from '../base/json.js';
 import { encodeUtf8 } from '../base/utf8.js';
 import { admitAll, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from './fence.js';
 import type { Fence } from './fence.js';
@@ -159,7 +160,7 @@ export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptio
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
-      return { ...raised, value: { domain, token, run: (work) => run(opened, work) } };
+      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
     },
     fence: (domain) => mutex.run(() => read(domain)),
     allowIssuer: (domain, cluster) =>
@@ -256,7 +257,7 @@ function decode(text: string, key: string): Fence {
       typeof issuer === 'string' &&
       typeof incarnation === 'string'
     ) {
-      return { token: BigInt(token), issuer, incarnation };
+      return serializable({ token: BigInt(token), issuer, incarnation });
     }
   }
   throw new Error(

@@ -10,6 +10,7 @@
  *
  * @packageDocumentation
  */
+import { serializable } from '../base/json.js';
 import { admitAll, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from './fence.js';
 import type { Fence } from './fence.js';
 import { Mutex } from './mutex.js';
@@ -141,13 +142,13 @@ export function memoryFence<R extends object>(resource: R, options: WorkTimeOpti
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
-      return { ...raised, value: { domain, token, run: (work) => run(opened, work) } };
+      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
     },
     fence: (domain) => known.get(domain)?.fence,
     allowIssuer(domain, cluster) {
       const place = known.get(domain);
       if (place?.fence === undefined) return false;
-      place.fence = { ...place.fence, issuer: issuerOf(cluster) };
+      place.fence = serializable({ ...place.fence, issuer: issuerOf(cluster) });
       return true;
     },
     reset(lease) {

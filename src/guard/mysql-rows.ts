@@ -1,4 +1,5 @@
 /** The guard of MariaDB that keeps the fence in the row that it guards. */
+import { serializable } from '../base/json.js';
 import { repeated } from './again.js';
 import type { Attempt } from './again.js';
 import { MAX_JUMP, checkLease, copyOf, issuerOf } from './fence.js';
@@ -112,7 +113,7 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
       if (found === undefined) return { status: 'missing' };
       const { row, verdict } = found;
       if (verdict.status !== 'admitted') return verdict;
-      return { ...raised, value: { row, token, change: (next) => change(lease, id, next) } };
+      return { ...raised, value: serializable({ row, token, change: (next) => change(lease, id, next) }) };
     },
   };
 }

@@ -10,6 +10,7 @@
  *
  * @packageDocumentation
  */
+import { serializable } from '../base/json.js';
 import { repeated } from './again.js';
 import type { Attempt } from './again.js';
 import { admit, checkLease, copyOf, issuerOf, leasesOf } from './fence.js';
@@ -134,17 +135,17 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
-      return { ...raised, value: { domain, token, run: (work) => run(opened, work) } };
+      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
     },
     async fence(domain) {
       const [row] = await rowsOf(pool, `call fencing_show(${literal(domain)})`);
       if (row === undefined) return undefined;
       const [issuer, incarnation] = [textOf(row['issuer']), textOf(row['incarnation'])];
-      return {
+      return serializable({
         token: BigInt(row['token'] as string),
         ...(issuer === null ? {} : { issuer }),
         ...(incarnation === null ? {} : { incarnation }),
-      };
+      });
     },
     async allowIssuer(domain, cluster, note) {
       const values = [domain, issuerOf(cluster), note].map(literal).join(', ');

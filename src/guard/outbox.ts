@@ -14,6 +14,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { domainFault } from '../base/domain.js';
+import { serializable } from '../base/json.js';
 import { postgresFence } from './postgres.js';
 import { explained } from './postgres-transaction.js';
 import type { FencedTransaction, PostgresPool } from './postgres-transaction.js';
@@ -202,7 +203,7 @@ function textOf(thrown: unknown): string {
 type Claimed = Readonly<Record<'id' | 'domain' | 'token' | 'payload' | 'attempt', string>>;
 
 function messageOf({ id, domain, token, payload, attempt }: Claimed): OutboxMessage {
-  return { id, domain, token: BigInt(token), payload: JSON.parse(payload) as unknown, attempt: Number(attempt) };
+  return serializable({ id, domain, token: BigInt(token), payload: JSON.parse(payload) as unknown, attempt: Number(attempt) });
 }
 
 function queueFault(queue: string): string | undefined {

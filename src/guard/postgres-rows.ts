@@ -1,4 +1,5 @@
 /** The guard of PostgreSQL that keeps the fence in the row that it guards. */
+import { serializable } from '../base/json.js';
 import { repeated } from './again.js';
 import type { Attempt } from './again.js';
 import { MAX_JUMP, checkLease, copyOf, issuerOf } from './fence.js';
@@ -99,7 +100,7 @@ export function postgresRows(pool: PostgresPool, { table, key: keyColumn }: RowT
       const { token } = lease;
       const raised = await change(lease, id, { set: '', returning: '*' });
       if (raised.status !== 'applied') return raised;
-      return { ...raised, value: { row: raised.value, token, change: (next) => change(lease, id, next) } };
+      return { ...raised, value: serializable({ row: raised.value, token, change: (next) => change(lease, id, next) }) };
     },
   };
 }

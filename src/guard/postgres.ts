@@ -9,6 +9,7 @@
  *
  * @packageDocumentation
  */
+import { serializable } from '../base/json.js';
 import { repeated } from './again.js';
 import type { Attempt } from './again.js';
 import { checkLease, copyOf, issuerOf, leasesOf } from './fence.js';
@@ -130,7 +131,7 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
-      return { ...raised, value: { domain, token, run: (work) => run(opened, work) } };
+      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
     },
     async fence(domain) {
       const sql =
@@ -139,11 +140,11 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
       const [row] = rows as readonly { token: string; issuer: string | null; incarnation: string | null }[];
       if (row === undefined) return undefined;
       const { token, issuer, incarnation } = row;
-      return {
+      return serializable({
         token: BigInt(token),
         ...(issuer === null ? {} : { issuer }),
         ...(incarnation === null ? {} : { incarnation }),
-      };
+      });
     },
     async allowIssuer(domain, cluster, note) {
       const sql = 'select fencing.allow_issuer($1, $2, $3) as done';
@@ -251,7 +252,7 @@ async function attemptOf<T>(
 }
 
 function refusal({ status, fence, message }: Entered): Stale | Rejected {
-  if (status === 'stale') return { status, fence: BigInt(fence) };
+  if (status === 'stale') return serializable({ status, fence: BigInt(fence) });
   if (status === 'applied') throw new Error('not refused');
   return { status: 'rejected', reason: status, message };
 }

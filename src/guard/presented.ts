@@ -1,5 +1,6 @@
 /** The leases that a request over a network presents: whether they can be read, and whether they are those that it needs. */
 import { leasedDomainFault } from '../base/domain.js';
+import { serializable } from '../base/json.js';
 import { admitAll, issuerOf, isToken, leasesOf } from './fence.js';
 import type { Fence } from './fence.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
@@ -120,7 +121,7 @@ function leasesFrom(fields: Readonly<Record<Fact, Field>>): readonly FencedLease
       cluster: value('cluster', at),
       incarnation: value('incarnation', at),
     })),
-  );
+  ).map(serializable);
 }
 
 async function refusedAlready(

@@ -12,6 +12,7 @@
  *
  * @packageDocumentation
  */
+import { serializable } from '../base/json.js';
 import { admit, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from './fence.js';
 import type { Fence } from './fence.js';
 import { evaluatorOf } from './redis-client.js';
@@ -176,7 +177,7 @@ export function redisFence(client: RedisClient): RedisFence {
       const raised = await run(opened, []);
       if (raised.status !== 'applied') return raised;
       const runOpened = (work: readonly RedisCommand[] | ScriptCall) => run(opened, work);
-      return { ...raised, value: { domain, token, run: runOpened as RedisTenure['run'] } };
+      return { ...raised, value: serializable({ domain, token, run: runOpened as RedisTenure['run'] }) };
     },
     async fence(domain) {
       const [, , stored] = (await ask([domain], READ, [], [])) as [string, unknown, readonly unknown[]];
@@ -200,7 +201,7 @@ function isList(work: readonly RedisCommand[] | ScriptCall): work is readonly Re
 
 /** Texts, or what a driver was told to make of them; the server has looked whether they are a fence. */
 function fenceFrom([token, issuer, incarnation]: readonly unknown[]): Fence {
-  return { token: BigInt(String(token)), issuer: String(issuer), incarnation: String(incarnation) };
+  return serializable({ token: BigInt(String(token)), issuer: String(issuer), incarnation: String(incarnation) });
 }
 
 function damaged(domain: string, what: string): Error {

@@ -1,5 +1,6 @@
 /** What the S3 guard keeps of a domain in one object: its fence, and where its data lie. */
 import { leasedDomainFault } from '../base/domain.js';
+import { serializable } from '../base/json.js';
 import { isToken } from './fence.js';
 import type { Fence } from './fence.js';
 
@@ -52,7 +53,7 @@ export function decodeManifest(domain: string, key: string, bytes: Uint8Array): 
   else if (new Map(objects).size < objects.length) faults.push('it names an object twice');
   if (faults.length > 0) throw refuse(faults);
   return {
-    fence: { token: BigInt(token as string), issuer: issuer as string, incarnation: incarnation as string },
+    fence: serializable({ token: BigInt(token as string), issuer: issuer as string, incarnation: incarnation as string }),
     writes: writes as readonly string[],
     objects: new Map(objects as readonly [string, string][]),
   };

@@ -11,6 +11,7 @@
  *
  * @packageDocumentation
  */
+import { serializable } from '../base/json.js';
 import { repeated } from './again.js';
 import type { Attempt } from './again.js';
 import { admit, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from './fence.js';
@@ -165,7 +166,7 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
-      return { ...raised, value: { domain, token, run: (work) => run(opened, work) } };
+      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
     },
     async read(domain, of) {
       let key: string | undefined;

@@ -9,6 +9,7 @@
  *
  * @packageDocumentation
  */
+import { serializable } from '../base/json.js';
 import { admitAll, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from './fence.js';
 import type { Fence } from './fence.js';
 import { FENCE_TABLE, fenceIn, isBusy, keepDurable } from './sqlite-file.js';
@@ -160,7 +161,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
       if (raised.status !== 'applied') return raised;
       const opened = copyOf(lease);
       const { domain, token } = opened;
-      return { ...raised, value: { domain, token, run: (work) => run(opened, work) } };
+      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
     },
     fence: read,
     allowIssuer: (domain, cluster) => Number(update.run(issuerOf(cluster), domain).changes) > 0,

@@ -9,6 +9,7 @@ import type { DynamoFence, FencedLease } from '../../src/guard/dynamodb.js';
 import { DYNAMODB, DynamoServer } from '../servers/dynamodb.js';
 import type { DynamoDB, TransactWriteItem } from '../servers/dynamodb.js';
 import { FencedTables } from './dynamodb-tables.js';
+import { viaJson } from './json.js';
 
 const INCARNATION = 'a'.repeat(32);
 
@@ -68,6 +69,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect(await both(lease)).toEqual({ status: 'missing' });
     expect([await fence.fence(lease.domain), await tables.read(lease.domain, 'two')]).toEqual([undefined, undefined]);
     await fence.open(lease);
+expect(viaJson([await fence.open(lease), await fence.fence(lease.domain)])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
     expect(await both(lease)).toEqual({ status: 'missing' });
     // Stale comes first.
     expect(await both({ ...lease, token: 4n })).toEqual({ status: 'stale', fence: 5n });

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { levelFence } from '../../src/guard/leveldb.js';
 import type { FencedLease, LevelFence } from '../../src/guard/leveldb.js';
 import { builtModule, killedInside } from './killed.js';
+import { viaJson } from './json.js';
 
 const PROD = { cluster: 'prod', incarnation: 'a'.repeat(32) };
 const RESTORED = { cluster: 'prod', incarnation: 'b'.repeat(32) };
@@ -31,6 +32,7 @@ afterEach(async () => {
 });
 
 async function reopen(): Promise<void> {
+
   if ((db as ClassicLevel | undefined)?.status === 'open') await db.close();
   db = new ClassicLevel(directory);
   await db.open();
@@ -397,4 +399,9 @@ describe('what is not a lease, or not a fence', () => {
     await expect(put(lease(5), 'a')).rejects.toThrow('damaged');
     expect(await db.get('x')).toBeUndefined();
   });
+});
+
+test('a tenure and a fence survive JSON.stringify', async () => {
+const held = { domain: 'd', token: 5n, cluster: 'prod', incarnation: 'a' };
+expect(viaJson([await fence.open(held), await fence.fence('d')])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
 });

@@ -6,6 +6,7 @@ import { until } from '../process/cluster.js';
 import { MARIADB } from '../servers/mariadb.js';
 import type { Pool, PoolOptions } from '../servers/mariadb.js';
 import { FencedDatabase, lease as leaseOf } from './mysql-database.js';
+import { viaJson } from './json.js';
 
 const TABLE = { table: 'app.Account `x`', key: 'Id' };
 const applied = { status: 'applied', value: undefined, earlierIncarnation: undefined };
@@ -90,6 +91,7 @@ describe.each(MARIADB)('$name', (kind) => {
 
     it('a tenure raises before it reads', async () => {
       const opened = await rows.open(lease(6), 1);
+expect(viaJson(opened)).toMatchObject({ value: { token: '6' } });
       if (opened.status !== 'applied') throw new Error(opened.status);
       expect(opened.value.row).toEqual({
         Id: 1,

@@ -7,6 +7,7 @@ import { MARIADB } from '../servers/mariadb.js';
 import type { Pool, PoolOptions } from '../servers/mariadb.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import { D, FencedDatabase, lease } from './mysql-database.js';
+import { viaJson } from './json.js';
 
 const set = (qty: number, id = 1) => `update stock set qty = ${qty} where id = ${id}`;
 const put = (qty: number) => (tx: FencedTransaction) => tx.query(set(qty)).then(() => undefined);
@@ -212,7 +213,12 @@ describe.each(MARIADB)('$name', (kind) => {
       },
     );
 
+it('a tenure and a fence survive JSON.stringify', async () => {
+expect(viaJson([await fence.open(lease(5)), await fence.fence(lease(5).domain)])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
+});
+
     it('holders of the equal token go side by side', async () => {
+
       await fence.open(lease(5));
       let inside = 0;
       const both = async () => {

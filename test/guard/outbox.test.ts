@@ -8,6 +8,7 @@ import type { FencedLease, FencedTransaction, PostgresFence, PostgresPool } from
 import { until } from '../process/cluster.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { D, FencedDatabase, refused } from './postgres-database.js';
+import { viaJson } from './json.js';
 
 const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
 const US = 'orders/us';
@@ -25,6 +26,7 @@ class Receiver {
   readonly taken = new Map<string, unknown>();
   readonly deliver = (message: OutboxMessage): Promise<void> => {
     this.arrived.push(message);
+expect(viaJson(message)).toMatchObject({ token: String(message.token) });
     if (!this.taken.has(message.id)) this.taken.set(message.id, message.payload);
     return Promise.resolve();
   };

@@ -6,6 +6,7 @@ import { until } from '../process/cluster.js';
 import { POSTGRES } from '../servers/postgres.js';
 import type { Pool } from '../servers/postgres.js';
 import { D, FencedDatabase } from './postgres-database.js';
+import { viaJson } from './json.js';
 
 const PROD = { cluster: 'prod', incarnation: 'a'.repeat(32) };
 const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({
@@ -74,6 +75,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     it('a tenure raises before it reads, and ends when a greater one has opened', async () => {
       const first = await fence.open(lease(5));
       const second = await fence.open(lease(6));
+expect(viaJson([second, await fence.fence(lease(6).domain)])).toMatchObject([{ value: { token: '6' } }, { token: '6' }]);
       if (first.status !== 'applied' || second.status !== 'applied') throw new Error('not opened');
       expect(await first.value.run(put(5))).toEqual({ status: 'stale', fence: 6n });
       const read = await second.value.run(

@@ -7,6 +7,7 @@ import { sqliteFence } from '../../src/guard/sqlite.js';
 import type { Fenced, FencedLease, SqliteFence } from '../../src/guard/sqlite.js';
 import { SQLITE } from '../servers/sqlite.js';
 import type { SqliteConnection } from '../servers/sqlite.js';
+import { viaJson } from './json.js';
 
 const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({
   domain: 'orders/eu',
@@ -82,6 +83,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
 
     it('gives a tenure that ends when a greater one has opened', () => {
       const opened = fence.open(lease(5));
+expect(viaJson([opened, fence.fence('orders/eu')])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
       if (opened.status !== 'applied') throw new Error(opened.status);
       expect(opened.value.run(stock)).toMatchObject({ status: 'applied', value: undefined });
       expect(fence.open(lease(6)).status).toBe('applied');

@@ -1,8 +1,10 @@
 /** The conformance kit as tests of this repository. */
+import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { conformanceCases } from '../../src/guard/conformance/index.js';
 import type { ConformanceOptions, GuardSubject } from '../../src/guard/conformance/index.js';
+import { viaJson } from './json.js';
 
 /** Only a broken run takes so long. */
 const LIMIT_MS = 180_000;
@@ -21,5 +23,13 @@ export function describeConformance(subject: GuardSubject, options: ConformanceO
           expect(readme).toContain(`| ${subject.name} | ${name} | ${skipped} |`);
         });
     }
+    it('a stale outcome survives JSON.stringify', async () => {
+      const store = await subject.create();
+      onTestFinished(() => store.close());
+      const lease = { domain: `json/${randomUUID()}`, token: 6n, cluster: 'prod', incarnation: 'a'.repeat(32) };
+      await store.open(lease);
+      const late = await store.write({ ...lease, token: 5n }, 'item', 'late', () => Promise.resolve());
+      expect(viaJson(late)).toEqual({ status: 'stale', fence: '6' });
+    });
   });
 }
