@@ -35,6 +35,22 @@ describe('acquire --wait-ms', () => {
     expect(again).toEqual([first, first]);
   });
 
+  it('waits for a cluster that is not up yet, and keeps its request id', async () => {
+    const reads = [errorWith('UNREACHABLE', 'nobody there'), errorWith('NOT_FORMED', 'not yet')];
+    const later = answers(errorWith('NO_LEADER', 'one of three', { outcome: 'not-done' }), GRANTED);
+    const result = await run('acquire orders/eu --wait-ms 600000', (call, to) => reads.shift() ?? later(call, to));
+    expect(result.code).toBe(0);
+    const [first, second] = acquires(result);
+    expect(second).toEqual({ ...first, waitMs: expect.any(Number) as number });
+  });
+
+  it('gives up on a cluster that stays down when the wait has ended', async () => {
+    const result = await run('acquire orders/eu --wait-ms 300');
+    expect(result.code).toBe(3);
+    expect(result.err).toMatch(/^UNREACHABLE/);
+    expect((await run('acquire orders/eu')).calls).toHaveLength(1);
+  });
+
   it('does not wait unless it is asked to', async () => {
     const result = await run('acquire orders/eu', answers(notGranted('held', LEASE)));
     expect(acquires(result)).toMatchObject([{ waitMs: 0 }]);

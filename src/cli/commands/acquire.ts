@@ -12,6 +12,7 @@ import { printFailure } from '../failure.js';
 import type { Input } from '../input.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../print.js';
+import { StartupWait } from '../startup-wait.js';
 import { endedJson, holderRows, leaseJson, leaseRows, NOT_GRANTED, REASONS } from '../views.js';
 
 const OVER = 'This request was granted or withdrawn before, and that is over. Take a new request id.';
@@ -43,15 +44,23 @@ export const spec: CommandSpec = {
     input.finish('acquire');
     return await withCluster(io, where, async (cluster) => {
       const requestId = asked.requestId ?? (randomUUID() as string as RequestId);
+      const wait = new StartupWait(asked.waitMs);
       const seenRevision =
-        asked.requestId === undefined ? await greatestRevision(cluster, asked.domain) : asked.seenRevision;
+        asked.requestId === undefined
+          ? await wait.repeat(() => greatestRevision(cluster, asked.domain))
+          : asked.seenRevision;
       const json = input.has('json');
       try {
-        for (;;) {
-          const { answer } = await cluster.call({ ...asked, type: 'acquire', requestId, seenRevision });
-          // One call is held for a bounded time; the place in the queue is kept by calling again.
-          if (answer.outcome.type !== 'queued') return show(requestId, answer.outcome, seenRevision, json, io);
-        }
+        let { waitMs } = asked;
+        const ask = async (): Promise<AcquireAnswer['outcome']> =>
+          (await cluster.call({ ...asked, type: 'acquire', waitMs, requestId, seenRevision })).answer.outcome;
+        let outcome = await wait.repeat(() => {
+          waitMs = wait.leftMs();
+          return ask();
+        });
+        // One call is held for a bounded time; the place in the queue is kept by calling again.
+        while (outcome.type === 'queued') outcome = await ask();
+        return show(requestId, outcome, seenRevision, json, io);
       } catch (error) {
         if (!(error instanceof FencepostError)) throw error;
         return printFailure(io, json, 'acquire', error, {
