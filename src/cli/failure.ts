@@ -24,7 +24,8 @@ export function printFailure(
   error: FencepostError | ResourceError,
   more?: More,
 ): number {
-  const { code, message, outcome } = error;
+  const { code, outcome } = error;
+  const message = io.hideSecrets?.(error.message) ?? error.message;
   if (json) io.out(printableJson({ error: { code, message, outcome }, ...more?.json }));
   else {
     io.err(`${toned(code, 'bad', io.colour)}: ${command}: ${printable(message)}`);

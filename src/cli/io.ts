@@ -19,6 +19,8 @@ export interface Io {
   out(text: string): void;
   /** Writes `text` and a line end to standard error. */
   err(text: string): void;
+  /** Hides the secrets that were typed. `err` does so by itself; a message on standard output needs this. */
+  readonly hideSecrets?: (message: string) => string;
   /** Whether standard output shows colours: a terminal, and nobody has set NO_COLOR. */
   readonly colour: boolean;
   /** The current folder: relative paths begin there, and drivers are looked for there. */

@@ -16,21 +16,3 @@ export function printable(text: string): string {
 export function printableJson(value: unknown): string {
   return printable(JSON.stringify(value));
 }
-
-/** The password in `scheme://user:password@host`, however malformed the rest is, or in `password=…`. */
-const PASSWORDS = [/(:(?!\/\/))(.+)(@)/s, /(\b(?:password|passwd|pwd)=)(.+)()/is];
-
-/**
- * Hides the passwords of the command line `words` in a message that quotes them. An address can end up anywhere there,
- * for example behind a misspelt flag.
- */
-export function withoutPasswords(message: string, words: readonly string[]): string {
-  let shown = message;
-  for (const found of words.flatMap((word) => PASSWORDS.map((pattern) => pattern.exec(word)))) {
-    if (found === null) continue;
-    const [whole, before = '', , after = ''] = found;
-    for (const form of [whole, JSON.stringify(whole).slice(1, -1)])
-      shown = shown.replaceAll(form, `${before}***${after}`);
-  }
-  return shown;
-}

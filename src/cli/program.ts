@@ -8,7 +8,7 @@ import { printFailure } from './failure.js';
 import { ResourceError } from './fence/resource-error.js';
 import { Input } from './input.js';
 import { EXIT, type Io } from './io.js';
-import { withoutPasswords } from './printable.js';
+import { secretHider } from './secrets.js';
 
 /** A command is loaded when it is called: `status` need not load a database. */
 interface Entry {
@@ -62,14 +62,22 @@ const EXIT_CODES = `Exit codes: 0 done; 1 not granted, or the lease is not live;
 fault); 3 the cluster did not answer or refused.`;
 
 /** Runs one command line, `words` without node and script. Returns the exit code; prints errors by itself. */
-export async function runProgram(words: readonly string[], io: Io): Promise<number> {
+export async function runProgram(words: readonly string[], given: Io): Promise<number> {
+  const hideSecrets = secretHider(words, given.environment);
+  const io: Io = {
+    ...given,
+    hideSecrets,
+    err: (text) => {
+      given.err(hideSecrets(text));
+    },
+  };
   const json = ownWords(words).includes('--json');
   try {
     return await parse(words, io);
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
     if (error instanceof UsageFaults) {
-      io.err(withoutPasswords(error.message, words));
+      io.err(error.message);
       return EXIT.usage;
     }
     if (error instanceof FencepostError || error instanceof ResourceError) {
@@ -88,7 +96,7 @@ function ownWords(words: readonly string[]): readonly string[] {
 async function parse(words: readonly string[], io: Io): Promise<number> {
   const wanted = words[0] === 'help' ? words[1] : words[0];
   const chosen = COMMANDS.find((entry) => entry.name === wanted);
-  const program = quiet(new Command('fencepost'), io, words)
+  const program = quiet(new Command('fencepost'), io)
     .description('Leases with fencing tokens.')
     .version(ownVersion(), '-V, --version', 'print the version')
     .addHelpText(
@@ -97,7 +105,7 @@ async function parse(words: readonly string[], io: Io): Promise<number> {
     );
   let run: (() => Promise<number>) | undefined;
   for (const entry of COMMANDS) {
-    const command = quiet(program.command(entry.name), io, words).description(entry.about);
+    const command = quiet(program.command(entry.name), io).description(entry.about);
     // Only the chosen command needs its flags; the others stand here for the list of commands.
     if (entry !== chosen) continue;
     const { spec } = await entry.load();
@@ -116,7 +124,7 @@ function ownVersion(): string {
 }
 
 /** Throws instead of ending the process, and prints where the others print. */
-function quiet(command: Command, io: Io, words: readonly string[]): Command {
+function quiet(command: Command, io: Io): Command {
   return command
     .exitOverride()
     .configureHelp({ optionTerm: (option) => option.flags.replace('[', '<').replace(']', '>') })
@@ -125,7 +133,7 @@ function quiet(command: Command, io: Io, words: readonly string[]): Command {
         io.out(text.trimEnd());
       },
       writeErr: (text) => {
-        io.err(withoutPasswords(text.trimEnd(), words));
+        io.err(text.trimEnd());
       },
     });
 }

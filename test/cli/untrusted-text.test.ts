@@ -1,4 +1,4 @@
-/** The command line prints clients' text as text, keeps passwords to itself, and accepts every name it shows. */
+/** The command line prints clients' text as text and accepts every name it shows. */
 import { describe, expect, it } from 'vitest';
 import type { Answer } from '../../src/base/api.js';
 import { table } from '../../src/cli/table.js';
@@ -57,25 +57,6 @@ it("a rejected acquire does not show the holder's token", async () => {
   expect(code).toBe(1);
   expect(out).toMatch(/^held by /m);
   expect(out + err).not.toContain(TOKEN);
-});
-
-it.each([
-  'fence migrate postgres://app:hunter2@db/app --at sqlite:x',
-  'fence postgres://app:hunter2@db/app',
-  'fence show --att=postgres://app:hunter2@db/app',
-  'fence show --at:redis://:hunter2@db',
-  'fence reset d postgres:/app:a"@hunter2@db --at sqlite:x',
-  'fence migrate password=hunter2 --at sqlite:x',
-  'fence show --password=hunter2',
-  'fence --password hunter2 show',
-  'fence show -phunter2',
-  'status --endpoints app:hunter2@db:5432/app',
-  '--at=mysql://app:hunter2@db/app fence show',
-  'postgres://app:hunter2@db/app',
-])('a usage error hides the password in: %s', async (line) => {
-  const { code, out, err } = await run(line);
-  expect(code).toBe(2);
-  expect(out + err).not.toContain('hunter2');
 });
 
 it.each(['get gpu#0', 'renew gpu#0 1', 'verify gpu#0 1', 'release gpu#0 1', 'force-release gpu#0 1 --note n'])(

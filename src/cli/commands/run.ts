@@ -176,7 +176,7 @@ function exitCodeOf(outcome: Outcome, command: readonly string[], io: Io): numbe
     case 'notStarted': {
       const missing = outcome.error.code === 'ENOENT';
       const why = missing ? 'was not found' : `cannot be executed: ${outcome.error.message}`;
-      io.err(`fencepost run: ${command[0] ?? ''} ${why}`);
+      io.err(printable(`fencepost run: ${command[0] ?? ''} ${why}`));
       return missing ? RUN_EXIT.notFound : RUN_EXIT.notExecutable;
     }
   }

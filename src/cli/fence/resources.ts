@@ -1,5 +1,6 @@
 import type { Input } from '../input.js';
 import { mysql } from './mysql.js';
+import { openFailure } from './open-failure.js';
 import { postgres } from './postgres.js';
 import { redis } from './redis.js';
 import { sqlite } from './sqlite.js';
@@ -42,7 +43,9 @@ export async function withResource<T>(
   surroundings: Surroundings,
   use: (store: FenceStore) => Promise<T>,
 ): Promise<T> {
-  const store = await kind.open(address, surroundings);
+  const store = await kind.open(address, surroundings).catch((error: unknown) => {
+    throw openFailure(address, error);
+  });
   try {
     return await use(store);
   } finally {

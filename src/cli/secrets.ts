@@ -1,0 +1,76 @@
+/**
+ * Hides typed secrets in messages. A database address or a key can end up anywhere on a command line, for example behind a
+ * misspelt flag, and messages quote what they reject.
+ */
+import { printable } from './printable.js';
+
+const HIDDEN = '***';
+
+/** A secret, with the text around it that tells it from the same characters elsewhere in a message. */
+type Found = readonly [before: string, secret: string, after: string];
+
+/** Each has the three groups of a {@link Found}. */
+const PASSWORDS = [
+  // `scheme://user:password@host`, however malformed the rest is.
+  /(:(?!\/\/))(.+)(@)/s,
+  // The same without its `@`, unless the password looks like a port.
+  /(:\/\/[^:/@[]*:)(?!\d*(?:[/?,]|$))([^@]+)()$/s,
+  /((?:pass(?:word|wd|phrase)?|pwd|secret|key)=)(.+)()/is,
+  /^(--(?:password|passwd|pwd))([^=].*)()/is,
+];
+/** Flags that other tools take a secret behind. No command here has one of them. */
+const SECRET_FLAG = /^(?:-[apPw]|--?[\w-]*(?:pass|password|passwd|passphrase|pwd|secret|auth|key))$/;
+/** An address that a space has cut off before its `@`. */
+const CUT_ADDRESS = /:\/\/[^@]*$/;
+/** Base64 as long as a line of a PEM file. A leading slash marks a path. */
+const BASE64 = /^(?!\/)(?=.*[a-z])(?=.*[A-Z])(?=.*\d)[A-Za-z0-9+/=\s]{64,}$/s;
+
+/** Returns a function that hides the secrets among `words` and the `FENCEPOST_*` variables in a message. */
+export function secretHider(
+  words: readonly string[],
+  environment: Readonly<Record<string, string | undefined>>,
+): (message: string) => string {
+  const values = Object.entries(environment).map(([name, value = '']) => (name.startsWith('FENCEPOST_') ? value : ''));
+  const replacements = [...secretsIn(words), ...values.flatMap((value) => secretsIn([value]))]
+    .flatMap(replacementsFor)
+    // The longest first, so that hiding a part does not keep the whole from being found.
+    .sort(([a], [b]) => b.length - a.length);
+  return (message) => replacements.reduce((shown, [text, hidden]) => shown.replaceAll(text, () => hidden), message);
+}
+
+function secretsIn(words: readonly string[]): Found[] {
+  const found = keysIn(words);
+  words.forEach((word, at) => {
+    for (const pattern of PASSWORDS) {
+      const [, before = '', secret, after = ''] = pattern.exec(word) ?? [];
+      if (secret !== undefined) found.push([before, secret, after]);
+    }
+    const previous = words[at - 1] ?? '';
+    if (SECRET_FLAG.test(previous)) found.push(['"', word, '"']);
+    if (CUT_ADDRESS.test(previous) && word.lastIndexOf('@') > 0)
+      found.push(['', word.slice(0, word.lastIndexOf('@')), '@']);
+  });
+  return found;
+}
+
+/** Keys in PEM form, which a shell may have split into words, and in base64. Messages may quote any run of them. */
+function keysIn(words: readonly string[]): Found[] {
+  const pems = words.join(' ').match(/(?<=PRIVATE KEY-----).*?(?=-----END|$)/gs) ?? [];
+  const encoded = words.map((word) => word.replace(/^--[\w-]+=/, '')).filter((word) => BASE64.test(word));
+  const runs = [...pems, ...encoded].flatMap((key) => key.match(/[A-Za-z0-9+]{4,}/g) ?? []);
+  return runs.map((run) => ['', run, '']);
+}
+
+/** The forms in which a message may show a secret, each with what to show instead. */
+function replacementsFor([before, secret, after]: Found): (readonly [string, string])[] {
+  // Lists are split at commas, and paths lose repeated slashes.
+  const parts = secret.split(/[,/]/);
+  const pieces = parts
+    .map((part, at): Found => [at === 0 ? before : '', part, at === parts.length - 1 ? after : ''])
+    .filter(([, part]) => part.length > 2);
+  return [[before, secret, after] as const, ...pieces].flatMap(([left, text, right]) =>
+    [text, printable(text), JSON.stringify(text).slice(1, -1)].map(
+      (form) => [left + form + right, left + HIDDEN + right] as const,
+    ),
+  );
+}
