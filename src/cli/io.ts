@@ -17,6 +17,8 @@ export const EXIT = {
 export interface Io {
   /** Writes `text` and a line end to standard output. */
   out(text: string): void;
+  /** Resolves when standard output takes more. Without this wait, a slow reader lets unwritten output fill the heap. */
+  drained?(): Promise<void>;
   /** Writes `text` and a line end to standard error. */
   err(text: string): void;
   /** Hides the secrets that were typed. `err` does so by itself; a message on standard output needs this. */

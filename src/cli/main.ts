@@ -3,16 +3,34 @@ import { connect } from './connect.js';
 import { EXIT } from './io.js';
 import { runProgram } from './program.js';
 
-// Whoever read has gone (`fencepost watch | head`): nothing is left to do.
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code === 'EPIPE') process.exit(EXIT.ok);
-  throw error;
-});
+const words = process.argv.slice(2);
 
-process.exitCode = await runProgram(process.argv.slice(2), {
+/** Commands that have nothing left to do when their reader has gone, as in `fencepost watch | head`. */
+const ENDS_WITH_READER = ['watch', 'list', 'dev', 'start'];
+
+// Every other command finishes its work, and its exit code is its result even if nobody reads the text.
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (error.code !== 'EPIPE') throw error;
+  if (ENDS_WITH_READER.includes(words[0] ?? '')) process.exit(EXIT.ok);
+});
+// A failure of standard error cannot be reported anywhere, and must not replace the exit code. Nor may it end `run`,
+// which would leave its command without renewals.
+process.stderr.on('error', () => undefined);
+
+/** A write completes after all earlier ones, and also when the pipe is closed; `drain` would never come then. */
+function drained(): Promise<void> {
+  return new Promise((resolve) => {
+    process.stdout.write('', () => {
+      resolve();
+    });
+  });
+}
+
+process.exitCode = await runProgram(words, {
   out: (text) => {
     process.stdout.write(`${text}\n`);
   },
+  drained,
   err: (text) => {
     process.stderr.write(`${text}\n`);
   },

@@ -24,32 +24,32 @@ export function toned(text: string, tone: Tone, colour: boolean): string {
 
 /** Lines of a table with a head; two spaces between columns, none at the end of a line. */
 export function table(columns: readonly Column[], rows: readonly (readonly Cell[])[], colour: boolean): string {
+  return [...tableLines(columns, rows, colour)].join('\n');
+}
+
+/** As {@link table}, one line at a time, for tables of any length. */
+export function tableLines(columns: readonly Column[], rows: readonly (readonly Cell[])[], colour: boolean): Iterable<string> {
   const head = columns.map((column): Cell => ({ text: column.title.toUpperCase(), tone: 'dim' }));
   return layOut(columns, [head, ...rows], colour);
 }
 
 /** Lines of `name  value`, the names dim. */
 export function pairs(rows: readonly (readonly [name: string, value: Cell])[], colour: boolean): string {
-  return layOut(
-    [{ title: '' }, { title: '' }],
-    rows.map(([name, value]) => [{ text: name, tone: 'dim' }, value]),
-    colour,
-  );
+  const cells = rows.map(([name, value]): Cell[] => [{ text: name, tone: 'dim' }, value]);
+  return [...layOut([{ title: '' }, { title: '' }], cells, colour)].join('\n');
 }
 
-function layOut(columns: readonly Column[], rows: readonly (readonly Cell[])[], colour: boolean): string {
+function* layOut(columns: readonly Column[], rows: readonly (readonly Cell[])[], colour: boolean): Generator<string> {
   const widths = columns.map((_, at) => rows.reduce((widest, row) => Math.max(widest, parts(row[at]).text.length), 0));
-  return rows
-    .map((row) => {
+  for (const row of rows) {
       const cells = columns.map((column, at) => {
         const { text, tone } = parts(row[at]);
         const room = ' '.repeat((widths[at] ?? 0) - text.length);
         // The padding stays outside the colour and falls away behind the last cell of a line.
         return column.numeric === true ? room + toned(text, tone, colour) : toned(text, tone, colour) + room;
       });
-      return cells.join('  ').trimEnd();
-    })
-    .join('\n');
+yield cells.join('  ').trimEnd();
+}
 }
 
 function parts(cell: Cell | undefined): { readonly text: string; readonly tone: Tone } {

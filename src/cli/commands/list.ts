@@ -3,9 +3,20 @@ import { MAX_PAGE_SIZE } from '../../base/limits.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, LOCAL_OPTION, readEndpoints, readFreshness, withCluster } from '../endpoints.js';
 import { EXIT } from '../io.js';
+import { printLines } from '../print.js';
 import { printableJson } from '../printable.js';
-import { type Cell, table } from '../table.js';
+import { type Cell, type Column, tableLines } from '../table.js';
 import { leaseJson } from '../views.js';
+
+const COLUMNS: readonly Column[] = [
+  { title: 'domain' },
+  { title: 'token' },
+  { title: 'holder' },
+  { title: 'since' },
+  { title: 'ttl ms', numeric: true },
+  { title: 'left ms', numeric: true },
+  { title: 'waiting', numeric: true },
+];
 
 /** `fencepost list [prefix]`. */
 export const spec: CommandSpec = {
@@ -20,15 +31,16 @@ export const spec: CommandSpec = {
     const where = readEndpoints(input, io);
     input.finish('list');
     return await withCluster(io, where, async (cluster) => {
-      const domains: DomainView[] = [];
+      // Rows instead of the views, which also hold up to 4 KiB of metadata each.
+      const rows: (readonly Cell[])[] = [];
       let after = '';
       do {
         const { answer } = await cluster.call({ type: 'list', prefix, pageSize: MAX_PAGE_SIZE, after, freshness });
-        if (input.has('json')) for (const domain of answer.domains) io.out(printableJson(asJson(domain)));
-        else domains.push(...answer.domains);
+        if (input.has('json')) await printLines(io, answer.domains.map(asJson).map(printableJson));
+        else rows.push(...answer.domains.map(asRow));
         after = answer.next;
       } while (after !== '');
-      if (!input.has('json')) io.out(asTable(domains, io.colour));
+      if (!input.has('json')) await printLines(io, tableLines(COLUMNS, rows, io.colour));
       return EXIT.ok;
     });
   },
@@ -38,18 +50,8 @@ function asJson({ domain, lease, leftMs, queueLength, coolDownLeftMs }: DomainVi
   return { domain, lease: lease === undefined ? null : leaseJson(lease), leftMs, queueLength, coolDownLeftMs };
 }
 
-function asTable(domains: readonly DomainView[], colour: boolean): string {
-  return table(
-    [
-      { title: 'domain' },
-      { title: 'token' },
-      { title: 'holder' },
-      { title: 'since' },
-      { title: 'ttl ms', numeric: true },
-      { title: 'left ms', numeric: true },
-      { title: 'waiting', numeric: true },
-    ],
-    domains.map(({ domain, lease, leftMs, queueLength, coolDownLeftMs }): readonly Cell[] => [
+function asRow({ domain, lease, leftMs, queueLength, coolDownLeftMs }: DomainView): readonly Cell[] {
+  return [
       domain,
       lease === undefined ? '' : String(lease.token),
       lease?.holder ?? (coolDownLeftMs > 0 ? { text: `closed for ${coolDownLeftMs} ms`, tone: 'dim' } : ''),
@@ -57,7 +59,5 @@ function asTable(domains: readonly DomainView[], colour: boolean): string {
       lease === undefined ? '' : String(lease.ttlMs),
       leftMs === 0 ? '' : String(leftMs),
       String(queueLength),
-    ]),
-    colour,
-  );
+  ];
 }

@@ -69,8 +69,6 @@ refused; ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.no
     const orders = read(input);
     const { endpoints, timeoutMs: callTimeoutMs, tls } = readEndpoints(input, io);
     input.finish('run');
-    // A reader of standard error that went away must not end this process, and leave the command without a keeper.
-    process.stderr.on('error', () => undefined);
     const signals = new Signals();
     const client = connect({ endpoints, callTimeoutMs, tls, holder: orders.holder });
     try {

@@ -39,6 +39,7 @@ export const spec: CommandSpec = {
             io.err(`watching; all before revision ${observation.revision + 1n} is known`);
           known = observation.revision;
           show(io, json, observation);
+          await io.drained?.();
         }
       } catch (error) {
         if (!(error instanceof FencepostError)) throw error;

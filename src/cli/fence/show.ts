@@ -1,6 +1,7 @@
 import { EXIT, type Io } from '../io.js';
+import { printLines } from '../print.js';
 import { printableJson } from '../printable.js';
-import { type Cell, table } from '../table.js';
+import { type Cell, table, tableLines } from '../table.js';
 import type { FenceStore, Observation, StoredFence } from './store.js';
 import { dateOf, fenceJson, orDash } from './views.js';
 
@@ -12,7 +13,7 @@ export async function show(store: FenceStore, domain: string | undefined, io: Io
     const counts = observed.map((each) => ({ ...each, count: String(each.count) }));
     io.out(printableJson({ resource: store.name, fences: fences.map(fenceJson), observed: counts }));
   } else {
-    if (fences.length > 0) io.out(asTable(fences, io.colour));
+    if (fences.length > 0) await printLines(io, asTable(fences, io.colour));
     else io.err(`fence show: ${domain === undefined ? 'there is no fence yet' : noFence(domain)}`);
     if (observed.length > 0) io.out(`\n${observedTable(observed, io.colour)}`);
   }
@@ -34,9 +35,9 @@ async function fencesOf(store: FenceStore, domain: string | undefined): Promise<
   return fences;
 }
 
-function asTable(fences: readonly StoredFence[], colour: boolean): string {
+function asTable(fences: readonly StoredFence[], colour: boolean): Iterable<string> {
   const columns = ['domain', 'token', 'granted at', 'issuer', 'incarnation', 'raised at'];
-  return table(
+  return tableLines(
     columns.map((title) => ({ title, numeric: title === 'token' })),
     fences.map(({ domain, token, issuer, incarnation, raisedAt }): readonly Cell[] => [
       { text: domain, tone: 'strong' },
