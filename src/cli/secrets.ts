@@ -23,15 +23,17 @@ const SECRET_FLAG = /^(?:-[apPw]|--?[\w-]*(?:pass|password|passwd|passphrase|pwd
 /** An address that a space has cut off before its `@`. */
 const CUT_ADDRESS = /:\/\/[^@]*$/;
 /** Base64 as long as a line of a PEM file. A leading slash marks a path. */
-const BASE64 = /^(?!\/)(?=.*[a-z])(?=.*[A-Z])(?=.*\d)[A-Za-z0-9+/=\s]{64,}$/s;
+const BASE64 = /^(?!\/)(?=.*[a-z])(?=.*[A-Z])(?=.*\d)[A-Za-z0-9+/=\r\n]{64,}$/s;
+/** Base64 counts as a key only behind such a flag or variable, because a long domain may look the same. */
+const KEY_SETTING = /^(?:--|FENCEPOST_)[\w-]*(?:key|file)/i;
 
 /** Returns a function that hides the secrets among `words` and the `FENCEPOST_*` variables in a message. */
 export function secretHider(
   words: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
 ): (message: string) => string {
-  const values = Object.entries(environment).map(([name, value = '']) => (name.startsWith('FENCEPOST_') ? value : ''));
-  const replacements = [...secretsIn(words), ...values.flatMap((value) => secretsIn([value]))]
+  const variables = Object.entries(environment).filter(([name]) => name.startsWith('FENCEPOST_'));
+  const replacements = [...secretsIn(words), ...variables.flatMap(([name, value = '']) => secretsIn([name, value]))]
     .flatMap(replacementsFor)
     // The longest first, so that hiding a part does not keep the whole from being found.
     .sort(([a], [b]) => b.length - a.length);
@@ -56,7 +58,7 @@ function secretsIn(words: readonly string[]): Found[] {
 /** Keys in PEM form, which a shell may have split into words, and in base64. Messages may quote any run of them. */
 function keysIn(words: readonly string[]): Found[] {
   const pems = words.join(' ').match(/(?<=PRIVATE KEY-----).*?(?=-----END|$)/gs) ?? [];
-  const encoded = words.map((word) => word.replace(/^--[\w-]+=/, '')).filter((word) => BASE64.test(word));
+  const encoded = words.filter((word, at) => KEY_SETTING.test(word) || KEY_SETTING.test(words[at - 1] ?? '')).map((word) => word.replace(/^--[\w-]+=/, '')).filter((word) => BASE64.test(word));
   const runs = [...pems, ...encoded].flatMap((key) => key.match(/[A-Za-z0-9+]{4,}/g) ?? []);
   return runs.map((run) => ['', run, '']);
 }

@@ -102,6 +102,11 @@ it('a well-formed address keeps its details, even if the password is the name of
   expect(err).toContain('postgres://db:5432/app cannot be reached: no such app db:5432 /app');
 });
 
+it('a long domain is not taken for a key', async () => {
+  const domain = 'Tenant42/'.repeat(8) + 'x';
+  expect((await run(`get ${domain}`, () => errorWith('INTERNAL', domain))).err).toContain(domain);
+});
+
 it('a password in the environment is hidden', async () => {
   const { err } = await run('status', NOTHING, { environment: { FENCEPOST_ENDPOINTS: 'redis://:hunter2@db/0' } });
   expect(err).toContain('"redis://:***@db/0" is not one');
