@@ -1,22 +1,17 @@
-/** The client: calls, leases and their renewal, over all endpoints of one cluster. */
-import type { Call, Freshness, LeaseRef, NotGranted } from '../base/api.js';
+/** The client's public methods, over all endpoints of one cluster. `holdings.ts` keeps its leases. */
+import type { Call, Freshness } from '../base/api.js';
 import { MAX_PAGE_SIZE } from '../base/limits.js';
-import { follow } from './abort.js';
-import { abortedError, acquire } from './acquire.js';
-import type { AcquirePorts, Granted } from './acquire.js';
 import type { OpenChannel } from './channel.js';
 import { Timeline } from './clock.js';
-import { ClosedError, NotGrantedError, UnexpectedAnswerError } from './errors.js';
+import { ClosedError, UnexpectedAnswerError } from './errors.js';
 import type { FencepostError } from './errors.js';
 import { elect } from './elect.js';
 import type { ElectOptions } from './elect.js';
-import { FirstHeader } from './first-header.js';
-import { holdLease } from './lease.js';
+import { Holdings } from './holdings.js';
 import type { Lease } from './lease.js';
 import { observe } from './observe.js';
 import type { Observation, ObservePorts } from './observe.js';
 import {
-  acquireSettings,
   checkedDomain,
   checkedLease,
   checkedNode,
@@ -27,8 +22,6 @@ import {
   observeSettings,
 } from './options.js';
 import type { AcquireOptions, ClientSettings, ConnectOptions, ObserveOptions } from './options.js';
-import { Renewer } from './renewer.js';
-import type { Kept, RenewReply } from './renewer.js';
 import { slotsOf } from './slots.js';
 import type { Slots } from './slots.js';
 import type { Surroundings } from './surroundings.js';
@@ -38,17 +31,10 @@ import { checkedChange, membersProgress } from './members.js';
 import type { MembersChange, MembersProgress } from './members.js';
 import { nodeInfo } from './node-status.js';
 import type { NodeStatus } from './node-status.js';
-import { domainInfo, domainSummary, leaseInfo, tokenState } from './views.js';
+import { domainInfo, domainSummary, tokenState } from './views.js';
 import type { DomainInfo, DomainSummary, TokenState } from './views.js';
 import type { OpenWatch } from './watch-channel.js';
 
-interface Held {
-  readonly type: 'held';
-  readonly lease: Lease;
-}
-
-/** How long `close` waits for releases and withdrawals that are under way, in milliseconds. */
-const CLOSE_MS = 2_000;
 /** How long one endpoint gets to tell its status, in milliseconds. */
 const STATUS_MS = 2_000;
 
@@ -64,12 +50,8 @@ export let createClient: (
 export class Client implements AsyncDisposable {
   readonly #settings: ClientSettings;
   readonly #surroundings: Surroundings;
-  readonly #timeline: Timeline;
   readonly #transport: Transport;
-  readonly #renewer: Renewer;
-  readonly #background = new Set<Promise<unknown>>();
-  readonly #acquiring = new Map<AbortController, Promise<unknown>>();
-  readonly #acquirePorts: AcquirePorts;
+  readonly #holdings: Holdings;
   readonly #elections = new Set<AbortController>();
   readonly #closed = new AbortController();
   readonly #observePorts: ObservePorts;
@@ -82,31 +64,18 @@ export class Client implements AsyncDisposable {
   private constructor(options: ConnectOptions, surroundings: Surroundings, open: OpenChannel, openWatch: OpenWatch) {
     this.#settings = clientSettings(options);
     this.#surroundings = surroundings;
-    this.#timeline = new Timeline(surroundings.clocks);
-    const shared = { timeline: this.#timeline, timers: surroundings.timers, random: () => surroundings.random() };
-    this.#transport = new Transport(this.#settings.endpoints, { ...shared, open });
-    this.#renewer = new Renewer({
-      ...shared,
-      renew: (leases, timeoutMs, done) => {
-        surface(this.#renewOnce(leases, timeoutMs).then(done));
-      },
+    const timeline = new Timeline(surroundings.clocks);
+    this.#transport = new Transport(this.#settings.endpoints, {
+      timeline,
+      timers: surroundings.timers,
+      random: () => surroundings.random(),
+      open,
     });
-    this.#acquirePorts = {
-      transport: this.#transport,
-      firstHeader: new FirstHeader(this.#transport),
-      timeline: this.#timeline,
-      surroundings,
-      holder: this.#settings.holder,
-      callTimeoutMs: this.#settings.callTimeoutMs,
-      background: (work) => {
-        this.#background.add(work);
-        surface(work.finally(() => this.#background.delete(work)));
-      },
-    };
+    this.#holdings = new Holdings(this.#settings, surroundings, timeline, this.#transport);
     this.#observePorts = {
       endpoints: this.#settings.endpoints,
       open: openWatch,
-      timeline: this.#timeline,
+      timeline,
       surroundings,
       giveUpMs: this.#settings.callTimeoutMs,
       closed: this.#closed.signal,
@@ -123,7 +92,7 @@ export class Client implements AsyncDisposable {
    * {@link FencepostError} when the cluster cannot be asked; then nothing stays granted.
    */
   acquire(domain: string, options: AcquireOptions = {}): Promise<Lease> {
-    return this.#acquireOrThrow(domain, options);
+    return this.#holdings.acquireOrThrow(domain, options);
   }
 
   /**
@@ -131,9 +100,9 @@ export class Client implements AsyncDisposable {
    * help: the name is in use with another number of slots.
    */
   async tryAcquire(domain: string, options: AcquireOptions = {}): Promise<Lease | undefined> {
-    const outcome = await this.#acquire(domain, options);
+    const outcome = await this.#holdings.acquire(domain, options);
     if (outcome.type === 'notGranted' && outcome.reason === 'slots_differ')
-      throw this.#notGranted(domain, outcome, options);
+      throw this.#holdings.notGranted(domain, outcome, options);
     return outcome.type === 'held' ? outcome.lease : undefined;
   }
 
@@ -174,7 +143,7 @@ export class Client implements AsyncDisposable {
     if (this.#closing !== undefined) close.abort(new ClosedError('The client was closed.', { outcome: 'not-done' }));
     try {
       const acquireLease = (settings: AcquireOptions, retrying: (error: FencepostError) => void): Promise<Lease> =>
-        this.#acquireOrThrow(domain, settings, retrying);
+        this.#holdings.acquireOrThrow(domain, settings, retrying);
       return await elect(
         { surroundings: this.#surroundings, close: close.signal, acquire: acquireLease },
         options,
@@ -294,82 +263,11 @@ export class Client implements AsyncDisposable {
     return this.close();
   }
 
-  async #close(): Promise<void> {
+  #close(): Promise<void> {
     const closed = new ClosedError('The client was closed.');
     this.#closed.abort();
-    for (const abort of [...this.#elections, ...this.#acquiring.keys()]) abort.abort(closed);
-    const releases = this.#renewer
-      .kept()
-      .filter((kept) => this.#renewer.release(kept))
-      .map((kept) => this.#sendRelease(kept));
-    const tidied = async (): Promise<void> => {
-      // What was under way gives its request id back in the background; that begins once it has ended.
-      await Promise.allSettled(this.#acquiring.values());
-      await Promise.all([...releases, ...this.#background]);
-    };
-    let cancel: () => void = () => undefined;
-    const enough = new Promise<void>((resolve) => {
-      cancel = this.#surroundings.timers.set(CLOSE_MS, resolve);
-    });
-    await Promise.race([tidied(), enough]);
-    cancel();
-    this.#transport.close();
-  }
-
-  async #acquireOrThrow(
-    domain: string,
-    options: AcquireOptions,
-    retrying?: (error: FencepostError) => void,
-  ): Promise<Lease> {
-    const outcome = await this.#acquire(domain, options, retrying);
-    if (outcome.type === 'held') return outcome.lease;
-    throw this.#notGranted(domain, outcome, options);
-  }
-
-  async #acquire(
-    domain: string,
-    options: AcquireOptions,
-    retrying?: (error: FencepostError) => void,
-  ): Promise<Held | NotGranted> {
-    const settings = acquireSettings(domain, options);
-    if (this.#closing !== undefined) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
-    const abort = new AbortController();
-    const unfollow = follow(settings.signal, abort);
-    const work = acquire(this.#acquirePorts, { ...settings, signal: abort.signal, retrying });
-    this.#acquiring.set(abort, work);
-    try {
-      const outcome = await work;
-      if (outcome.type === 'notGranted') return outcome;
-      const lease = this.#hold(outcome, settings.coolDownMs);
-      if (!abort.signal.aborted) return { type: 'held', lease };
-      // Given up in the very moment of the grant.
-      this.#acquirePorts.background(lease.release());
-      throw abortedError(abort.signal);
-    } finally {
-      this.#acquiring.delete(abort);
-      unfollow();
-    }
-  }
-
-  #notGranted(domain: string, { reason, current }: NotGranted, { waitMs = 0 }: AcquireOptions): NotGrantedError {
-    if (current === undefined) return new NotGrantedError(domain, reason, undefined, waitMs);
-    const own =
-      (reason === 'held' || reason === 'wait_over') &&
-      current.holder === this.#settings.holder &&
-      this.#renewer.kept().some(({ ref }) => ref.domain === current.domain && ref.token === current.token);
-    return new NotGrantedError(domain, reason, leaseInfo(current), waitMs, own);
-  }
-
-  #hold(granted: Granted, coolDownMs: number): Lease {
-    return holdLease(
-      {
-        renewer: this.#renewer,
-        sendRelease: (kept) => this.#sendRelease(kept),
-        background: this.#acquirePorts.background,
-      },
-      granted,
-      coolDownMs,
-    );
+    for (const abort of [...this.#elections]) abort.abort(closed);
+    return this.#holdings.close(closed);
   }
 
   async #request<C extends Call>(call: C): Promise<AnswerTo<C>> {
@@ -377,29 +275,4 @@ export class Client implements AsyncDisposable {
     if (outcome.type === 'failed') throw outcome.error;
     return outcome.answer;
   }
-
-  async #sendRelease(kept: Kept): Promise<void> {
-    const call = { type: 'release', lease: kept.ref } as const;
-    const waitedMs = Math.min(kept.ttlMs, this.#settings.callTimeoutMs);
-    const outcome = await this.#transport.call(call, waitedMs).result;
-    if (outcome.type === 'answer' || !outcome.error.retryable || waitedMs === kept.ttlMs) return;
-    // Nobody waits for it any longer, but the next holder does, until the lease has ended by itself.
-    this.#acquirePorts.background(this.#transport.call(call, kept.ttlMs - waitedMs).result);
-  }
-
-  async #renewOnce(leases: readonly LeaseRef[], timeoutMs: number): Promise<RenewReply> {
-    const outcome = await this.#transport.once({ type: 'renew', leases }, timeoutMs).result;
-    if (outcome.type === 'failed') return { type: 'failed' };
-    const { results } = outcome.answer;
-    return results.length === leases.length ? { type: 'answer', sentAt: outcome.sentAt, results } : { type: 'failed' };
-  }
-}
-
-/** A failure of this work is a defect of the package, and must not be swallowed. */
-function surface(work: Promise<unknown>): void {
-  work.catch((defect: unknown) => {
-    queueMicrotask(() => {
-      throw defect;
-    });
-  });
 }

@@ -58,7 +58,12 @@ export class ReleaseOrder {
     };
   }
 
-  #defer(earlier: readonly Set<Deferred>[], call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
+  #defer(
+    earlier: readonly Set<Deferred>[],
+    call: Call,
+    timeoutMs: number,
+    done: (reply: Reply) => void,
+  ): () => boolean {
     const deadline = performance.now() + timeoutMs;
     let giveUp: (() => boolean) | undefined;
     const leave = (): void => {

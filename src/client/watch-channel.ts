@@ -25,4 +25,9 @@ export interface OpenedWatch {
 }
 
 /** Watches at an endpoint, `host:port`. `closed` aborts with the client, and ends connection attempts that outlive a watch. */
-export type OpenWatch = (endpoint: string, call: WatchCall, listener: WatchListener, closed?: AbortSignal) => OpenedWatch;
+export type OpenWatch = (
+  endpoint: string,
+  call: WatchCall,
+  listener: WatchListener,
+  closed?: AbortSignal,
+) => OpenedWatch;
