@@ -9,7 +9,11 @@ import type { Input } from './input.js';
 
 /** The options behind `--ttl-ms`, whose default the commands differ in. */
 export const ACQUIRE_OPTIONS: readonly OptionSpec[] = [
-  { flag: 'wait-ms', value: 'MS', about: 'how long to wait while another holds the domain, or the cluster is not up yet (default 0)' },
+  {
+    flag: 'wait-ms',
+    value: 'MS',
+    about: 'how long to wait while another holds the domain, or the cluster is not up yet (default 0)',
+  },
   {
     flag: 'slots',
     value: 'N',

@@ -58,7 +58,10 @@ function secretsIn(words: readonly string[]): Found[] {
 /** Keys in PEM form, which a shell may have split into words, and in base64. Messages may quote any run of them. */
 function keysIn(words: readonly string[]): Found[] {
   const pems = words.join(' ').match(/(?<=PRIVATE KEY-----).*?(?=-----END|$)/gs) ?? [];
-  const encoded = words.filter((word, at) => KEY_SETTING.test(word) || KEY_SETTING.test(words[at - 1] ?? '')).map((word) => word.replace(/^--[\w-]+=/, '')).filter((word) => BASE64.test(word));
+  const encoded = words
+    .filter((word, at) => KEY_SETTING.test(word) || KEY_SETTING.test(words[at - 1] ?? ''))
+    .map((word) => word.replace(/^--[\w-]+=/, ''))
+    .filter((word) => BASE64.test(word));
   const runs = [...pems, ...encoded].flatMap((key) => key.match(/[A-Za-z0-9+]{4,}/g) ?? []);
   return runs.map((run) => ['', run, '']);
 }

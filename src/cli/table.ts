@@ -28,7 +28,11 @@ export function table(columns: readonly Column[], rows: readonly (readonly Cell[
 }
 
 /** As {@link table}, one line at a time, for tables of any length. */
-export function tableLines(columns: readonly Column[], rows: readonly (readonly Cell[])[], colour: boolean): Iterable<string> {
+export function tableLines(
+  columns: readonly Column[],
+  rows: readonly (readonly Cell[])[],
+  colour: boolean,
+): Iterable<string> {
   const head = columns.map((column): Cell => ({ text: column.title.toUpperCase(), tone: 'dim' }));
   return layOut(columns, [head, ...rows], colour);
 }
@@ -42,14 +46,14 @@ export function pairs(rows: readonly (readonly [name: string, value: Cell])[], c
 function* layOut(columns: readonly Column[], rows: readonly (readonly Cell[])[], colour: boolean): Generator<string> {
   const widths = columns.map((_, at) => rows.reduce((widest, row) => Math.max(widest, parts(row[at]).text.length), 0));
   for (const row of rows) {
-      const cells = columns.map((column, at) => {
-        const { text, tone } = parts(row[at]);
-        const room = ' '.repeat((widths[at] ?? 0) - text.length);
-        // The padding stays outside the colour and falls away behind the last cell of a line.
-        return column.numeric === true ? room + toned(text, tone, colour) : toned(text, tone, colour) + room;
-      });
-yield cells.join('  ').trimEnd();
-}
+    const cells = columns.map((column, at) => {
+      const { text, tone } = parts(row[at]);
+      const room = ' '.repeat((widths[at] ?? 0) - text.length);
+      // The padding stays outside the colour and falls away behind the last cell of a line.
+      return column.numeric === true ? room + toned(text, tone, colour) : toned(text, tone, colour) + room;
+    });
+    yield cells.join('  ').trimEnd();
+  }
 }
 
 function parts(cell: Cell | undefined): { readonly text: string; readonly tone: Tone } {

@@ -83,7 +83,11 @@ export function fenceIn(table: string, domain: string, item: unknown): Fence | u
   if (typeof issuer?.S !== 'string' || issuer.S === '') faults.push('issuer is no text');
   if (typeof incarnation?.S !== 'string') faults.push('incarnation is no text');
   if (faults.length === 0) {
-    return serializable({ token: BigInt(digits as string), issuer: issuer?.S as string, incarnation: incarnation?.S as string });
+    return serializable({
+      token: BigInt(digits as string),
+      issuer: issuer?.S as string,
+      incarnation: incarnation?.S as string,
+    });
   }
   throw new Error(
     `the item ${domain} of table ${table} is no fence: ${faults.join('; ')}. Nothing was changed. Set it right with reset, and ` +

@@ -116,7 +116,7 @@ export function outcomeFrom(error: GrpcError): Stale | Rejected | Missing | Retr
   if (rejected !== undefined) return { status: 'rejected', reason: rejected, message };
   switch (info.reason) {
     case KINDS.stale.reason:
-      return /^[0-9]{1,19}$/.test(fence) ? serializable({ status: 'stale', fence: BigInt(fence) }) : undefined;
+      return /^[0-9]{1,19}$/.test(fence) ? serializable<Stale>({ status: 'stale', fence: BigInt(fence) }) : undefined;
     case KINDS.missing.reason:
       return { status: 'missing' };
     case KINDS.retry.reason:

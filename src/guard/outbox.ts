@@ -203,7 +203,13 @@ function textOf(thrown: unknown): string {
 type Claimed = Readonly<Record<'id' | 'domain' | 'token' | 'payload' | 'attempt', string>>;
 
 function messageOf({ id, domain, token, payload, attempt }: Claimed): OutboxMessage {
-  return serializable({ id, domain, token: BigInt(token), payload: JSON.parse(payload) as unknown, attempt: Number(attempt) });
+  return serializable({
+    id,
+    domain,
+    token: BigInt(token),
+    payload: JSON.parse(payload) as unknown,
+    attempt: Number(attempt),
+  });
 }
 
 function queueFault(queue: string): string | undefined {

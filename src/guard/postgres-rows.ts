@@ -100,7 +100,10 @@ export function postgresRows(pool: PostgresPool, { table, key: keyColumn }: RowT
       const { token } = lease;
       const raised = await change(lease, id, { set: '', returning: '*' });
       if (raised.status !== 'applied') return raised;
-      return { ...raised, value: serializable({ row: raised.value, token, change: (next) => change(lease, id, next) }) };
+      return {
+        ...raised,
+        value: serializable({ row: raised.value, token, change: (next) => change(lease, id, next) }),
+      };
     },
   };
 }

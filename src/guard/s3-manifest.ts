@@ -53,7 +53,11 @@ export function decodeManifest(domain: string, key: string, bytes: Uint8Array): 
   else if (new Map(objects).size < objects.length) faults.push('it names an object twice');
   if (faults.length > 0) throw refuse(faults);
   return {
-    fence: serializable({ token: BigInt(token as string), issuer: issuer as string, incarnation: incarnation as string }),
+    fence: serializable({
+      token: BigInt(token as string),
+      issuer: issuer as string,
+      incarnation: incarnation as string,
+    }),
     writes: writes as readonly string[],
     objects: new Map(objects as readonly [string, string][]),
   };

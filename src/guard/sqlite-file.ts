@@ -59,7 +59,11 @@ export function fenceIn(domain: string, row: unknown): Fence | undefined {
   if (typeof issuer !== 'string' || issuer === '') faults.push('issuer is no text');
   if (typeof incarnation !== 'string') faults.push('incarnation is no text');
   if (faults.length === 0) {
-    return serializable({ token: BigInt(token as string), issuer: issuer as string, incarnation: incarnation as string });
+    return serializable({
+      token: BigInt(token as string),
+      issuer: issuer as string,
+      incarnation: incarnation as string,
+    });
   }
   throw new Error(
     `the row ${domain} of fencepost_fence is no fence: ${faults.join('; ')}. Nothing was changed. Set it right with reset, and ` +

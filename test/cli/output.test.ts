@@ -5,7 +5,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { startTestServer } from 'fencepost/testing';
 import type { TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Domain } from '../../src/base/ids.js';
 import { examine } from '../../src/cli/fence/doctor.js';
 import { show } from '../../src/cli/fence/show.js';
 import type { FenceStore } from '../../src/cli/fence/store.js';
@@ -19,7 +18,7 @@ const VIEW = { domain: LEASE.domain, lease: LEASE, leftMs: 1, queueLength: 0, co
 function pages(count: number): Replies {
   const domains = Array.from({ length: 1_000 }, () => VIEW);
   let page = 0;
-  return () => ({ type: 'list', domains, next: (++page < count ? `d/${page}` : '') as Domain });
+  return () => ({ type: 'list', domains, next: ++page < count ? `d/${page}` : '' });
 }
 
 /** Standard output with a reader that takes everything only when the command waits for it. */

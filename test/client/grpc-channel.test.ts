@@ -95,7 +95,11 @@ describe.each([
     const peer = await silentPeer();
     const channel = open(peer.address);
     const reply = await send(channel, ACQUIRE, 20_000);
-    expect(reply).toEqual({ type: 'silent', reached: false, why: 'no connection within 1000 ms (waiting for the HTTP/2 handshake)' });
+    expect(reply).toEqual({
+      type: 'silent',
+      reached: false,
+      why: 'no connection within 1000 ms (waiting for the HTTP/2 handshake)',
+    });
     await send(channel, ACQUIRE, 20_000);
     expect(peer.accepted()).toBe(2);
   });
@@ -123,7 +127,11 @@ describe.each([
     await arrived;
     server.stop();
     expect(await reply).toEqual({ type: 'silent', reached: true, why: 'the connection broke' });
-    expect(await send(channel, ACQUIRE, 5_000)).toEqual({ type: 'silent', reached: false, why: 'connection refused (during the TCP connect)' });
+    expect(await send(channel, ACQUIRE, 5_000)).toEqual({
+      type: 'silent',
+      reached: false,
+      why: 'connection refused (during the TCP connect)',
+    });
   });
 
   test('giving up tells whether the call may have been reached', async () => {

@@ -168,7 +168,7 @@ describe('order for one name', () => {
     const { server, channel, giveUp, arrived } = await releasing('d#0');
     const second = send(channel, releaseOf('d#1'), 60_000);
     const acquired = send(channel, acquireOf('d'), 20_000);
-    void send(channel, releaseOf('d#2'), 60_000);
+    channel.send(releaseOf('d#2'), 60_000, () => undefined);
     await until('the releases', () => server.calls.length === 3);
     server.answer(2, RELEASED);
     await second;

@@ -36,7 +36,9 @@ it('concurrent pipelined calls that time out before the connection is ready are 
   expect(early).toMatchObject([{ reached: false }, { reached: false }]);
   proxy.heal();
   await last;
-  expect(JSON.stringify(server.calls.map(({ message }) => (message as { holder: string }).holder))).not.toMatch('early');
+  expect(JSON.stringify(server.calls.map(({ message }) => (message as { holder: string }).holder))).not.toMatch(
+    'early',
+  );
 });
 
 it('concurrent calls get through when each connection takes two seconds', async () => {
@@ -74,7 +76,7 @@ describe.each([
     // The first calls may still meet the old connection.
     const reconnecting = vi.waitUntil(
       () => {
-        void send(channel, ACQUIRE, 20_000);
+        channel.send(ACQUIRE, 20_000, () => undefined);
         return proxy.accepted > accepted;
       },
       { timeout: 60_000 },
@@ -94,7 +96,9 @@ describe.each([
     it('hangs', async () => {
       resolveWith(() => new Promise(() => undefined));
       const { address } = await silentPeer();
-      expect(await Promise.all([failureAt('hung.test:1'), failureAt(address, { tls: {} }), failureAt(address)])).toEqual([
+      expect(
+        await Promise.all([failureAt('hung.test:1'), failureAt(address, { tls: {} }), failureAt(address)]),
+      ).toEqual([
         'hung.test:1: no connection within 1000 ms (waiting for the DNS lookup)',
         `${address}: no connection within 1000 ms (waiting for the TLS handshake)`,
         `${address}: no connection within 1000 ms (waiting for the HTTP/2 handshake)`,

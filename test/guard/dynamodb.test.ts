@@ -69,7 +69,10 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect(await both(lease)).toEqual({ status: 'missing' });
     expect([await fence.fence(lease.domain), await tables.read(lease.domain, 'two')]).toEqual([undefined, undefined]);
     await fence.open(lease);
-expect(viaJson([await fence.open(lease), await fence.fence(lease.domain)])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
+    expect(viaJson([await fence.open(lease), await fence.fence(lease.domain)])).toMatchObject([
+      { value: { token: '5' } },
+      { token: '5' },
+    ]);
     expect(await both(lease)).toEqual({ status: 'missing' });
     // Stale comes first.
     expect(await both({ ...lease, token: 4n })).toEqual({ status: 'stale', fence: 5n });

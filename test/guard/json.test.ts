@@ -15,7 +15,11 @@ it('tenures and fences of the in-process guard survive JSON.stringify and keep t
   expect(viaJson(guard.fence('d'))).toMatchObject({ token });
   guard.allowIssuer('d', 'next');
   expect(viaJson(guard.fence('d'))).toMatchObject({ token, issuer: 'fencepost:next' });
-  expect(guard.fence('d')).toStrictEqual({ token: LEASE.token, issuer: 'fencepost:next', incarnation: LEASE.incarnation });
+  expect(guard.fence('d')).toStrictEqual({
+    token: LEASE.token,
+    issuer: 'fencepost:next',
+    incarnation: LEASE.incarnation,
+  });
 });
 
 it('the leases that a request presents survive JSON.stringify', async () => {

@@ -32,7 +32,6 @@ afterEach(async () => {
 });
 
 async function reopen(): Promise<void> {
-
   if ((db as ClassicLevel | undefined)?.status === 'open') await db.close();
   db = new ClassicLevel(directory);
   await db.open();
@@ -402,6 +401,9 @@ describe('what is not a lease, or not a fence', () => {
 });
 
 test('a tenure and a fence survive JSON.stringify', async () => {
-const held = { domain: 'd', token: 5n, cluster: 'prod', incarnation: 'a' };
-expect(viaJson([await fence.open(held), await fence.fence('d')])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
+  const held = { domain: 'd', token: 5n, cluster: 'prod', incarnation: 'a' };
+  expect(viaJson([await fence.open(held), await fence.fence('d')])).toMatchObject([
+    { value: { token: '5' } },
+    { token: '5' },
+  ]);
 });

@@ -91,7 +91,7 @@ describe.each(MARIADB)('$name', (kind) => {
 
     it('a tenure raises before it reads', async () => {
       const opened = await rows.open(lease(6), 1);
-expect(viaJson(opened)).toMatchObject({ value: { token: '6' } });
+      expect(viaJson(opened)).toMatchObject({ value: { token: '6' } });
       if (opened.status !== 'applied') throw new Error(opened.status);
       expect(opened.value.row).toEqual({
         Id: 1,

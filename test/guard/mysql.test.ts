@@ -213,12 +213,14 @@ describe.each(MARIADB)('$name', (kind) => {
       },
     );
 
-it('a tenure and a fence survive JSON.stringify', async () => {
-expect(viaJson([await fence.open(lease(5)), await fence.fence(lease(5).domain)])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
-});
+    it('a tenure and a fence survive JSON.stringify', async () => {
+      expect(viaJson([await fence.open(lease(5)), await fence.fence(lease(5).domain)])).toMatchObject([
+        { value: { token: '5' } },
+        { token: '5' },
+      ]);
+    });
 
     it('holders of the equal token go side by side', async () => {
-
       await fence.open(lease(5));
       let inside = 0;
       const both = async () => {

@@ -26,7 +26,7 @@ class Receiver {
   readonly taken = new Map<string, unknown>();
   readonly deliver = (message: OutboxMessage): Promise<void> => {
     this.arrived.push(message);
-expect(viaJson(message)).toMatchObject({ token: String(message.token) });
+    expect(viaJson(message)).toMatchObject({ token: String(message.token) });
     if (!this.taken.has(message.id)) this.taken.set(message.id, message.payload);
     return Promise.resolve();
   };

@@ -88,7 +88,7 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     it('a tenure raises before it reads', async () => {
       const opened = await rows.open(lease(6), 1);
-expect(viaJson(opened)).toMatchObject({ value: { token: '6' } });
+      expect(viaJson(opened)).toMatchObject({ value: { token: '6' } });
       if (opened.status !== 'applied') throw new Error(opened.status);
       expect(opened.value.row).toMatchObject({ balance: 100, fence_token: '6' });
       expect(await add(5, 1)).toEqual({ status: 'stale', fence: 6n });

@@ -75,7 +75,10 @@ describe.each(POSTGRES)('$name', (kind) => {
     it('a tenure raises before it reads, and ends when a greater one has opened', async () => {
       const first = await fence.open(lease(5));
       const second = await fence.open(lease(6));
-expect(viaJson([second, await fence.fence(lease(6).domain)])).toMatchObject([{ value: { token: '6' } }, { token: '6' }]);
+      expect(viaJson([second, await fence.fence(lease(6).domain)])).toMatchObject([
+        { value: { token: '6' } },
+        { token: '6' },
+      ]);
       if (first.status !== 'applied' || second.status !== 'applied') throw new Error('not opened');
       expect(await first.value.run(put(5))).toEqual({ status: 'stale', fence: 6n });
       const read = await second.value.run(

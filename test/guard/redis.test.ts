@@ -121,7 +121,7 @@ else
       it('has its own keys and arguments, and gives what it returns', async () => {
         await fence.run(lease(5), [set(10)]);
         const opened = await fence.open(lease(6));
-expect(viaJson([opened, await fence.fence(D)])).toMatchObject([{ value: { token: '6' } }, { token: '6' }]);
+        expect(viaJson([opened, await fence.fence(D)])).toMatchObject([{ value: { token: '6' } }, { token: '6' }]);
         if (opened.status !== 'applied') throw new Error(opened.status);
         const tenure = opened.value;
         expect([tenure.domain, tenure.token]).toEqual([D, 6n]);

@@ -91,12 +91,14 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect(await put(7, 'e', '1')).toEqual({ status: 'stale', fence: 8n });
       expect(keys()).toEqual(left);
       expect(await text('b')).toBe('2');
-
     });
 
-it('survives JSON.stringify as a tenure and as a fence', async () => {
-expect(viaJson([await fence.open(leaseOf(8)), await fence.fence(leaseOf(8).domain)])).toMatchObject([{ value: { token: '8' } }, { token: '8' }]);
-});
+    it('survives JSON.stringify as a tenure and as a fence', async () => {
+      expect(viaJson([await fence.open(leaseOf(8)), await fence.fence(leaseOf(8).domain)])).toMatchObject([
+        { value: { token: '8' } },
+        { token: '8' },
+      ]);
+    });
 
     it('is nothing new after a run that only read', async () => {
       await put(5, '__proto__', 'kept');

@@ -83,7 +83,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
 
     it('gives a tenure that ends when a greater one has opened', () => {
       const opened = fence.open(lease(5));
-expect(viaJson([opened, fence.fence('orders/eu')])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
+      expect(viaJson([opened, fence.fence('orders/eu')])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
       if (opened.status !== 'applied') throw new Error(opened.status);
       expect(opened.value.run(stock)).toMatchObject({ status: 'applied', value: undefined });
       expect(fence.open(lease(6)).status).toBe('applied');

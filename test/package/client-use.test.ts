@@ -107,9 +107,9 @@ it('an acquire does not overtake a release that was not awaited', async () => {
   for (let round = 0; round < 20; round++) {
     // An acquire of another domain makes the stream of the acquires the first to be written.
     const other = client.acquire(`again/${round}`, LONG);
-    void lease.release();
+    const released = lease.release();
     lease = await client.acquire('again', LONG);
-    await other;
+    await Promise.all([other, released]);
   }
 });
 

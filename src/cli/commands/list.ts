@@ -52,12 +52,12 @@ function asJson({ domain, lease, leftMs, queueLength, coolDownLeftMs }: DomainVi
 
 function asRow({ domain, lease, leftMs, queueLength, coolDownLeftMs }: DomainView): readonly Cell[] {
   return [
-      domain,
-      lease === undefined ? '' : String(lease.token),
-      lease?.holder ?? (coolDownLeftMs > 0 ? { text: `closed for ${coolDownLeftMs} ms`, tone: 'dim' } : ''),
-      lease === undefined ? '' : new Date(lease.grantedAtUnixMs).toISOString(),
-      lease === undefined ? '' : String(lease.ttlMs),
-      leftMs === 0 ? '' : String(leftMs),
-      String(queueLength),
+    domain,
+    lease === undefined ? '' : String(lease.token),
+    lease?.holder ?? (coolDownLeftMs > 0 ? { text: `closed for ${coolDownLeftMs} ms`, tone: 'dim' } : ''),
+    lease === undefined ? '' : new Date(lease.grantedAtUnixMs).toISOString(),
+    lease === undefined ? '' : String(lease.ttlMs),
+    leftMs === 0 ? '' : String(leftMs),
+    String(queueLength),
   ];
 }
