@@ -47,10 +47,14 @@ export function sendUnary(
     new Metadata(),
     { deadline: Date.now() + timeoutMs },
     (error: ServiceError | null, bytes?: Buffer) => {
+      if (!open) return;
       if (error === null) finish(answerIn(call.type, bytes));
-      else if (error.code === status.DEADLINE_EXCEEDED && !mayHaveSent())
-        finish({ type: 'silent', reached: false, why: timeoutReason(timeoutMs, connection.connectingPhase()) });
-      else finish(replyFor(error, mayHaveSent(), timeoutMs));
+      else if (error.code === status.DEADLINE_EXCEEDED && !mayHaveSent()) {
+        const why = timeoutReason(timeoutMs, connection.connectingPhase());
+        // The watchdog ends with the call, so calls of less than a second would share a hung attempt for ever.
+        connection.dropUnlessReady(link);
+        finish({ type: 'silent', reached: false, why });
+      } else finish(replyFor(error, mayHaveSent(), timeoutMs));
     },
   );
   const unwatch = connection.watch(link, (why) => {

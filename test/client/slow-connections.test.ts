@@ -85,6 +85,16 @@ describe.each([
     expect(await send(channel, ACQUIRE, 50)).toMatchObject({ type: 'silent', reached: false });
   });
 
+  it('that times out in less than a second does not leave its hung connection to the next call', async () => {
+    const peer = await silentPeer();
+    const channel = open(peer.address, opener);
+    const connections = async (): Promise<number> => {
+      await send(channel, ACQUIRE, 50);
+      return peer.accepted();
+    };
+    await expect.poll(connections, { timeout: 20_000 }).toBeGreaterThan(1);
+  });
+
   describe('names the phase in which connecting', () => {
     async function failureAt(endpoint: string, options: Partial<ConnectOptions> = {}): Promise<string> {
       const client = connect({ endpoints: [endpoint], transport, ...options });
