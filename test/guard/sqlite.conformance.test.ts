@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { describe, it } from 'vitest';
+import { serializable } from '../../src/base/json.js';
 import { Mutex } from '../../src/guard/mutex.js';
 import { sqliteFence } from '../../src/guard/sqlite.js';
 import type { FencedLease, Outcome } from '../../src/guard/types.js';
@@ -73,7 +74,8 @@ class Thread {
         }
         this.#worker.off('message', hear);
         this.#worker.off('error', fail);
-        if (news.type === 'ended') done(news.outcome);
+        // The copy between threads drops `toJSON`; `sqlite.test.ts` checks the guard's own outcome.
+        if (news.type === 'ended') done(serializable(news.outcome));
         else fail(news.error);
       };
       this.#worker.on('message', hear);

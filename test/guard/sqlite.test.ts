@@ -89,6 +89,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(fence.open(lease(6)).status).toBe('applied');
       expect(opened.value.run(stock)).toEqual({ status: 'stale', fence: 6n });
       expect(fence.open(lease(5))).toEqual({ status: 'stale', fence: 6n });
+      expect(viaJson(fence.open(lease(5)))).toEqual({ status: 'stale', fence: '6' });
     });
 
     it('has one fence for all connections, and says retry when another keeps the write lock', () => {
