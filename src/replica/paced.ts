@@ -47,7 +47,7 @@ export function waitingSince(queue: PacedQueue): number {
 
 /** The cost of starting a call at the leader, with its later response. */
 export function callCost(call: Call): number {
-  if (call.type === 'renew') return 20 + 10 * call.leases.length;
+  if (call.type === 'renew') return 20 + 20 * call.leases.length;
   return call.type === 'acquire' ? 30 + call.metadata.length : 20;
 }
 
