@@ -93,7 +93,7 @@ export const ERRORS = {
     retryable: true,
     outcome: 'not-done',
     retryDelayMs: 100,
-    remedy: 'The leader has too much uncommitted or unapplied work: repeat later and send less.',
+    remedy: 'A node has too much work or too many unread responses: repeat later and send less.',
   },
   QUOTA_EXCEEDED: {
     code: RESOURCE_EXHAUSTED,

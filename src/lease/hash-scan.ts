@@ -6,25 +6,10 @@
 import type { Domain } from '../base/ids.js';
 import { from } from './fifo.js';
 import { namesFrom } from './names.js';
-import type { State } from './state.js';
-import type { CoolDown, CountingName, FinishedRequest, Lease, Waiter } from './types.js';
+import type { HashScan, State } from './state.js';
 
 /** Names that one look into the sorted list returns. */
 const NAMES_PER_READ = 64;
-
-/** A scan in progress. */
-export interface HashScan {
-  /** All names up to this one are collected; '' before the first. */
-  cursor: string;
-  /** Names behind the cursor that are collected already. */
-  readonly early: Set<Domain>;
-  /** The collected records. The caller empties these lists. */
-  readonly leases: Lease[];
-  readonly waiters: Waiter[];
-  readonly coolDowns: CoolDown[];
-  readonly semaphores: CountingName[];
-  readonly finished: FinishedRequest[];
-}
 
 /** Begins a scan of the current revision. Semaphores and finished requests have small limits, so they are copied at once. */
 export function createScan(state: State): HashScan {

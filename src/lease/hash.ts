@@ -6,8 +6,7 @@
  */
 import { addDigest, digestText, digestValue } from '../base/digest.js';
 import { collectNext, createScan } from './hash-scan.js';
-import type { HashScan } from './hash-scan.js';
-import type { State } from './state.js';
+import type { HashScan, State } from './state.js';
 import type { FinishedRequest, Lease, Waiter } from './types.js';
 
 /** The cost of hashing a record, and of each metadata pair and character in it, in about microseconds. */

@@ -6,11 +6,10 @@ import type { BigMap } from '../base/big-map.js';
 import type { Domain } from '../base/ids.js';
 import type { History, Revision } from '../base/revision.js';
 import type { Fifo } from './fifo.js';
-import type { HashScan } from './hash-scan.js';
 import type { Names } from './names.js';
 import type { Queue } from './queue.js';
 import type { RequestTable } from './requests.js';
-import type { CoolDown, CountingName, Lease, StateLimits, StateSummary, Waiter } from './types.js';
+import type { CoolDown, CountingName, FinishedRequest, Lease, StateLimits, StateSummary, Waiter } from './types.js';
 
 /** The state at one revision. Others read `revision` and use the functions of this folder for the rest. */
 export interface State {
@@ -38,6 +37,20 @@ export interface State {
   footprint: number;
   /** The hashes that are being computed. */
   readonly scans: HashScan[];
+}
+
+/** A state hash in progress; see `hash-scan.ts`. */
+export interface HashScan {
+  /** All names up to this one are collected; '' before the first. */
+  cursor: string;
+  /** Names behind the cursor that are collected already. */
+  readonly early: Set<Domain>;
+  /** The collected records. The caller empties these lists. */
+  readonly leases: Lease[];
+  readonly waiters: Waiter[];
+  readonly coolDowns: CoolDown[];
+  readonly semaphores: CountingName[];
+  readonly finished: FinishedRequest[];
 }
 
 /** A counting name and which of its slots are taken: held, or closed by a cool-down. */

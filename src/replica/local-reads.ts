@@ -6,20 +6,8 @@ import { hashInSteps } from '../lease/hash.js';
 import { headerOf } from './header.js';
 import { domainAnswer, listAnswer } from './local.js';
 import { pace, readCost } from './paced.js';
-import type { Context } from './state.js';
+import type { Context, LocalReads } from './state.js';
 import type { CallId, CallResult } from './types.js';
-
-/** The local reads of one node. */
-export interface LocalReads {
-  /** The calls that have no response yet and are not cancelled. */
-  readonly open: Set<CallId>;
-  /** The hash being computed, and the calls that arrived at its revision. */
-  hash: { readonly revision: Revision; readonly steps: Iterator<number, string>; readonly calls: CallId[] } | undefined;
-  /** The calls that arrived later. They share the next hash. */
-  readonly nextHash: CallId[];
-  /** What hashing may still spend before the next tick. */
-  hashBudget: number;
-}
 
 /** No read is open. */
 export function createLocalReads(hashBudget: number): LocalReads {

@@ -4,14 +4,13 @@
  * in `apply`. Each node also limits the calls that it keeps open.
  */
 import type { Call } from '../base/api.js';
-import type { NodeId } from '../base/ids.js';
 import { ACQUIRE_SHARE, MIN_MEMORY_QUOTA_BYTES } from '../base/limits.js';
 import { metadataFootprint, requestFootprint } from '../lease/footprint.js';
 import type { Requested } from '../lease/footprint.js';
 import { findRequest } from '../lease/lookup.js';
 import { listedMembers } from './listed.js';
 import { log } from './state.js';
-import type { Context, Leadership } from './state.js';
+import type { Context, Leadership, MemoryQuota } from './state.js';
 
 /** The alarm starts above the first share of the quota and ends below the second, so that it does not flap. */
 const ALARM_SHARE = 0.8;
@@ -22,12 +21,6 @@ const CALL_BYTES = 2_048;
 const RENEWAL_BYTES = 128;
 /** Repeated acquires keep waiters in their queues. They get more room than new acquires, and less than renewals. */
 const REPEATED_ACQUIRE_SHARE = 0.875;
-
-/** The memory quota of one member. */
-export interface MemoryQuota {
-  readonly node: NodeId;
-  readonly bytes: number;
-}
 
 /** The quota that limits the cluster. A member that is down keeps its last known quota, since it has to catch up. */
 function smallestQuota(context: Context): MemoryQuota {

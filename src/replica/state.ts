@@ -6,6 +6,7 @@ import type { BigMap } from '../base/big-map.js';
 import type { Failure } from '../base/errors.js';
 import type { ChangeMembersCall, ForwardableCall } from '../base/api.js';
 import type { BootId, DirectoryId, Domain, NodeId, RequestId } from '../base/ids.js';
+import type { Revision } from '../base/revision.js';
 import type { Command } from '../lease/commands.js';
 import type { Queue } from '../lease/queue.js';
 import type { CoolDown, StateRecord, StateSummary, Waiter } from '../lease/types.js';
@@ -14,8 +15,6 @@ import type { Raft } from '../raft/raft.js';
 import type { Configuration, Member, SnapshotMeta } from '../raft/types.js';
 import type { ExpiryClock, Timed } from './clock.js';
 import type { Due, DueList } from './due.js';
-import type { LocalReads } from './local-reads.js';
-import type { MemoryQuota } from './memory.js';
 import type { Meter } from './meter.js';
 import type { PacedQueue } from './paced.js';
 import type { EntryCodec } from './ports.js';
@@ -241,6 +240,24 @@ export interface PeerView {
   silentSince: number | undefined;
   probesLeft: number;
   nextProbeAt: number;
+}
+
+/** The local reads of one node. */
+export interface LocalReads {
+  /** The calls that have no response yet and are not cancelled. */
+  readonly open: Set<CallId>;
+  /** The hash being computed, and the calls that arrived at its revision. */
+  hash: { readonly revision: Revision; readonly steps: Iterator<number, string>; readonly calls: CallId[] } | undefined;
+  /** The calls that arrived later. They share the next hash. */
+  readonly nextHash: CallId[];
+  /** What hashing may still spend before the next tick. */
+  hashBudget: number;
+}
+
+/** The memory quota of one member. */
+export interface MemoryQuota {
+  readonly node: NodeId;
+  readonly bytes: number;
 }
 
 /** One member. */
