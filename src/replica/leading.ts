@@ -61,6 +61,7 @@ export function followRole(context: Context): void {
       voidsWanted: [],
       waiting: [],
       holderCalls: createPacedQueue(context.options.stepBudget),
+      largeRenewals: createPacedQueue(context.options.stepBudget),
       otherCalls: createPacedQueue(context.options.stepBudget),
       proposedFootprint: 0,
       waits: createWaits(),
@@ -96,7 +97,7 @@ export function leaderTick(context: Context, leadership: Leadership): void {
   // No faster than they are applied, or calls would wait behind all leases that are due together.
   const limit = Math.min(TIMED_A_TICK, Math.max(0, MAX_DUE_A_TICK - leadership.timedOnTheWay));
   // A renewal that arrived in time may still wait for its step, and its lease must not expire meanwhile.
-  const dueAt = Math.min(nowMs, waitingSince(leadership.holderCalls));
+  const dueAt = Math.min(nowMs, waitingSince(leadership.holderCalls), waitingSince(leadership.largeRenewals));
   const due = takeDue(clock, dueAt, limit, (timed) => isFlagged(context, timed));
   proposeExpire(context, leadership, due.expire);
   proposeCheckpoints(context, leadership, due.checkpoint);

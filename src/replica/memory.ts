@@ -9,8 +9,9 @@ import { metadataFootprint, requestFootprint } from '../lease/footprint.js';
 import type { Requested } from '../lease/footprint.js';
 import { findRequest } from '../lease/lookup.js';
 import { listedMembers } from './listed.js';
+import { bulkOf } from './paced.js';
 import { log } from './state.js';
-import type { Context, Leadership, MemoryQuota } from './state.js';
+import type { Context, EntryCall, Leadership, MemoryQuota } from './state.js';
 
 /** The alarm starts above the first share of the quota and ends below the second, so that it does not flap. */
 const ALARM_SHARE = 0.8;
@@ -19,7 +20,9 @@ const ALARM_END_SHARE = 0.75;
 const CALL_BYTES = 2_048;
 /** The heap of one lease in a Renew call, without its name. */
 const RENEWAL_BYTES = 128;
-/** Repeated acquires keep waiters in their queues. They get more room than new acquires, and less than renewals. */
+/** The elements of all large calls of one kind. A new leader gets every open call at once, and must decode them. */
+const MAX_BULK_ELEMENTS = 100_000;
+/** Repeated acquires keep waiters in their queues. They and large renewals get more room than new acquires, but not all. */
 const REPEATED_ACQUIRE_SHARE = 0.875;
 
 /** The quota that limits the cluster. A member that is down keeps its last known quota, since it has to catch up. */
@@ -46,22 +49,39 @@ export function overMemoryQuota(context: Context, leadership: Leadership, acquir
 
 /** The heap that a call takes while it is open, in bytes. */
 export function callFootprint(call: Call): number {
-  if (call.type === 'acquire') return CALL_BYTES + metadataFootprint(call.metadata);
-  let bytes = CALL_BYTES;
+  return CALL_BYTES + contentFootprint(call);
+}
+
+/** The heap that the metadata or the leases of a call take, in bytes. */
+export function contentFootprint(call: Call): number {
+  if (call.type === 'acquire') return metadataFootprint(call.metadata);
+  let bytes = 0;
   if (call.type === 'renew') for (const { domain } of call.leases) bytes += RENEWAL_BYTES + domain.length;
   return bytes;
 }
 
 /** Why this node takes no further call like `call`; undefined if it has room. */
 export function overCallLimit(context: Context, call: Call, bytes: number): string | undefined {
+  const { node } = context.options.self;
+  const bulk = bulkOf(call);
+  if (bulk !== undefined && context.bulkElements[bulk.type] + bulk.elements > MAX_BULK_ELEMENTS) {
+    const what = bulk.type === 'renew' ? 'leases' : 'metadata pairs';
+    return `the large open calls at node ${node} have ${context.bulkElements[bulk.type]} ${what}; the limit is ${MAX_BULK_ELEMENTS}`;
+  }
   const limit = Math.floor(context.callLimitBytes * shareOf(context, call));
   if (context.callFootprint + bytes <= limit) return undefined;
-  const { node } = context.options.self;
   return `the open calls at node ${node} take ${context.callFootprint} bytes of memory, and the limit for this kind of call is ${limit}`;
 }
 
+/** Counts a call that opens (1) or ends (-1). */
+export function countCall(context: Context, { call, footprint }: EntryCall, change: 1 | -1): void {
+  context.callFootprint += change * footprint;
+  const bulk = bulkOf(call);
+  if (bulk !== undefined) context.bulkElements[bulk.type] += change * bulk.elements;
+}
+
 function shareOf(context: Context, call: Call): number {
-  if (call.type === 'renew' || call.type === 'release') return 1;
+  if (call.type === 'renew' || call.type === 'release') return bulkOf(call) === undefined ? 1 : REPEATED_ACQUIRE_SHARE;
   const repeated = call.type === 'acquire' && findRequest(context.lease, call.requestId) !== undefined;
   return repeated ? REPEATED_ACQUIRE_SHARE : ACQUIRE_SHARE;
 }

@@ -7,6 +7,10 @@ import type { Call, GetAnswer, LeaseView, ListAnswer } from '../base/api.js';
 import { at, createFifo, push, shift } from '../lease/fifo.js';
 import type { Fifo } from '../lease/fifo.js';
 
+/** A call is large when it has more leases or metadata pairs than this. */
+const BULK_LEASES = 20;
+const BULK_PAIRS = 200;
+
 /** Does its work and returns the cost. */
 export type Task = () => number;
 
@@ -32,7 +36,8 @@ export function pace(queue: PacedQueue, sinceMs: number, task: Task): void {
 
 /** Renews the budget and runs waiting tasks. Called at the start of a step. */
 export function resumePaced(queue: PacedQueue): void {
-  queue.left = queue.budget;
+  // A task that overspent leaves a debt, so that Raft gets some short steps before the next such task.
+  queue.left = Math.min(queue.budget, queue.left + queue.budget);
   while (queue.left > 0) {
     const next = shift(queue.waiting);
     if (next === undefined) return;
@@ -45,10 +50,17 @@ export function waitingSince(queue: PacedQueue): number {
   return at(queue.waiting, 0)?.sinceMs ?? Infinity;
 }
 
+/** The kind and the number of elements of a large call; undefined for any other. */
+export function bulkOf(call: Call): { readonly type: 'renew' | 'acquire'; readonly elements: number } | undefined {
+  if (call.type === 'renew' && call.leases.length > BULK_LEASES) return { type: 'renew', elements: call.leases.length };
+  if (call.type !== 'acquire' || call.metadata.length <= BULK_PAIRS) return undefined;
+  return { type: 'acquire', elements: call.metadata.length };
+}
+
 /** The cost of starting a call at the leader, with its later response. */
 export function callCost(call: Call): number {
   if (call.type === 'renew') return 20 + 20 * call.leases.length;
-  return call.type === 'acquire' ? 30 + call.metadata.length : 20;
+  return call.type === 'acquire' ? 30 + 3 * call.metadata.length : 20;
 }
 
 /** The cost of building and encoding the response to a read. */
@@ -58,7 +70,7 @@ export function readCost(answer: GetAnswer | ListAnswer): number {
 }
 
 function metadataCost(metadata: LeaseView['metadata']): number {
-  return metadata.reduce((sum, [key, value]) => sum + 2 + (key.length + value.length) / 100, 0);
+  return metadata.reduce((sum, [key, value]) => sum + 4 + (key.length + value.length) / 100, 0);
 }
 
 function spend(queue: PacedQueue, task: Task): void {

@@ -110,6 +110,7 @@ function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loade
     callsDue: createDueList(),
     held: 0,
     callFootprint: 0,
+    bulkElements: { renew: 0, acquire: 0 },
     callLimitBytes: options.memoryQuotaBytes,
     memoryQuota: { node: options.self.node, bytes: options.memoryQuotaBytes },
     reads: createPacedQueue(options.stepBudget),
@@ -251,6 +252,7 @@ function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
 function resumeDeferred({ leadership, reads }: Context): void {
   if (leadership !== undefined) {
     resumePaced(leadership.holderCalls);
+    resumePaced(leadership.largeRenewals);
     resumePaced(leadership.otherCalls);
   }
   resumePaced(reads);

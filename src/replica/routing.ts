@@ -21,7 +21,7 @@ import { abandon } from './answers.js';
 import { serve } from './serving.js';
 import { answerHere } from './local.js';
 import { takeLocalRead } from './local-reads.js';
-import { callFootprint, overCallLimit } from './memory.js';
+import { callFootprint, countCall, overCallLimit } from './memory.js';
 import { failed } from './state.js';
 import { headerOf } from './header.js';
 import type { Context, EntryCall, Served } from './state.js';
@@ -76,7 +76,7 @@ export function takeCall(context: Context, event: Extract<Event, { type: 'call' 
     dueAt: Infinity,
   };
   context.calls.set(id, entry);
-  context.callFootprint += footprint;
+  countCall(context, entry, 1);
   context.held++;
   route(context, entry);
 }
@@ -286,7 +286,7 @@ function finish(context: Context, id: CallId): void {
   if (entry === undefined) return;
   if (entry.at.type === 'held') context.held--;
   context.calls.delete(id);
-  context.callFootprint -= entry.footprint;
+  countCall(context, entry, -1);
   dropDue(context.callsDue, entry);
 }
 

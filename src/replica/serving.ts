@@ -20,7 +20,8 @@ import { stateChange } from './limits.js';
 import { domainAnswer, listAnswer } from './local.js';
 import { changeMembers } from './members.js';
 import { overMemoryQuota } from './memory.js';
-import { callCost, pace, readCost } from './paced.js';
+import { bulkOf, callCost, pace, readCost } from './paced.js';
+import type { PacedQueue } from './paced.js';
 import { passedOver } from './passing.js';
 import { acquireBytes, acquireCommand, ownerOf, tryPropose } from './proposing.js';
 import { afterRound, renewNow } from './renewal.js';
@@ -57,16 +58,16 @@ export function handBack(context: Context, leadership: Leadership): void {
 
 /** Starts a call now, or in a later step if too many have arrived at once. */
 function start(context: Context, leadership: Leadership, served: Served): void {
-  const { type } = served.call;
-  pace(
-    type === 'renew' || type === 'release' ? leadership.holderCalls : leadership.otherCalls,
-    served.arrivedAt,
-    () => {
-      if (served.done) return 1;
-      startNow(context, leadership, served);
-      return callCost(served.call);
-    },
-  );
+  pace(queueFor(leadership, served), served.arrivedAt, () => {
+    if (served.done) return 1;
+    startNow(context, leadership, served);
+    return callCost(served.call);
+  });
+}
+
+function queueFor(leadership: Leadership, { call }: Served): PacedQueue {
+  if (call.type !== 'renew' && call.type !== 'release') return leadership.otherCalls;
+  return bulkOf(call) === undefined ? leadership.holderCalls : leadership.largeRenewals;
 }
 
 /**

@@ -116,6 +116,7 @@ export interface Leadership {
   readonly waiting: Served[];
   /** Calls that wait for a later step, because too many arrived at once. Renewals and releases wait behind no others. */
   readonly holderCalls: PacedQueue;
+  readonly largeRenewals: PacedQueue;
   readonly otherCalls: PacedQueue;
   /** The heap that the acquires in `pending` may add to the state, in bytes. */
   proposedFootprint: number;
@@ -282,6 +283,8 @@ export interface Context {
   /** The heap that `calls` take, and the most that they may take, in bytes. */
   callFootprint: number;
   callLimitBytes: number;
+  /** The leases or metadata pairs in the large ones among `calls`. */
+  readonly bulkElements: Record<'renew' | 'acquire', number>;
   /** The smallest quota among the members. */
   memoryQuota: MemoryQuota;
   /** Get and List calls whose responses wait for a later step. */

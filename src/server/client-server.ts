@@ -11,7 +11,9 @@ import { MAX_REQUEST_BYTES } from './call-account.js';
 import { CallAccounts } from './call-accounts.js';
 import { createHandler } from './handler.js';
 import type { HandlerContext } from './handler.js';
+import { Intake } from './intake.js';
 import { Listener } from './listener.js';
+import { pacedMethod } from './paced-method.js';
 import { Pipelines } from './pipeline.js';
 import type { Caller } from './principal.js';
 import { addReflection } from './reflection.js';
@@ -72,12 +74,20 @@ export function createClientServer(
       if (tls?.authenticates !== true || call.getAuthContext().sslPeerCertificate !== undefined) handle(call, ...rest);
     };
   const handler = identified(createHandler(context, accounts, report));
-  const pipelines = new Pipelines(context, accounts, report);
-  const leaseService = { ...LEASE_SERVICE, Pipeline: PIPELINE_METHOD };
+  const intake = new Intake();
+  const acquire = pacedMethod(intake, LEASE_SERVICE.Acquire, handler);
+  const renew = pacedMethod(intake, LEASE_SERVICE.Renew, handler);
+  const pipelines = new Pipelines(context, accounts, intake, report);
+  const leaseService = {
+    ...LEASE_SERVICE,
+    Acquire: acquire.definition,
+    Renew: renew.definition,
+    Pipeline: PIPELINE_METHOD,
+  };
   server.addService(leaseService, {
     Pipeline: identified(pipelines.handler),
-    Acquire: handler,
-    Renew: handler,
+    Acquire: acquire.handler,
+    Renew: renew.handler,
     Release: handler,
     Withdraw: handler,
     Verify: handler,

@@ -2,9 +2,12 @@
  * Who may hand operations to the replica: all streams of a node in turn, a few operations each, and no more at once than
  * the node can work on. So what one stream has queued holds up another for a moment at most, however much it is.
  */
+import { getHeapStatistics } from 'node:v8';
 
 /** Operations that all streams of a node together may have under way. */
 export const MAX_NODE_RUNNING = 4_096;
+/** The heap that the open operations of all streams may take, in bytes. */
+export const MAX_NODE_FOOTPRINT = getHeapStatistics().heap_size_limit / 16;
 /** Operations that a stream may begin before it is another one's turn. */
 const TURN = 64;
 
@@ -18,9 +21,22 @@ export interface Sharer {
 
 /** See the head of the file. */
 export class Shares {
+  #footprint = 0;
   readonly #line = new Set<Sharer>();
   #running = 0;
   #scheduled = false;
+
+  /** Reserves heap for an open operation, in bytes. Returns false when there is no room, unless `always` is set. */
+  reserve(bytes: number, always: boolean): boolean {
+    if (!always && this.#footprint + bytes > MAX_NODE_FOOTPRINT) return false;
+    this.#footprint += bytes;
+    return true;
+  }
+
+  /** Gives back what {@link reserve} took. */
+  unreserve(bytes: number): void {
+    this.#footprint -= bytes;
+  }
 
   /** How many operations are under way. */
   get running(): number {

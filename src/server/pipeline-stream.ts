@@ -10,6 +10,7 @@ import { failure } from '../base/errors.js';
 import type { Failure } from '../base/errors.js';
 import type { RequestId } from '../base/ids.js';
 import { ANSWER_BEFORE_DEADLINE_MS, MAX_CALL_MS } from '../base/limits.js';
+import { contentFootprint } from '../replica/memory.js';
 import type { CallId } from '../replica/types.js';
 import type { PipelineCall } from '../wire/public-pipeline-messages.js';
 import { operationCountFault, readOperations } from '../wire/public-pipeline-read.js';
@@ -29,6 +30,8 @@ const ELEMENTS_PER_OPERATION = 32;
 export const MAX_STREAM_RUNNING = 1_024;
 /** Acquires that may wait, and that a stream may have open: reading never stops for them, so they are refused beyond. */
 export const MAX_STREAM_WAITING = 10_000;
+/** The heap of an open operation without its metadata and leases, in bytes. */
+const OPERATION_BYTES = 512;
 /** The deadline of an operation that set none, in milliseconds. */
 const DEFAULT_OPERATION_MS = 10_000;
 /** How often the deadlines of what has not begun are looked at, in milliseconds. */
@@ -60,6 +63,8 @@ export interface Inlet extends Outlet {
 interface Operation extends Ordered {
   readonly id: number;
   readonly call: PipelineCall;
+  /** The heap that it takes, in bytes. */
+  readonly footprint: number;
   /** When it is answered at the latest, and when its caller gives it up. */
   readonly answerBy: number;
   readonly deadline: number;
@@ -194,6 +199,7 @@ export class PipelineStream implements Sharer {
       if (operation.under !== undefined) this.#ports.cancel(operation.under);
       if (operation.phase === 'running') this.#ports.shares.freed();
       operation.phase = 'done';
+      this.#ports.shares.unreserve(operation.footprint);
     }
     this.#open.clear();
     this.#blocked.clear();
@@ -231,10 +237,18 @@ export class PipelineStream implements Sharer {
       this.#answers.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
       return;
     }
+    const footprint = OPERATION_BYTES + contentFootprint(call);
+    // The window bounds the small operations that keep and end leases, and they must pass.
+    if (!this.#ports.shares.reserve(footprint, call.type !== 'acquire' && weightOf(call) === 1)) {
+      const text = 'the open pipelined operations of this node take too much memory; send fewer at a time';
+      this.#answers.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
+      return;
+    }
     const timeoutMs = Math.min(incoming.timeoutMs === 0 ? DEFAULT_OPERATION_MS : incoming.timeoutMs, MAX_CALL_MS);
     const operation: Operation = {
       id: incoming.id,
       call,
+      footprint,
       names: namesOf(call),
       before: 0,
       answerBy: now + timeoutMs - Math.min(ANSWER_BEFORE_DEADLINE_MS, timeoutMs / 4),
@@ -272,6 +286,7 @@ export class PipelineStream implements Sharer {
     }
     operation.phase = 'done';
     this.#open.delete(operation.id);
+    this.#ports.shares.unreserve(operation.footprint);
     if (isPatient(operation.call)) this.#patient--;
     else this.#weight -= weightOf(operation.call);
     this.#answers.add(operation.id, header, outcome);

@@ -17,6 +17,7 @@ import type { CallAccount } from './call-account.js';
 import type { CallAccounts } from './call-accounts.js';
 import { notFormed, unformedHeader } from './handler.js';
 import type { HandlerContext } from './handler.js';
+import type { Intake } from './intake.js';
 import { PipelineStream } from './pipeline-stream.js';
 import type { Inlet, StreamPorts } from './pipeline-stream.js';
 import { Shares } from './pipeline-shares.js';
@@ -28,10 +29,19 @@ const LOOK_MS = 2;
 
 type RawStream = ServerDuplexStream<Buffer, Buffer>;
 
+/** Why a stream is not being read. */
+interface Reading {
+  windowFull: boolean;
+  /** Its last message waits in the intake. */
+  deferred: boolean;
+  ended: boolean;
+}
+
 /** All streams of a node. */
 export class Pipelines {
   readonly #context: HandlerContext;
   readonly #accounts: CallAccounts;
+  readonly #intake: Intake;
   readonly #report: (error: unknown) => void;
   readonly #shares = new Shares();
   readonly #streams = new Set<PipelineStream>();
@@ -41,7 +51,8 @@ export class Pipelines {
   #closing = false;
 
   /** `report` is told of unexpected errors. */
-  constructor(context: HandlerContext, accounts: CallAccounts, report: (error: unknown) => void) {
+  constructor(context: HandlerContext, accounts: CallAccounts, intake: Intake, report: (error: unknown) => void) {
+    this.#intake = intake;
     this.#accounts = accounts;
     this.#context = context;
     this.#report = report;
@@ -51,7 +62,9 @@ export class Pipelines {
   /** The handler of the method; never throws. */
   readonly handler = (raw: RawStream): void => {
     const account = this.#accounts.of(raw)?.bidirectional();
-    const stream = new PipelineStream(inletOf(raw, account), this.#portsFor(callerOf(raw), account));
+    const reading: Reading = { windowFull: false, deferred: false, ended: false };
+    const connection = raw.getPeer();
+    const stream = new PipelineStream(inletOf(raw, account, reading), this.#portsFor(callerOf(raw), account));
     const over = (): void => {
       stream.drop();
       this.#streams.delete(stream);
@@ -61,7 +74,7 @@ export class Pipelines {
       raw.emit('error', endOf(fault));
     };
     this.#streams.add(stream);
-    raw.on('data', (bytes: Buffer) => {
+    const receive = (bytes: Buffer): void => {
       account?.requestTaken();
       // What had arrived before the end was told to the client is not begun any more.
       if (!this.#streams.has(stream)) return;
@@ -76,12 +89,24 @@ export class Pipelines {
         this.#report(error);
         refuse(failure('INTERNAL', 'an unexpected error; the log of this node has it'));
       }
+    };
+    raw.on('data', (bytes: Buffer) => {
+      reading.deferred = !this.#intake.submit(connection, bytes.length, () => {
+        receive(bytes);
+        if (!reading.deferred) return;
+        reading.deferred = false;
+        if (reading.ended) stream.finish();
+        else if (!reading.windowFull) raw.resume();
+      });
+      // Later messages of this stream must not overtake it.
+      if (reading.deferred) raw.pause();
     });
     raw.on('drain', () => {
       stream.drained();
     });
     raw.on('end', () => {
-      stream.finish();
+      reading.ended = true;
+      if (!reading.deferred) stream.finish();
     });
     // Comes with every ending that was not ours, and with ours when it did not reach the client.
     raw.on('cancelled', over);
@@ -151,12 +176,18 @@ export class Pipelines {
   }
 }
 
-function inletOf(raw: RawStream, account: CallAccount | undefined): Inlet {
+function inletOf(raw: RawStream, account: CallAccount | undefined, reading: Reading): Inlet {
   return {
     write: (bytes) => raw.write(bytes, () => account?.responseSent(bytes.length)),
     queued: (bytes) => account?.responseQueued(bytes),
-    pause: () => raw.pause(),
-    resume: () => raw.resume(),
+    pause: () => {
+      reading.windowFull = true;
+      raw.pause();
+    },
+    resume: () => {
+      reading.windowFull = false;
+      if (!reading.deferred) raw.resume();
+    },
     end: () => raw.end(),
   };
 }

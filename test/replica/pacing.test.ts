@@ -51,6 +51,17 @@ it('a renewal waits behind neither reads nor acquires', async () => {
   expect([lists.at(-1)?.result, acquires.at(-1)?.result]).toEqual([undefined, undefined]);
 });
 
+it('a flood of large renewals is limited, and a small one passes it', async () => {
+  const { cluster, leader, leases } = await filledScene(1_000);
+  const flood = Array.from({ length: 120 }, () => cluster.call(leader, { type: 'renew', leases }));
+  const [small] = await sendAll(cluster, leader, [{ type: 'renew', leases: leases.slice(0, 1) }]);
+  expect(small?.result?.type).toBe('answer');
+  expect(flood[99]?.result).toBeUndefined();
+  expect(flood[100]?.result).toMatchObject({ failure: { reason: 'OVERLOADED' } });
+  await cluster.until('all responses', () => flood.every(({ result }) => result !== undefined));
+  expect(cluster.replica(leader).context.bulkElements).toEqual({ renew: 0, acquire: 0 });
+});
+
 it('a lease does not expire while its renewal waits for a later step', async () => {
   const { cluster, leader, leases } = await filledScene(1_000);
   const lease = await granted(cluster, leader, acquireOf('short', { ttlMs: 3_000 }));
@@ -58,9 +69,9 @@ it('a lease does not expire while its renewal waits for a later step', async () 
   await cluster.run(deadline - cluster.now - 1);
   // On a slow network few events arrive, so the backlog lasts for many ticks.
   cluster.latency = [20, 20];
-  for (let call = 0; call < 100; call++) cluster.call(leader, { type: 'renew', leases });
-  const renewal = cluster.call(leader, { type: 'renew', leases: [refOf(lease)] });
-  expect(answerOf(await cluster.answered(renewal))).toMatchObject({ results: [{ type: 'live' }] });
+  for (let call = 0; call < 90; call++) cluster.call(leader, { type: 'renew', leases });
+  const renewal = cluster.call(leader, { type: 'renew', leases: [refOf(lease), ...leases.slice(0, 99)] });
+  expect(answerOf(await cluster.answered(renewal))).toMatchObject({ results: Array(100).fill({ type: 'live' }) as [] });
   expect(renewal.answeredAt).toBeGreaterThan(deadline + 20);
 });
 

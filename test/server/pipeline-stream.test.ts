@@ -1,7 +1,7 @@
 /** One stream without a connection: what it reads, when it stops reading, who gets a turn. */
 import { describe, expect, it } from 'vitest';
 import type { Call, Header } from '../../src/base/api.js';
-import { MAX_NODE_RUNNING, Shares } from '../../src/server/pipeline-shares.js';
+import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, Shares } from '../../src/server/pipeline-shares.js';
 import { MAX_STREAM_RUNNING, PipelineStream, STREAM_WINDOW } from '../../src/server/pipeline-stream.js';
 import { RequestBatch } from '../../src/wire/public-pipeline.js';
 import type { OperationOutcome } from '../../src/wire/public-pipeline.js';
@@ -83,6 +83,21 @@ class Bench {
 }
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+it('acquires are rejected while the operations of all streams fill their share of the heap', async () => {
+  const shares = new Shares();
+  shares.reserve(MAX_NODE_FOOTPRINT - 10 * 512, false);
+  const [first, second] = [new Bench(shares), new Bench(shares)];
+  await first.send(10);
+  await second.send(5);
+  expect([first.under.length, second.under.length]).toEqual([10, 0]);
+  expect(readResults(second.written[0] ?? expect.fail()).results[0]).toMatchObject({ type: 'failure' });
+  await first.answer(3);
+  await second.send(3);
+  first.stream.drop();
+  await second.send(7);
+  expect(second.under).toHaveLength(10);
+});
 
 describe('reading', () => {
   it('stops at the window and goes on at half of it', async () => {

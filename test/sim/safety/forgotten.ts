@@ -4,8 +4,9 @@ import type { Context } from '../../../src/replica/state.js';
 /** It leads, and has no entry, round, deferred call or hand-over under way: whatever it still holds waits for time or for a client. */
 export function isIdle({ leadership, raft: { role } }: Readonly<Context>): boolean {
   if (leadership === undefined || role.type !== 'leader' || role.handover !== undefined) return false;
-  const { pending, rounds, waiting, holderCalls, otherCalls } = leadership;
-  return pending.size + rounds.length + waiting.length + holderCalls.waiting.length + otherCalls.waiting.length === 0;
+  const { pending, rounds, waiting, holderCalls, largeRenewals, otherCalls } = leadership;
+  if ([holderCalls, largeRenewals, otherCalls].some((queue) => queue.waiting.length > 0)) return false;
+  return pending.size + rounds.length + waiting.length === 0;
 }
 
 /** What a process still holds although nothing is under way for it, in words; undefined when there is none. */

@@ -1,0 +1,41 @@
+/** Lets the requests of a unary method pass through the {@link Intake} before they are decoded. */
+import type { handleUnaryCall, ServerUnaryCall } from '@grpc/grpc-js';
+import { failure } from '../base/errors.js';
+import type { PublicResponse } from '../wire/public-answer.js';
+import type { WireRequest } from '../wire/public-types.js';
+import type { PublicMethod } from '../wire/public.js';
+import type { Intake } from './intake.js';
+import { endOf } from './status.js';
+
+/** A method whose handler gets the bytes of a request, and that handler. */
+export interface PacedMethod {
+  readonly definition: Omit<PublicMethod, 'requestDeserialize'> & {
+    readonly requestDeserialize: (bytes: Buffer) => Buffer;
+  };
+  readonly handler: handleUnaryCall<Buffer, PublicResponse>;
+}
+
+/** Wraps `method` and its `handler`, which must not throw. */
+export function pacedMethod(
+  intake: Intake,
+  method: PublicMethod,
+  handler: handleUnaryCall<WireRequest, PublicResponse>,
+): PacedMethod {
+  return {
+    definition: { ...method, requestDeserialize: (bytes) => bytes },
+    handler: (call, respond) => {
+      const { request: bytes } = call;
+      const connection = call.getPeer();
+      if (!intake.hasRoom(connection, bytes.length)) {
+        const text = 'too many large requests of this connection wait to be decoded; send fewer at a time';
+        respond(endOf(failure('OVERLOADED', text)));
+        return;
+      }
+      intake.submit(connection, bytes.length, () => {
+        if (call.cancelled) return;
+        const decoded: ServerUnaryCall<unknown, PublicResponse> = call;
+        handler(Object.assign(decoded, { request: method.requestDeserialize(bytes) }), respond);
+      });
+    },
+  };
+}
