@@ -4,7 +4,7 @@ import { runSeed } from './run.js';
 
 /** `FENCEPOST_TIGHT_SEEDS` asks for a longer run. */
 const SEEDS = Number(process.env['FENCEPOST_TIGHT_SEEDS'] ?? 16);
-const TIGHT = { maxPageBytes: 400, memoryQuotaBytes: 12_000, stepBudget: 20 };
+const TIGHT = { maxPageBytes: 400, memoryQuotaBytes: 12_000, stepBudget: 8 };
 
 it(
   'the cluster stays safe and live when its limits are reached all the time',

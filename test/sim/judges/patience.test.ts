@@ -20,6 +20,9 @@ class Leader {
     pending: new Map<number, object>(),
     rounds: [],
     waiting: [],
+    holderCalls: { waiting: [] },
+    largeRenewals: { waiting: [] },
+    otherCalls: { waiting: [] },
     waits: { found: {} },
     coolingFound: {},
   };
