@@ -11,6 +11,8 @@ const SMALL_BYTES = 2_048;
 const SLICE_MS = 10;
 /** The pause is this many times as long as the work was. It is the time for serving what was decoded. */
 const REST_FACTOR = 2;
+/** A process that was frozen while it decoded must not pause for twice as long again. */
+const MAX_REST_MS = 1_000;
 /** When the node has queued this much, a connection may queue only its guaranteed share. */
 const NODE_BYTES = 32 * MIB;
 const GUARANTEED_BYTES = MIB;
@@ -63,7 +65,8 @@ export class Intake {
   #run(decode: () => void): void {
     const began = this.#nowMs();
     decode();
-    this.#restedAt = Math.max(this.#restedAt, began) + (this.#nowMs() - began) * (1 + REST_FACTOR);
+    const workedMs = this.#nowMs() - began;
+    this.#restedAt = Math.max(this.#restedAt, began) + workedMs + Math.min(MAX_REST_MS, workedMs * REST_FACTOR);
   }
 
   #schedule(): void {

@@ -7,14 +7,14 @@ const LARGE = 512 * 1024;
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
 
-/** An intake in which decoding a request takes 50 ms. */
-function slowIntake() {
+/** An intake in which decoding a request takes this long. */
+function slowIntake(decodeMs = 50) {
   let workedMs = 0;
   const intake = new Intake(() => Date.now() + workedMs);
   const decoded: string[] = [];
   const submit = (connection: string, bytes = LARGE): boolean =>
     intake.submit(connection, bytes, () => {
-      workedMs += 50;
+      workedMs += decodeMs;
       decoded.push(connection);
     });
   return { intake, decoded, submit };
@@ -40,4 +40,12 @@ it('a full intake has room for all but the flood', () => {
   ]);
   vi.runAllTimers();
   expect(intake.hasRoom('flood', LARGE)).toBe(true);
+});
+
+it('a freeze of the process delays the next request by a second at most', () => {
+  const { decoded, submit } = slowIntake(60_000);
+  submit('first');
+  submit('second');
+  vi.advanceTimersByTime(1_000);
+  expect(decoded).toEqual(['first', 'second']);
 });
