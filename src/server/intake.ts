@@ -30,7 +30,7 @@ export class Intake {
   #bytes = 0;
   /** The time at which all work so far has had its pause. */
   #restedAt = -Infinity;
-  #timer: NodeJS.Timeout | undefined;
+  #scheduled = false;
 
   constructor(nowMs: () => number = () => performance.now()) {
     this.#nowMs = nowMs;
@@ -70,9 +70,11 @@ export class Intake {
   }
 
   #schedule(): void {
-    this.#timer ??= setTimeout(
+    if (this.#scheduled) return;
+    this.#scheduled = true;
+    setTimeout(
       () => {
-        this.#timer = undefined;
+        this.#scheduled = false;
         this.#drain();
       },
       Math.max(0, this.#restedAt - this.#nowMs()),
