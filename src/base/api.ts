@@ -230,7 +230,7 @@ export interface DomainView {
 /** One domain, with who waits for it. */
 export interface GetAnswer extends DomainView {
   readonly type: 'get';
-  /** The first {@link SHOWN_WAITERS} of them, or fewer if those have over 300 metadata pairs each. */
+  /** The first {@link SHOWN_WAITERS} of them. */
   readonly waiters: readonly WaiterView[];
 }
 /** Domains in byte order of their names. */

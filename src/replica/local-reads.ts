@@ -1,6 +1,5 @@
 /** Reads that a node serves from its own state, and that are too expensive to run all at once. */
 import type { Answer, Call, GetAnswer, ListAnswer } from '../base/api.js';
-import { revisionAt } from '../base/revision.js';
 import type { Revision } from '../base/revision.js';
 import { hashInSteps } from '../lease/hash.js';
 import { headerOf } from './header.js';
@@ -8,6 +7,7 @@ import { domainAnswer, listAnswer } from './local.js';
 import { pace, readCost } from './paced.js';
 import type { Context, LocalReads } from './state.js';
 import type { CallId, CallResult } from './types.js';
+import { appliedRevision } from './watching.js';
 
 /** No read is open. */
 export function createLocalReads(hashBudget: number): LocalReads {
@@ -71,8 +71,4 @@ function respond(context: Context, id: CallId, answer: Answer, revision: Revisio
   if (!context.localReads.open.delete(id)) return;
   const result: CallResult = { type: 'answer', answer, revision };
   context.out.push({ type: 'answer', id, header: headerOf(context, result), result });
-}
-
-function appliedRevision({ genesis, applied }: Context): Revision {
-  return revisionAt(genesis.history, applied);
 }

@@ -23,7 +23,7 @@ import { coolDownLeftMs } from './cooling.js';
 import { limitsAlarm, sharedLimits } from './limits.js';
 import { configurationInForce, listedMembers } from './listed.js';
 import { directoryAlarms } from './peers.js';
-import { domainBytes, leaseBytes } from './sizes.js';
+import { domainBytes } from './sizes.js';
 import { leaseState, leaseView, waiterView } from './views.js';
 
 /** The response to a cheap local call; undefined for any other. */
@@ -55,13 +55,9 @@ function answerFor(context: Context, call: Call): Answer | undefined {
   }
 }
 
-/** One domain with its first waiters. The byte budget of a page shortens the list only for hundreds of pairs each. */
+/** One domain with its waiters. */
 export function domainAnswer(context: Context, domain: Domain): GetAnswer {
-  let bytes = 0;
-  const waiters = queueOf(context.lease, domain)
-    .slice(0, SHOWN_WAITERS)
-    .filter((waiter) => (bytes += leaseBytes(waiter)) <= context.options.maxPageBytes)
-    .map(waiterView);
+  const waiters = queueOf(context.lease, domain).slice(0, SHOWN_WAITERS).map(waiterView);
   return { type: 'get', ...domainView(context, domain), waiters };
 }
 
