@@ -32,7 +32,7 @@ module.exports = {
     only(
       'public-wire-knows-base',
       '^src/wire/public',
-      '^src/(wire/public|base/)',
+      '^src/(wire/public|wire/field-writer|base/)',
       'The client must not load a server.',
     ),
     only('wire', '^src/wire/', '^src/(wire|replica|raft|lease|base)/', 'Bytes and the types they stand for.'),
@@ -54,7 +54,10 @@ module.exports = {
       comment: 'Whatever the client imports, at whatever remove: no server, no disk, no consensus.',
       severity: 'error',
       from: { path: '^src/client/' },
-      to: { path: '^src/(?!client/|wire/public|base/)|node_modules/(level|classic-level)/', reachable: true },
+      to: {
+        path: '^src/(?!client/|wire/public|wire/field-writer|base/)|node_modules/(level|classic-level)/',
+        reachable: true,
+      },
     },
     only('guard', '^src/guard/', '^src/(guard|base)/', 'A guard lives in the process that owns the resource.'),
     only(

@@ -4,7 +4,6 @@ import type {
   DomainView,
   EndedView,
   EndReason,
-  GetAnswer,
   Header,
   LeaseState,
   LeaseView,
@@ -106,9 +105,9 @@ export function responseOf({ header: of, answer, version }: PublicResponse): Wir
         : { type: answer.type, message: { header, ended: wireEnded(outcome.ended) } };
     }
     case 'get':
-      return { type: answer.type, message: { header, domain: wireDomain(answer, answer.waiters) } };
+      return { type: answer.type, message: { header, domain: wireDomain(answer) } };
     case 'list': {
-      const domains = answer.domains.map((domain) => wireDomain(domain, []));
+      const domains = answer.domains.map(wireDomain);
       return { type: answer.type, message: { header, domains, nextPageToken: answer.next } };
     }
     case 'forceRelease': {
@@ -179,18 +178,15 @@ function wireLeaseOrNull(lease: LeaseView | undefined): WireLease | null {
   return lease === undefined ? null : wireLease(lease);
 }
 
-function wireDomain(view: DomainView, waiters: GetAnswer['waiters']): WireDomain {
+function wireDomain(view: DomainView): WireDomain {
   const { domain, lease, leftMs, queueLength, coolDownLeftMs } = view;
   return {
     name: domain,
     lease: wireLeaseOrNull(lease),
     leftMs,
     queueLength,
-    waiters: waiters.map(({ holder, metadata, queuedAtUnixMs }) => ({
-      holder,
-      metadata: Object.fromEntries(metadata),
-      queuedAtUnixMs: BigInt(queuedAtUnixMs),
-    })),
+    // `addWaiters` writes them.
+    waiters: [],
     coolDownLeftMs,
   };
 }

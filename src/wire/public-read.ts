@@ -171,12 +171,8 @@ function readRef(ref: WireLeaseRef): LeaseRef {
 
 function readGet(of: WireDomain | null): Omit<GetAnswer, 'type'> {
   if (of === null) throw new UnexpectedResponse('domain', 'is missing');
-  const waiters = of.waiters.map(({ holder, metadata, queuedAtUnixMs }) => ({
-    holder,
-    metadata: readMetadata(metadata),
-    queuedAtUnixMs: integer('queuedAtUnixMs', queuedAtUnixMs),
-  }));
-  return { ...readDomain(of), waiters };
+  // `takeWaiters` has removed them from the message.
+  return { ...readDomain(of), waiters: [] };
 }
 
 function readDomain(of: WireDomain): DomainView {

@@ -3,7 +3,7 @@
  * to the types of `base/api.ts`. It has exactly the methods that this version serves; others of the files are not
  * registered and answer UNIMPLEMENTED.
  */
-import type { Call } from '../base/api.js';
+import type { Call, GetAnswer } from '../base/api.js';
 import { responseOf } from './public-answer.js';
 import type { PublicResponse } from './public-answer.js';
 import { elementsFault, requestTypeOf } from './public-elements.js';
@@ -12,6 +12,7 @@ import { readResponse } from './public-read.js';
 import { requestOf } from './public-request.js';
 import type { CallType, WireRequest, WireResponse } from './public-types.js';
 import { UnexpectedResponse } from './public-unexpected.js';
+import { addWaiters, takeWaiters } from './public-waiters.js';
 import { WATCH_METHOD } from './public-watch.js';
 
 /** A unary method as grpc-js takes it, on both sides. */
@@ -86,10 +87,12 @@ function method(type: CallType): PublicMethod {
     requestDeserialize: (bytes) => readableRequest(type, bytes),
     responseSerialize: (response) => {
       const { type: of, message } = responseOf(response);
-      return encodeResponse(of, message);
+      const bytes = encodeResponse(of, message);
+      return response.answer.type === 'get' ? addWaiters(bytes, response.answer.waiters) : bytes;
     },
     responseDeserialize: (bytes) => {
       try {
+        if (type === 'get') return readGetResponse(bytes);
         // The pair is of one type by construction, which the type checker does not follow through a type parameter.
         return readResponse({ type, message: decodeResponse(type, bytes) } as WireResponse);
       } catch (error) {
@@ -98,6 +101,12 @@ function method(type: CallType): PublicMethod {
       }
     },
   };
+}
+
+function readGetResponse(bytes: Buffer): PublicResponse {
+  const { rest, waiters } = takeWaiters(bytes);
+  const response = readResponse({ type: 'get', message: decodeResponse('get', rest) });
+  return { ...response, answer: { ...(response.answer as GetAnswer), waiters } };
 }
 
 function readableRequest(type: CallType, bytes: Buffer): WireRequest {

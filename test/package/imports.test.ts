@@ -40,7 +40,7 @@ describe('the main export', () => {
 
   it('loads the client, the public wire format and what both stand on', () => {
     expect(roomsOf(graph)).toEqual(['base', 'client', 'wire']);
-    expect(graph.files.filter((file) => file.startsWith('wire/') && !file.startsWith('wire/public'))).toEqual([]);
+    expect(graph.files.filter((file) => /^wire\/(?!public|field-writer)/.test(file))).toEqual([]);
     expect(graph.files).toContain('client/renewer.js');
     expect(graph.files).toContain('wire/public.js');
   });
