@@ -8,7 +8,7 @@ const only = (name, from, may, comment) => ({
   to: { pathNot: may, dependencyTypesNot: ['core', 'npm', 'npm-dev'] },
 });
 
-const PURE = '^src/(base|raft|lease|replica)/';
+const PURE = '^src/(base|raft|lease|replica|bootstrap)/';
 
 /** @type {import('dependency-cruiser').IConfiguration} */
 module.exports = {
@@ -16,7 +16,7 @@ module.exports = {
     {
       name: 'pure-imports-only-pure',
       comment:
-        'base, raft, lease and replica use no package and no node: module, also not for types: the declarations of one would bring timers and Buffer into the whole pure project.',
+        'base, raft, lease, replica and bootstrap use no package and no node: module, also not for types: the declarations of one would bring timers and Buffer into the whole pure project.',
       severity: 'error',
       from: { path: PURE },
       to: { pathNot: PURE },
@@ -29,10 +29,11 @@ module.exports = {
       '^src/(lease|base)/',
       'The state machine knows no term but the one it is given.',
     ),
+    only('replica', '^src/replica/', '^src/(replica|raft|lease|base)/', 'A replica starts after the bootstrap.'),
     only(
       'public-wire-knows-base',
       '^src/wire/public',
-      '^src/(wire/public|wire/field-writer|base/)',
+      '^src/(wire/public|wire/codec/writer|base/)',
       'The client must not load a server.',
     ),
     only('wire', '^src/wire/', '^src/(wire|replica|raft|lease|base)/', 'Bytes and the types they stand for.'),
@@ -42,7 +43,7 @@ module.exports = {
       '^src/($1|wire|replica|raft|lease|base)/',
       'Ports do not know each other.',
     ),
-    only('node', '^src/node/', '^src/(node|server|storage|transport|wire|replica|raft|lease|base)/', 'Assembly.'),
+    only('node', '^src/node/', '^src/(node|server|storage|transport|wire|bootstrap|replica|raft|lease|base)/', 'Assembly.'),
     only(
       'client',
       '^src/client/',
@@ -55,11 +56,18 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/client/' },
       to: {
-        path: '^src/(?!client/|wire/public|wire/field-writer|base/)|node_modules/(level|classic-level)/',
+        path: '^src/(?!client/|wire/public|wire/codec/writer|base/)|node_modules/(level|classic-level)/',
         reachable: true,
       },
     },
     only('guard', '^src/guard/', '^src/(guard|base)/', 'A guard lives in the process that owns the resource.'),
+    {
+      name: 'guards-reach-no-admin',
+      comment: 'Only `fencepost fence` uses the admin code, which loads drivers and reads files.',
+      severity: 'error',
+      from: { path: '^src/guard/', pathNot: '/admin[/.]' },
+      to: { path: '^src/guard/(.*/)?admin[/.]', reachable: true },
+    },
     only(
       'testing',
       '^src/testing/(?!memory-)',

@@ -4,7 +4,7 @@ import { builtinRules } from 'eslint/use-at-your-own-risk';
 import tseslint from 'typescript-eslint';
 
 // Must give the same result for the same input on every machine, so no clock, chance, locale or promise.
-const pure = ['src/{base,raft,lease,replica}/**/*.ts'];
+const pure = ['src/{base,raft,lease,replica,bootstrap}/**/*.ts'];
 
 const eagerMessage = {
   selector: "CallExpression[callee.name='assert'] > TemplateLiteral.arguments[expressions.length>0]",

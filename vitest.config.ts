@@ -3,10 +3,10 @@ import { defineConfig } from 'vitest/config';
 import type { TestProjectInlineConfiguration } from 'vitest/config';
 
 /** No sockets, no disk and no module state. */
-const pure = ['test/{base,raft,lease,replica,wire,scenario,sim}/**/*.test.ts'];
+const pure = ['test/{base,raft,lease,bootstrap,replica,wire,scenario,sim}/**/*.test.ts'];
 /** Tests that need only Node, but too much CPU time for the quick tier. */
 const long = [
-  'test/sim/gate/*.test.ts',
+  'test/sim/mutants/*.test.ts',
   'test/guard/service-races.test.ts',
   'test/support/tally.test.ts',
   'test/compat/api/slow.test.ts',
@@ -14,23 +14,23 @@ const long = [
 /** Tests that need more than Node and the root's packages: a server, a system program, root or the npm registry. */
 const servers = [
   'test/{servers,model}/**/*.test.ts',
-  'test/guard/{dynamodb,mysql,outbox,postgres,redis,s3,sqlite}*.test.ts',
+  'test/guard/{dynamodb,mysql,postgres,redis,s3,sqlite}/*.test.ts',
   'test/cli/fence/*.test.ts',
   'test/cli/supervise.test.ts',
-  'test/cluster/{kubernetes,prometheus,systemd}.test.ts',
+  'test/deploy/{kubernetes,prometheus,systemd}.test.ts',
   'test/compat/fences.test.ts',
   'test/compat/api/*sql*.test.ts',
   'test/package/{guard-readme,install,tarball}.test.ts',
   'test/server/{principal,tls}.test.ts',
   'test/storage/process.test.ts',
 ];
-const processes = ['test/process/**/*.test.ts'];
+const processes = ['test/{process,chaos}/**/*.test.ts'];
 /** The one test of real processes in the quick tier. */
 const failover = ['test/process/failover.test.ts'];
 /** Tests that keep the machine under full load. They would gain nothing from a neighbour, and would stall its nodes. */
 const loaded = [
   'test/process/{all-limits,bad-conditions,leader-kill,leases-through-failures,lock-set,members,members-kill,memory,storm}.test.ts',
-  'test/process/chaos/chaos.test.ts',
+  'test/chaos/chaos.test.ts',
   // The shell workers start buf for every call, which misses their timeouts when another test takes the CPU.
   'test/process/languages/languages.test.ts',
   'test/compat/upgrade.test.ts',

@@ -1,5 +1,5 @@
 /**
- * `npm run check:api` compares what the package exports with the reports in `etc/`, one for each entry point, so that no
+ * `npm run check:api` compares what the package exports with the reports in `test/package/api/`, one for each entry point, so that no
  * change of the public API goes unseen; `npm run fix:api` writes them anew. Reads what `tsc` made of the sources.
  */
 import { join } from 'node:path';
@@ -9,17 +9,17 @@ import { build, root } from './prepare.js';
 const ENTRIES = {
   fencepost: 'client/index',
   'fencepost-guard-conformance': 'guard/conformance/index',
-  'fencepost-guard-grpc': 'guard/grpc',
-  'fencepost-guard-http': 'guard/http',
+  'fencepost-guard-grpc': 'guard/grpc/index',
+  'fencepost-guard-http': 'guard/http/index',
   'fencepost-guard-leveldb': 'guard/leveldb',
   'fencepost-guard-memory': 'guard/memory',
-  'fencepost-guard-outbox': 'guard/outbox',
-  'fencepost-guard-postgres': 'guard/postgres',
-  'fencepost-guard-sqlite': 'guard/sqlite',
-  'fencepost-guard-redis': 'guard/redis',
-  'fencepost-guard-mysql': 'guard/mysql',
-  'fencepost-guard-s3': 'guard/s3',
-  'fencepost-guard-dynamodb': 'guard/dynamodb',
+  'fencepost-guard-outbox': 'guard/postgres/outbox',
+  'fencepost-guard-postgres': 'guard/postgres/index',
+  'fencepost-guard-sqlite': 'guard/sqlite/index',
+  'fencepost-guard-redis': 'guard/redis/index',
+  'fencepost-guard-mysql': 'guard/mysql/index',
+  'fencepost-guard-s3': 'guard/s3/index',
+  'fencepost-guard-dynamodb': 'guard/dynamodb/index',
   'fencepost-testing': 'testing/index',
 };
 
@@ -44,7 +44,7 @@ function extract(name, entry) {
       apiReport: {
         enabled: true,
         reportFileName: `${name}.api.md`,
-        reportFolder: join(root, 'etc'),
+        reportFolder: join(root, 'test/package/api'),
         reportTempFolder: join(root, 'dist/.api'),
       },
       docModel: { enabled: false },
@@ -72,7 +72,7 @@ function extract(name, entry) {
   });
   if (errorCount > 0) return `${errorCount} declarations to mend, see above`;
   return apiReportChanged && !write
-    ? `etc/${name}.api.md differs: npm run fix:api, and read the difference`
+    ? `test/package/api/${name}.api.md differs: npm run fix:api, and read the difference`
     : undefined;
 }
 

@@ -1,4 +1,4 @@
-/** `npm run chaos -- --minutes N [--seed S] [--nodes 3|5]`: installs, builds and runs `test/process/chaos` on real processes. */
+/** `npm run chaos -- --minutes N [--seed S] [--nodes 3|5]`: installs, builds and runs `test/chaos` on real processes. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, checkNode, install, root } from './prepare.js';
@@ -13,7 +13,7 @@ build();
 const { build: bundle } = await import('vite');
 // Two folders below the root, as `src` and `dist` files are: the proto files are found from there.
 const out = join(root, `node_modules/.fencepost-chaos-${process.pid}`);
-const chaos = join(root, 'test/process/chaos');
+const chaos = join(root, 'test/chaos');
 await bundle({
   root,
   configFile: false,

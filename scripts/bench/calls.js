@@ -7,7 +7,7 @@ export const BATCH = 1_000;
 const IN_FLIGHT = 1_024;
 
 /**
- * @typedef {import('../../dist/client/channel.js').Channel} Channel
+ * @typedef {import('../../dist/client/rpc/channel.js').Channel} Channel
  * @typedef {import('../../dist/base/api.js').LeaseRef} LeaseRef
  */
 
@@ -28,7 +28,7 @@ export function call(channel, of, timeoutMs = 30_000) {
 
 /** Something else came than an answer. */
 class CallFailed extends Error {
-  /** @param {import('../../dist/client/channel.js').Reply} reply */
+  /** @param {import('../../dist/client/rpc/channel.js').Reply} reply */
   constructor(reply) {
     super(JSON.stringify(reply));
     this.reply = reply;

@@ -1,7 +1,7 @@
 /** What clients notice while a fresh member is added to a cluster with many live leases and gets them all. */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openPipelineChannel } from '../../dist/client/pipeline-channel.js';
+import { openPipelineChannel } from '../../dist/client/rpc/pipeline-channel.js';
 import { call, fill, granted } from './calls.js';
 import { BenchCluster, quantile } from './cluster.js';
 
@@ -13,7 +13,7 @@ const BEFORE_MS = 10_000;
 /** Load that is not counted, after filling and after a removal: what they leave behind would flatter the ratio. */
 const SETTLE_MS = 5_000;
 
-/** @typedef {import('../../dist/client/channel.js').Channel} Channel */
+/** @typedef {import('../../dist/client/rpc/channel.js').Channel} Channel */
 
 /**
  * @param {number} count live leases

@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import { METHOD_OF } from '../../dist/wire/public.js';
-import { requestOf } from '../../dist/wire/public-request.js';
+import { METHOD_OF } from '../../dist/wire/public/methods.js';
+import { requestOf } from '../../dist/wire/public/request-encode.js';
 import { root } from '../prepare.js';
 
 /**

@@ -5,8 +5,8 @@
  */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openPipelineChannel } from '../../dist/client/pipeline-channel.js';
-import { leaderTtl } from '../../dist/replica/clock.js';
+import { openPipelineChannel } from '../../dist/client/rpc/pipeline-channel.js';
+import { leaderTtl } from '../../dist/replica/expiry/clock.js';
 import { call, fill, granted, renew, renewAll } from './calls.js';
 import { BenchCluster, quantile } from './cluster.js';
 

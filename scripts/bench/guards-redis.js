@@ -1,10 +1,10 @@
 /** The part of `guards.js` on Redis, with every write synced. */
 import { runnerImport } from 'vite';
-import { fencedScript, redisFence } from '../../dist/guard/redis.js';
+import { fencedScript, redisFence } from '../../dist/guard/redis/index.js';
 
 /**
  * A connection for each driver, on one server.
- * @param {import('../../dist/guard/redis.js').FencedLease} lease
+ * @param {import('../../dist/guard/redis/index.js').FencedLease} lease
  * @returns {Promise<import('./guards.js').Opened>}
  */
 export async function redisWays(lease) {

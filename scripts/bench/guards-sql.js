@@ -3,11 +3,11 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runnerImport } from 'vite';
-import { mysqlFence, mysqlRows } from '../../dist/guard/mysql.js';
-import { postgresFence, postgresRows } from '../../dist/guard/postgres.js';
-import { sqliteFence } from '../../dist/guard/sqlite.js';
+import { mysqlFence, mysqlRows } from '../../dist/guard/mysql/index.js';
+import { postgresFence, postgresRows } from '../../dist/guard/postgres/index.js';
+import { sqliteFence } from '../../dist/guard/sqlite/index.js';
 
-/** @typedef {import('../../dist/guard/postgres.js').FencedLease} FencedLease */
+/** @typedef {import('../../dist/guard/postgres/index.js').FencedLease} FencedLease */
 /** @typedef {import('./guards.js').Opened} Opened */
 
 const SET = 'balance = balance + 1';

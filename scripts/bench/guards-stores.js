@@ -4,10 +4,10 @@
  * the services cost and take, which is networks, disks and a bill, they say nothing.
  */
 import { runnerImport } from 'vite';
-import { dynamoFence } from '../../dist/guard/dynamodb.js';
-import { s3Fence } from '../../dist/guard/s3.js';
+import { dynamoFence } from '../../dist/guard/dynamodb/index.js';
+import { s3Fence } from '../../dist/guard/s3/index.js';
 
-/** @typedef {import('../../dist/guard/dynamodb.js').FencedLease} FencedLease */
+/** @typedef {import('../../dist/guard/dynamodb/index.js').FencedLease} FencedLease */
 /** @typedef {import('./guards.js').Opened} Opened */
 
 /**

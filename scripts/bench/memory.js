@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openPipelineChannel } from '../../dist/client/pipeline-channel.js';
+import { openPipelineChannel } from '../../dist/client/rpc/pipeline-channel.js';
 import { fill } from './calls.js';
 import { BenchCluster } from './cluster.js';
 

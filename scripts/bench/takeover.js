@@ -4,7 +4,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openPipelineChannel } from '../../dist/client/pipeline-channel.js';
+import { openPipelineChannel } from '../../dist/client/rpc/pipeline-channel.js';
 import { fill, renew, renewAll } from './calls.js';
 import { BenchCluster, quantile } from './cluster.js';
 

@@ -1,6 +1,6 @@
 import type { Freshness } from '../base/api.js';
 import { parseAddress } from '../base/address.js';
-import type { TlsOptions } from '../client/tls-files.js';
+import type { TlsOptions } from '../client/rpc/tls-files.js';
 import type { Cluster } from './cluster.js';
 import type { OptionSpec } from './command.js';
 import type { Input } from './input.js';

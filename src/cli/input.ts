@@ -7,7 +7,7 @@ import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } fr
 import { MAX_NOTE_BYTES } from '../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { editDistance } from '../base/spelling.js';
-import { UsageFaults } from '../node/usage-faults.js';
+import { UsageFaults } from '../node/usage-error.js';
 
 /** The words of a command line after the command's name. */
 export interface Words {

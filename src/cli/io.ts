@@ -1,4 +1,4 @@
-import type { TlsOptions } from '../client/tls-files.js';
+import type { TlsOptions } from '../client/rpc/tls-files.js';
 import type { Cluster } from './cluster.js';
 
 /** How a command ends; what `$?` shows. Printed by `--help`. */

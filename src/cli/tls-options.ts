@@ -1,6 +1,6 @@
 /** The flags by which a command speaks TLS to a cluster; any of them turns it on. */
 import { resolve } from 'node:path';
-import { tlsFaults, type TlsOptions } from '../client/tls-files.js';
+import { tlsFaults, type TlsOptions } from '../client/rpc/tls-files.js';
 import type { OptionSpec } from './command.js';
 import type { Input } from './input.js';
 import type { Io } from './io.js';

@@ -1,16 +1,16 @@
 /** The client's public methods, over all endpoints of one cluster. `holdings.ts` keeps its leases. */
 import type { Call, Freshness } from '../base/api.js';
 import { MAX_PAGE_SIZE } from '../base/limits.js';
-import type { OpenChannel } from './channel.js';
+import type { OpenChannel } from './rpc/channel.js';
 import { Timeline } from './clock.js';
 import { ClosedError, UnexpectedAnswerError } from './errors.js';
 import type { FencepostError } from './errors.js';
-import { elect } from './elect.js';
-import type { ElectOptions } from './elect.js';
-import { Holdings } from './holdings.js';
-import type { Lease } from './lease.js';
-import { observe } from './observe.js';
-import type { Observation, ObservePorts } from './observe.js';
+import { elect } from './lease/elect.js';
+import type { ElectOptions } from './lease/elect.js';
+import { Holdings } from './lease/holdings.js';
+import type { Lease } from './lease/lease.js';
+import { observe } from './watch/observe.js';
+import type { Observation, ObservePorts } from './watch/observe.js';
 import {
   checkedDomain,
   checkedLease,
@@ -22,18 +22,18 @@ import {
   observeSettings,
 } from './options.js';
 import type { AcquireOptions, ClientSettings, ConnectOptions, ObserveOptions } from './options.js';
-import { slotsOf } from './slots.js';
-import type { Slots } from './slots.js';
-import type { Surroundings } from './surroundings.js';
-import { Transport } from './transport.js';
-import type { AnswerTo, CallOutcome } from './transport.js';
+import { slotsOf } from './lease/slots.js';
+import type { Slots } from './lease/slots.js';
+import type { Surroundings } from './runtime.js';
+import { Transport } from './rpc/retry.js';
+import type { AnswerTo, CallOutcome } from './rpc/retry.js';
 import { checkedChange, membersProgress } from './members.js';
 import type { MembersChange, MembersProgress } from './members.js';
 import { nodeInfo } from './node-status.js';
 import type { NodeStatus } from './node-status.js';
 import { domainInfo, domainSummary, tokenState } from './views.js';
 import type { DomainInfo, DomainSummary, TokenState } from './views.js';
-import type { OpenWatch } from './watch-channel.js';
+import type { OpenWatch } from './watch/channel.js';
 
 /** How long one endpoint gets to tell its status, in milliseconds. */
 const STATUS_MS = 2_000;

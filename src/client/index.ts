@@ -5,13 +5,13 @@
  */
 import { createClient } from './client.js';
 import type { Client } from './client.js';
-import { openGrpcChannel } from './grpc-channel.js';
-import { grpcWatches } from './grpc-watch.js';
+import { openGrpcChannel } from './rpc/unary-channel.js';
+import { grpcWatches } from './watch/grpc.js';
 import type { ConnectOptions } from './options.js';
-import { openPipelineChannel } from './pipeline-channel.js';
-import { ReconnectingChannel } from './reconnecting-channel.js';
-import { systemSurroundings } from './surroundings.js';
-import { securityOf } from './tls.js';
+import { openPipelineChannel } from './rpc/pipeline-channel.js';
+import { ReconnectingChannel } from './rpc/reconnecting-channel.js';
+import { systemSurroundings } from './runtime.js';
+import { securityOf } from './rpc/tls.js';
 
 /**
  * Makes a client of the cluster behind `endpoints`. Connects when the first call needs it, so it returns at once and
@@ -34,7 +34,7 @@ export type { EndReason, Freshness, NotGrantedReason, RoleView } from '../base/a
 export { ERRORS } from '../base/errors.js';
 export type { Outcome, Reason } from '../base/errors.js';
 export type { Client } from './client.js';
-export type { ElectOptions } from './elect.js';
+export type { ElectOptions } from './lease/elect.js';
 export { CLIENT_ERRORS } from './error-codes.js';
 export type { ErrorCode } from './error-codes.js';
 export {
@@ -51,11 +51,11 @@ export {
   UnreachableError,
 } from './errors.js';
 export type { ErrorDetails } from './errors.js';
-export type { Lease } from './lease.js';
+export type { Lease } from './lease/lease.js';
 export type { MembersChange, MembersProgress } from './members.js';
 export type { MemberInfo, NodeInfo, NodeStatus } from './node-status.js';
-export type { Observation } from './observe.js';
+export type { Observation } from './watch/observe.js';
 export type { AcquireOptions, ConnectOptions, ObserveOptions } from './options.js';
-export type { SlotOptions, Slots } from './slots.js';
-export type { TlsOptions } from './tls-files.js';
+export type { SlotOptions, Slots } from './lease/slots.js';
+export type { TlsOptions } from './rpc/tls-files.js';
 export type { DomainChange, DomainInfo, DomainSummary, EndInfo, LeaseInfo, TokenState, WaiterInfo } from './views.js';

@@ -25,8 +25,8 @@ import type { Revision } from '../base/revision.js';
 import { utf8Length } from '../base/utf8.js';
 import { InvalidOptionsError } from './errors.js';
 import type { FencepostError } from './errors.js';
-import { tlsFaults } from './tls-files.js';
-import type { TlsOptions } from './tls-files.js';
+import { tlsFaults } from './rpc/tls-files.js';
+import type { TlsOptions } from './rpc/tls-files.js';
 
 /** For {@link connect}. */
 export interface ConnectOptions {

@@ -1,6 +1,6 @@
 /** Waiting on the client's own timers. */
 import { onAbort } from './abort.js';
-import type { Timers } from './surroundings.js';
+import type { Timers } from './runtime.js';
 
 /** Resolves after `delayMs`, or at once when a signal aborts or has aborted; says nothing of which it was. */
 export function pause(

@@ -7,16 +7,16 @@
  */
 import { serializable } from '../base/json.js';
 import { encodeUtf8 } from '../base/utf8.js';
-import { admitAll, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from './fence.js';
-import type { Fence } from './fence.js';
-import { Mutex } from './mutex.js';
-import type { Applied, FencedLease, Rejected, Stale } from './types.js';
-import { inTime, workTimeoutOf } from './work-time.js';
-import type { WorkTimeOptions } from './work-time.js';
+import { admitAll, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from './core/fence.js';
+import type { Fence } from './core/fence.js';
+import { Mutex } from './core/mutex.js';
+import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
+import { inTime, workTimeoutOf } from './core/timeout.js';
+import type { WorkTimeOptions } from './core/timeout.js';
 
-export type { Fence } from './fence.js';
-export type { Applied, FencedLease, Rejected, Stale } from './types.js';
-export type { WorkTimeOptions } from './work-time.js';
+export type { Fence } from './core/fence.js';
+export type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
+export type { WorkTimeOptions } from './core/timeout.js';
 
 /**
  * How a guarded operation ends on LevelDB: a put needs no row to be there, and runs follow one another, so neither

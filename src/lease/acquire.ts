@@ -1,8 +1,8 @@
 /** Acquire: grants, or queues. A known id is answered from the state as it is now, never from a recording (F8). */
 import type { Domain } from '../base/ids.js';
-import { beginCounting, joinQueue } from './change.js';
+import { beginCounting, joinQueue } from './mutate.js';
 import type { CommandOf } from './commands.js';
-import { grantPlace, grantWaiter } from './hand-over.js';
+import { grantPlace, grantWaiter } from './grant-next.js';
 import { askedFor, endedRequest, findRequest, leaseInTheWay, queueOf } from './lookup.js';
 import type { FoundRequest } from './lookup.js';
 import { overLeases, overNames, overWaiters } from './quotas.js';

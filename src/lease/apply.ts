@@ -2,10 +2,10 @@
 import { AssertionFailed, unreachable } from '../base/assert.js';
 import type { Revision } from '../base/revision.js';
 import { acquire } from './acquire.js';
-import { forgetOldest } from './change.js';
-import { checkpoint, endCoolDown, stopHolding, voidCheckpoints } from './clock.js';
+import { forgetOldest } from './mutate.js';
+import { checkpoint, endCoolDown, stopHolding, voidCheckpoints } from './checkpoint.js';
 import type { Command } from './commands.js';
-import { endWait, expire, forceRelease, release, withdraw } from './finish.js';
+import { endWait, expire, forceRelease, release, withdraw } from './release.js';
 import { changeLimits } from './limits.js';
 import { finishedLease } from './lookup.js';
 import type { State } from './state.js';

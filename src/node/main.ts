@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import { isDiskFull } from '../storage/database.js';
 import { DirectoryRefused, MAKE_ROOM } from '../storage/refused.js';
-import type { NodeConfig } from './config.js';
+import type { NodeConfig } from './config/types.js';
 import { createLog } from './log.js';
 import type { Log } from './log.js';
 import { Node } from './node.js';

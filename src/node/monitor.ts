@@ -1,10 +1,10 @@
 /** What a node shows of itself on its HTTP port. It only looks: nothing here changes what the node does. */
 import { Registry } from 'prom-client';
 import type { ConnectionPool } from '../base/connection-pool.js';
-import type { Meter } from '../replica/meter.js';
+import type { Meter } from '../replica/metrics.js';
 import type { Context } from '../replica/state.js';
 import type { Event } from '../replica/types.js';
-import { NO_HTTP } from './config.js';
+import { NO_HTTP } from './config/types.js';
 import { createHttpServer } from './http-server.js';
 import type { HttpServer, Page } from './http-server.js';
 import type { Log } from './log.js';

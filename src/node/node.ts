@@ -9,8 +9,8 @@ import { failure } from '../base/errors.js';
 import type { BootId, DirectoryId, Incarnation } from '../base/ids.js';
 import { MAX_TTL_MS } from '../base/limits.js';
 import { findRequest } from '../lease/lookup.js';
-import { createForming, FORMAT } from '../replica/forming.js';
-import { headerOf } from '../replica/header.js';
+import { createForming, FORMAT } from '../bootstrap/machine.js';
+import { headerOf } from '../replica/requests/header.js';
 import { limitsAlarm } from '../replica/limits.js';
 import type { Store } from '../replica/ports.js';
 import { createReplica } from '../replica/replica.js';
@@ -23,22 +23,22 @@ import type { ClientServer } from '../server/client-server.js';
 import { WatchTable } from '../server/watch-table.js';
 import { DirectoryRefused } from '../storage/refused.js';
 import type { Transport } from '../transport/transport.js';
-import { entryCodec } from '../wire/command.js';
-import type { NodeConfig } from './config.js';
+import { entryCodec } from '../wire/record/command.js';
+import type { NodeConfig } from './config/types.js';
 import { Connections } from './connections.js';
 import { createExecutor } from './executor.js';
 import type { Executor } from './executor.js';
-import { FormingDriver } from './forming.js';
+import { FormingDriver } from './bootstrap.js';
 import type { Log } from './log.js';
 import { addCertificateGauges } from './metrics/certificates.js';
 import { addConnectionMetrics } from './metrics/connections.js';
 import { Monitor } from './monitor.js';
 import { systemPorts } from './ports.js';
 import type { NodePorts } from './ports.js';
-import { addressesOf, limitsOf, replicaOptions } from './replica-options.js';
+import { addressesOf, limitsOf, replicaOptions } from './config/replica-options.js';
 import { startTicker } from './ticker.js';
 import { loadTls } from './tls/node-tls.js';
-import { UsageFaults } from './usage-faults.js';
+import { UsageFaults } from './usage-error.js';
 
 /** How a node ended. */
 export type Ending =

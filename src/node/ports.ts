@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Replica } from '../replica/replica.js';
 import type { Event, Time } from '../replica/types.js';
-import { storeGenesis } from '../storage/begin.js';
+import { storeGenesis } from '../storage/initialize.js';
 import { inspectDirectory, prepareDirectory } from '../storage/directory.js';
 import { diskFree } from '../storage/free-space.js';
 import { openStore } from '../storage/open.js';

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.js';
 import { nextInt } from '../base/random.js';
 import { configurationFor, inForce, isListed, isVoter, openConfigurations } from './configuration.js';
-import { becomeLeader } from './leading.js';
+import { becomeLeader } from './leader.js';
 import { isUpToDate, lastPosition } from './log.js';
 import { keyOf, sameMember } from './member.js';
 import type { Listed } from './member.js';

@@ -4,11 +4,11 @@
  */
 import { inForce, isVoter } from './configuration.js';
 import type { InForce } from './configuration.js';
-import { appendOwn } from './leading.js';
+import { appendOwn } from './leader.js';
 import { lastIndexOf } from './log.js';
 import { keyOf } from './member.js';
 import { createPeer } from './progress.js';
-import { confirmRounds } from './rounds.js';
+import { confirmRounds } from './read-index.js';
 import { emit } from './state.js';
 import type { Leading, Raft } from './state.js';
 import { startHandover } from './transfer.js';

@@ -13,7 +13,7 @@ import type { Raft } from './state.js';
 import type { Entry, RaftOptions, Restored } from './types.js';
 
 export { hashState } from './hash.js';
-export { settle } from './settle.js';
+export { settle } from './flush.js';
 export type { Raft } from './state.js';
 export { step } from './step.js';
 

@@ -4,7 +4,7 @@ import { entriesWithin, entryAt, lastAtOrBelow, lastIndexOf, payloadBytes, termA
 import { keyOf } from './member.js';
 import { becomeProbe, becomeReplicate, becomeSnapshot, raiseMatch, windowLeft } from './progress.js';
 import type { Peer } from './progress.js';
-import { countRound } from './rounds.js';
+import { countRound } from './read-index.js';
 import { emit, send } from './state.js';
 import type { Leading, Raft } from './state.js';
 import type { AppendReply, HeartbeatReply, Member, Position } from './types.js';

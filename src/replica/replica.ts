@@ -9,24 +9,24 @@ import { createState } from '../lease/load.js';
 import { createRaft, settle, step } from '../raft/raft.js';
 import type { Effect as RaftEffect, RaftOptions } from '../raft/types.js';
 import { lastIndex, leaderOf } from '../raft/view.js';
-import { alarmRolledBack } from './alarms.js';
-import { applyUpTo, restore } from './applying.js';
-import { createCuts, cutIfDue, cutWritten, entryApplied } from './cuts.js';
-import { takeDiskFree } from './disk.js';
-import { createDueList } from './due.js';
-import { followRole, leaderTick } from './leading.js';
-import { configurationInForce, listedMembers, showMembers } from './listed.js';
-import { createLocalReads, resumeHash } from './local-reads.js';
-import { advanceMemberWork, takeIdentified } from './members.js';
-import { checkMemory, updateMemoryLimits } from './memory.js';
-import type { Meter } from './meter.js';
-import { createPacedQueue, resumePaced } from './paced.js';
-import { heardFrom, probeAgain, probed, streamEnded, takeHello } from './peers.js';
+import { alarmRolledBack } from './health/alarms.js';
+import { applyUpTo, restore } from './apply.js';
+import { createCuts, cutIfDue, cutWritten, entryApplied } from './snapshot/save.js';
+import { takeDiskFree } from './health/disk-space.js';
+import { createDueList } from './timer-wheel.js';
+import { followRole, leaderTick } from './leadership.js';
+import { configurationInForce, listedMembers, showMembers } from './membership/current.js';
+import { createLocalReads, resumeHash } from './requests/local-reads.js';
+import { advanceMemberWork, takeIdentified } from './membership/change.js';
+import { checkMemory, updateMemoryLimits } from './health/memory.js';
+import type { Meter } from './metrics.js';
+import { createPacedQueue, resumePaced } from './requests/pacing.js';
+import { heardFrom, probeAgain, probed, streamEnded, takeHello } from './health/failure-detector.js';
 import type { EntryCodec } from './ports.js';
-import { proposeVoids, roundConfirmed } from './renewal.js';
-import { cancelCall, forwardLost, returnResults, routeAll, scanCalls, takeCall, takeForwardResult } from './routing.js';
-import { abandon, complete } from './answers.js';
-import { serve, serveWaiting } from './serving.js';
+import { proposeVoids, roundConfirmed } from './expiry/renewal.js';
+import { cancelCall, forwardLost, returnResults, routeAll, scanCalls, takeCall, takeForwardResult } from './requests/route.js';
+import { abandon, complete } from './requests/respond.js';
+import { serve, serveWaiting } from './requests/dispatch.js';
 import {
   chunkStaged,
   chunksEnded,
@@ -35,15 +35,15 @@ import {
   snapshotRefused,
   snapshotSent,
   takeChunk,
-} from './snapshots.js';
+} from './snapshot/transfer.js';
 import { log, originKey } from './state.js';
 import type { Context, Served } from './state.js';
-import { scanTransfers, transferAborted, transferBeforeStop } from './transfer.js';
+import { scanTransfers, transferAborted, transferBeforeStop } from './membership/leader-transfer.js';
 import type { Effect, Event, Loaded, ReplicaOptions, Time } from './types.js';
-import { deliverChanges } from './watch-delivery.js';
-import { createWatchdog, watchDisk, watchLoop, writeAge, writeBegun, writeEnded } from './watchdog.js';
-import { createWatching } from './watchers.js';
-import { endWatchers, openWatch, scanWatchers, stoppingWatch, watchClosed, watchReady } from './watching.js';
+import { deliverChanges } from './watch/delivery.js';
+import { createWatchdog, watchDisk, watchLoop, writeAge, writeBegun, writeEnded } from './health/watchdog.js';
+import { createWatching } from './watch/state.js';
+import { endWatchers, openWatch, scanWatchers, stoppingWatch, watchClosed, watchReady } from './watch/subscriptions.js';
 
 /** A tick that comes late stands for at most this many, so that a node that wakes does not fire all its time-outs. */
 const MAX_TICKS_AT_ONCE = 10;

@@ -13,10 +13,10 @@ import type { CoolDown, StateRecord, StateSummary, Waiter } from '../lease/types
 import type { State } from '../lease/state.js';
 import type { Raft } from '../raft/raft.js';
 import type { Configuration, Member, SnapshotMeta } from '../raft/types.js';
-import type { ExpiryClock, Timed } from './clock.js';
-import type { Due, DueList } from './due.js';
-import type { Meter } from './meter.js';
-import type { PacedQueue } from './paced.js';
+import type { ExpiryClock, Timed } from './expiry/clock.js';
+import type { Due, DueList } from './timer-wheel.js';
+import type { Meter } from './metrics.js';
+import type { PacedQueue } from './requests/pacing.js';
 import type { EntryCodec } from './ports.js';
 import type {
   CallId,
@@ -29,7 +29,7 @@ import type {
   ReplicaOptions,
   Time,
 } from './types.js';
-import type { Watching } from './watchers.js';
+import type { Watching } from './watch/state.js';
 
 /** A client's call that this node took, until it is answered (design 8, "any node takes any call"). */
 export interface EntryCall extends Due {

@@ -1,6 +1,6 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { Failure } from '../base/errors.js';
-import { failureToStatus } from '../wire/public-error.js';
+import { failureToStatus } from '../wire/public/status.js';
 
 /** What grpc-js ends a call with. */
 export interface CallEnd {

@@ -5,8 +5,8 @@
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { failure } from '../base/errors.js';
 import type { Failure } from '../base/errors.js';
-import { parseWatch } from '../wire/public-watch.js';
-import type { UnreadWatch, WatchMessage } from '../wire/public-watch.js';
+import { parseWatch } from '../wire/public/watch.js';
+import type { UnreadWatch, WatchMessage } from '../wire/public/watch.js';
 import type { CallAccounts } from './call-accounts.js';
 import type { HandlerContext } from './handler.js';
 import { notFormed } from './handler.js';

@@ -4,7 +4,7 @@ import type { Failure } from '../base/errors.js';
 import type { WatchCall } from '../base/watch.js';
 import type { WatchPort, WatchEffect } from '../replica/ports.js';
 import type { Event, Principal, WatchId } from '../replica/types.js';
-import type { WatchMessage } from '../wire/public-watch.js';
+import type { WatchMessage } from '../wire/public/watch.js';
 
 /** Where the messages of one watch go. Neither throws. */
 export interface WatchSink {

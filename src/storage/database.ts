@@ -1,6 +1,6 @@
 /** The database of a data directory, as the store uses it. A port: the real one is LevelDB (leveldb.ts). */
-import { CorruptBytes } from '../wire/corrupt.js';
-import type { KeyRange } from '../wire/disk.js';
+import { CorruptBytes } from '../wire/codec/corrupt.js';
+import type { KeyRange } from './format/keys.js';
 import type { Files } from './files.js';
 import { DirectoryRefused, MAKE_ROOM, REPLACE_MEMBER } from './refused.js';
 

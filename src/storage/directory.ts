@@ -1,8 +1,8 @@
 /** Whose directory is this, and may this node use it? Judged before anything in it is opened. */
 import { join } from 'node:path';
 import type { DirectoryId, NodeId } from '../base/ids.js';
-import { CorruptBytes } from '../wire/corrupt.js';
-import { decodeIdentity, encodeIdentity, type Identity } from '../wire/disk-identity.js';
+import { CorruptBytes } from '../wire/codec/corrupt.js';
+import { decodeIdentity, encodeIdentity, type Identity } from './format/identity.js';
 import { nodeFiles, replaceFile, type Files } from './files.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { DirectoryRefused, REPLACE_MEMBER, WRONG_DIRECTORY } from './refused.js';

@@ -1,10 +1,10 @@
 /** Reads the newest cut at a start, and holds it against the count and sum in its meta record (F4). */
 import { sameDigest } from '../base/digest.js';
 import type { StateRecord } from '../lease/types.js';
-import { CorruptBytes } from '../wire/corrupt.js';
-import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from '../wire/disk.js';
-import { decodeCutMeta, decodePointer, type CutMeta } from '../wire/disk-records.js';
-import { decodeStateRecord } from '../wire/state.js';
+import { CorruptBytes } from '../wire/codec/corrupt.js';
+import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
+import { decodeCutMeta, decodePointer, type CutMeta } from './format/records.js';
+import { decodeStateRecord } from '../wire/record/state.js';
 import { plainBytes, type Database } from './database.js';
 import { TableSum } from './table-sum.js';
 

@@ -3,7 +3,7 @@
  * are not here; nobody reads the log back while the process runs.
  */
 import { assert } from '../base/assert.js';
-import type { ChainPosition } from '../wire/disk-records.js';
+import type { ChainPosition } from './format/records.js';
 
 /** The kept part of a block: later blocks have superseded what is not in it. */
 interface Block {

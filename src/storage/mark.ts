@@ -1,6 +1,6 @@
 /** The open MARK file: written after every synced write, synced once a second, lowered before a write that cuts. */
 import { join } from 'node:path';
-import { decodeMarkFile, encodeMarkSlot, MARK_SLOT_OFFSETS, type Mark, type NumberedMark } from '../wire/disk-mark.js';
+import { decodeMarkFile, encodeMarkSlot, MARK_SLOT_OFFSETS, type Mark, type NumberedMark } from './format/mark.js';
 import { MARK_FILE } from './directory.js';
 import { replaceFile, type Files, type OpenFile } from './files.js';
 import type { StoragePorts } from './ports.js';

@@ -5,16 +5,16 @@
  */
 import { join } from 'node:path';
 import type { Store } from '../replica/ports.js';
-import { CorruptBytes } from '../wire/corrupt.js';
-import { allTables, blockRange, GENESIS_KEY, HARD_KEY, otherPrefixes, prefixOf } from '../wire/disk.js';
-import type { NumberedMark } from '../wire/disk-mark.js';
+import { CorruptBytes } from '../wire/codec/corrupt.js';
+import { allTables, blockRange, GENESIS_KEY, HARD_KEY, otherPrefixes, prefixOf } from './format/keys.js';
+import type { NumberedMark } from './format/mark.js';
 import {
   decodeHardState,
   unsealGenesis,
   type ChainPosition,
   type CutMeta,
   type NumberedHardState,
-} from '../wire/disk-records.js';
+} from './format/records.js';
 import type { Genesis } from '../replica/types.js';
 import { plainBytes, refusing, type Database } from './database.js';
 import { DATABASE, inspectDirectory, MARK_FILE, type Expected, type MemberIdentity } from './directory.js';

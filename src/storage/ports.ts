@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { DirectoryId } from '../base/ids.js';
 import type { Databases } from './database.js';
 import { nodeFiles, type Files } from './files.js';
-import { levelDatabases } from './leveldb.js';
+import { levelDatabases } from './leveldb/database.js';
 
 /** See the head of the file. */
 export interface StoragePorts {

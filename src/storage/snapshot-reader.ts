@@ -3,10 +3,10 @@ import { addDigest, digestText, sameDigest, ZERO_DIGEST } from '../base/digest.j
 import type { StateRecord } from '../lease/types.js';
 import type { SnapshotReader } from '../replica/ports.js';
 import type { SnapshotChunk } from '../replica/types.js';
-import { CorruptBytes } from '../wire/corrupt.js';
-import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from '../wire/disk.js';
-import { decodeCutMeta, decodePointer, type CutMeta } from '../wire/disk-records.js';
-import { decodeStateRecord } from '../wire/state.js';
+import { CorruptBytes } from '../wire/codec/corrupt.js';
+import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
+import { decodeCutMeta, decodePointer, type CutMeta } from './format/records.js';
+import { decodeStateRecord } from '../wire/record/state.js';
 import { plainBytes, type Database, type DatabaseIterator, type DatabaseView } from './database.js';
 import { recordDigest } from './table-sum.js';
 

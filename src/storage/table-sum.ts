@@ -1,7 +1,7 @@
 /** Number of records in a table and the order-free sum of their digests, kept from cut to cut (F4). */
 import { BigMap } from '../base/big-map.js';
 import { addDigest, digestBytes, subtractDigest, ZERO_DIGEST, type Digest } from '../base/digest.js';
-import { pooledBytes } from '../wire/disk-bytes.js';
+import { pooledBytes } from './format/sealed.js';
 
 /** The digest of each record of one table. */
 export class TableSum {

@@ -2,9 +2,9 @@
 import { assert } from '../base/assert.js';
 import { digestText } from '../base/digest.js';
 import type { Entry, HardState, LogWrite, SnapshotMeta } from '../raft/types.js';
-import { blockKey, metaKey, POINTER_KEY } from '../wire/disk.js';
-import { encodeBlock } from '../wire/disk-log.js';
-import { encodeCutMeta, encodePointer } from '../wire/disk-records.js';
+import { blockKey, metaKey, POINTER_KEY } from './format/keys.js';
+import { encodeBlock } from './format/log-block.js';
+import { encodeCutMeta, encodePointer } from './format/records.js';
 import { chainStart, commit, markAt, type DiskState, type Staging } from './disk-state.js';
 import type { Operation } from './database.js';
 

@@ -2,8 +2,8 @@
 import { connect } from '../client/index.js';
 import type { Client, Lease } from '../client/index.js';
 import type { Domain } from '../base/ids.js';
-import { startLoneNode } from '../node/lone-node.js';
-import type { LoneNode } from '../node/lone-node.js';
+import { startLoneNode } from '../node/embedded.js';
+import type { LoneNode } from '../node/embedded.js';
 import { createMemoryDisk, openMemoryStore } from './memory-store.js';
 
 /** The name of the cluster that a test server is, and so the issuer that guards keep beside their fences. */

@@ -4,11 +4,11 @@ import { failure } from '../base/errors.js';
 import type { NodeId } from '../base/ids.js';
 import { MAX_PAGE_BYTES } from '../base/limits.js';
 import type { CallId, CallResult, Event, Hello } from '../replica/types.js';
-import { decodeForwardedCall, encodeForwardedResult } from '../wire/forward.js';
-import { decodeFrame, partFrame } from '../wire/peer-frames.js';
+import { decodeForwardedCall, encodeForwardedResult } from '../wire/peer/forward.js';
+import { decodeFrame, partFrame } from '../wire/peer/frames.js';
 import { MAX_FRAME_BYTES } from './channel.js';
 import type { Incoming, StreamHandler } from './incoming.js';
-import { Outbox } from './outbox.js';
+import { Outbox } from './send-queue.js';
 
 const MIB = 1024 * 1024;
 /**

@@ -2,8 +2,8 @@
 import type { PeerCertificate } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import type { Hello } from '../replica/types.js';
-import { decodeHello } from '../wire/hello.js';
-import { decodeFrame } from '../wire/peer-frames.js';
+import { decodeHello } from '../wire/peer/hello.js';
+import { decodeFrame } from '../wire/peer/frames.js';
 import type { LaneKind, ServerStream } from './channel.js';
 import { asBuffer, CONNECT_TIMEOUT_MS, faultOf } from './channel.js';
 

@@ -7,11 +7,11 @@
 import type { NodeId } from '../base/ids.js';
 import type { Message } from '../raft/types.js';
 import type { Event, Hello } from '../replica/types.js';
-import { decodeMessage } from '../wire/message.js';
-import { encodeMessage } from '../wire/message-bytes.js';
-import { decodeFrame, partFrame } from '../wire/peer-frames.js';
+import { decodeMessage } from '../wire/peer/message-decode.js';
+import { encodeMessage } from '../wire/peer/message-encode.js';
+import { decodeFrame, partFrame } from '../wire/peer/frames.js';
 import type { Incoming, StreamHandler } from './incoming.js';
-import { Outbox } from './outbox.js';
+import { Outbox } from './send-queue.js';
 
 /** Answers are small, and a node that does not read them asks again. */
 const ANSWER_LIMITS = { count: 1_024, bytes: 1024 * 1024 };

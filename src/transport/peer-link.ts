@@ -9,8 +9,8 @@ import type { ClientStream, LaneKind } from './channel.js';
 import { asBuffer, CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, identity, faultOf, PATHS } from './channel.js';
 import type { Connection } from './connection.js';
 import type { LinkFailure } from './outage-log.js';
-import type { OutboxLimits } from './outbox.js';
-import { Outbox } from './outbox.js';
+import type { OutboxLimits } from './send-queue.js';
+import { Outbox } from './send-queue.js';
 
 /** Pause after the first failed dial, in milliseconds; doubles up to {@link BACKOFF_MAX_MS}. */
 const BACKOFF_MIN_MS = 50;

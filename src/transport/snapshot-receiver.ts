@@ -5,8 +5,8 @@
 import * as grpc from '@grpc/grpc-js';
 import type { Member } from '../raft/types.js';
 import type { Event, Hello } from '../replica/types.js';
-import { decodeChunk } from '../wire/chunk.js';
-import { decodeFrame, doneFrame } from '../wire/peer-frames.js';
+import { decodeChunk } from '../wire/peer/chunk.js';
+import { decodeFrame, doneFrame } from '../wire/peer/frames.js';
 import { asBuffer } from './channel.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 

@@ -15,8 +15,8 @@ import type { Event, FormRequest, FormResponse, Hello, Identity } from '../repli
 import { placeOf } from './address.js';
 import type { Log } from './channel.js';
 import { messageOf } from './channel.js';
-import type { Ask } from './forming.js';
-import { ask, AskFailed, identityOf, identityRequest } from './forming.js';
+import type { Ask } from './bootstrap.js';
+import { ask, AskFailed, identityOf, identityRequest } from './bootstrap.js';
 import { ForwardedStream } from './forwarded-stream.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import { isAnswer, MessageStream } from './message-stream.js';

@@ -7,8 +7,8 @@ import type { Io } from '../../src/cli/io.js';
 import { runProgram } from '../../src/cli/program.js';
 import { errorWith } from '../../src/client/errors.js';
 import type { FencepostError } from '../../src/client/errors.js';
-import type { Observation } from '../../src/client/observe.js';
-import type { AnswerTo } from '../../src/client/transport.js';
+import type { Observation } from '../../src/client/watch/observe.js';
+import type { AnswerTo } from '../../src/client/rpc/retry.js';
 
 export const TOKEN = '1796000000000041';
 export const REQUEST = '01234567-89ab-cdef-0123-456789abcdef';

@@ -7,7 +7,7 @@ import type { TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { examine } from '../../src/cli/fence/doctor.js';
 import { show } from '../../src/cli/fence/show.js';
-import type { FenceStore } from '../../src/cli/fence/store.js';
+import type { FenceStore } from '../../src/guard/admin/store.js';
 import type { Io } from '../../src/cli/io.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import { LEASE, NOTHING, run, TOKEN } from './kit.js';

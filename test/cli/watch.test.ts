@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CompactedError, errorWith } from '../../src/client/errors.js';
-import type { Observation } from '../../src/client/observe.js';
+import type { Observation } from '../../src/client/watch/observe.js';
 import type { DomainChange } from '../../src/client/views.js';
 import { NOTHING, run, TOKEN } from './kit.js';
 import type { Observed, Run } from './kit.js';

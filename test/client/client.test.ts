@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { DirectoryId, NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import type { Lease } from '../../src/client/lease.js';
+import type { Lease } from '../../src/client/lease/lease.js';
 import { BASE, REFUSED, SILENT, answered, clientWorld as setUp, generous, settle, within } from './world.js';
 
 const TTL = 15_000;

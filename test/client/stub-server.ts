@@ -7,15 +7,15 @@ import type { AcquireCall, Call } from '../../src/base/api.js';
 import type { Failure } from '../../src/base/errors.js';
 import type { Domain, NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import type { Channel, OpenChannel, Reply } from '../../src/client/channel.js';
-import type { PublicResponse } from '../../src/wire/public-answer.js';
-import { failureToStatus } from '../../src/wire/public-error.js';
-import type { PipelineAnswer } from '../../src/wire/public-pipeline-messages.js';
-import { readOperations } from '../../src/wire/public-pipeline-read.js';
-import { PIPELINE_METHOD, ResponseBatch } from '../../src/wire/public-pipeline.js';
-import type { OperationOutcome } from '../../src/wire/public-pipeline.js';
-import type { WireRequest } from '../../src/wire/public-types.js';
-import { LEASE_SERVICE } from '../../src/wire/public.js';
+import type { Channel, OpenChannel, Reply } from '../../src/client/rpc/channel.js';
+import type { PublicResponse } from '../../src/wire/public/response-encode.js';
+import { failureToStatus } from '../../src/wire/public/status.js';
+import type { PipelineAnswer } from '../../src/wire/public/pipeline-messages.js';
+import { readOperations } from '../../src/wire/public/pipeline-decode.js';
+import { PIPELINE_METHOD, ResponseBatch } from '../../src/wire/public/pipeline.js';
+import type { OperationOutcome } from '../../src/wire/public/pipeline.js';
+import type { WireRequest } from '../../src/wire/public/types.js';
+import { LEASE_SERVICE } from '../../src/wire/public/methods.js';
 import { BASE, generous, header, requestId } from './world.js';
 
 /** What a test started, to be ended behind it: call {@link endAll} in `afterEach`. */

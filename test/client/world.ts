@@ -8,13 +8,13 @@ import type { Reason } from '../../src/base/errors.js';
 import { parseRequestId } from '../../src/base/ids.js';
 import type { Domain, Incarnation, NodeId, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import type { Channel, Reply } from '../../src/client/channel.js';
+import type { Channel, Reply } from '../../src/client/rpc/channel.js';
 import type { Reading } from '../../src/client/clock.js';
 import { createClient } from '../../src/client/client.js';
 import type { Client } from '../../src/client/client.js';
 import type { ConnectOptions } from '../../src/client/options.js';
-import type { Surroundings } from '../../src/client/surroundings.js';
-import { FakeWatches } from './watch-world.js';
+import type { Surroundings } from '../../src/client/runtime.js';
+import { FakeWatches } from './watch/world.js';
 import { domainAnswer, notGranted } from '../support/answers.js';
 
 interface Timer {

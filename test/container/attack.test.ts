@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, afterEach } from 'vitest';
 import type { GetStatusAnswer } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
-import { now } from '../process/chaos/clock.js';
+import { now } from '../chaos/clock.js';
 import { until } from '../process/cluster.js';
 import { ContainerCluster, FLOOR_BYTES, NODES, others, SMALL } from './cluster.js';
 import { buildImage, docker } from './engine.js';

@@ -1,7 +1,7 @@
 /** Three nodes in containers, each with a volume, which find each other by name. */
 import { spawnSync } from 'node:child_process';
 import type { Answer, Call, GetStatusAnswer } from '../../src/base/api.js';
-import { StockChannels } from '../process/chaos/stock-channel.js';
+import { StockChannels } from '../chaos/stock-channel.js';
 import { until } from '../process/cluster.js';
 import { docker, inspect } from './engine.js';
 import type { Network } from './network.js';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { levelFence } from '../../src/guard/leveldb.js';
 import { memoryFence } from '../../src/guard/memory.js';
-import type { FencedLease, Outcome } from '../../src/guard/types.js';
-import type { Fence } from '../../src/guard/fence.js';
+import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
+import type { Fence } from '../../src/guard/core/fence.js';
 import type { Between } from '../../src/guard/conformance/index.js';
 
 /** What a request asks for: `value` in this item of every lease's domain, or nothing in it. */

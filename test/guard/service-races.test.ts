@@ -1,9 +1,9 @@
 /** The kit's race of two holders at full length, over HTTP and gRPC. The framework adapters are thin, so one is enough. */
 import { expect, it } from 'vitest';
 import { conformanceCases } from '../../src/guard/conformance/index.js';
-import { GRPC_TRANSPORT } from './grpc-transport.js';
-import { HTTP } from './http-frameworks.js';
-import { httpTransport } from './http-transport.js';
+import { GRPC_TRANSPORT } from './grpc/transport.js';
+import { HTTP } from './http/frameworks.js';
+import { httpTransport } from './http/transport.js';
 import { serviceSubjects } from './service-subjects.js';
 
 const LIMIT_MS = 300_000;

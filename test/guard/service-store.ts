@@ -1,7 +1,7 @@
 /** A store for the kit behind a service that is reached over a network: every guarded operation is a call of its client. */
-import type { FencedLease, Outcome } from '../../src/guard/types.js';
+import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
 import type { Between, GuardedStore } from '../../src/guard/conformance/index.js';
-import type { HttpService } from './http-frameworks.js';
+import type { HttpService } from './http/frameworks.js';
 import { builtModule, killedInside } from './killed.js';
 import { discard, levelStore } from './served-store.js';
 import type { ServedStore } from './served-store.js';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { AssertionFailed } from '../../src/base/assert.js';
 import type { Revision } from '../../src/base/revision.js';
 import { apply } from '../../src/lease/apply.js';
-import { end, finishUngranted, grant, setCheckpoint } from '../../src/lease/change.js';
+import { end, finishUngranted, grant, setCheckpoint } from '../../src/lease/mutate.js';
 import type { Lease } from '../../src/lease/types.js';
 import { ASKED, domain, emptyState, granted, id, next, release, rev } from './kit.js';
 

@@ -11,7 +11,7 @@ import { ZERO_REVISION } from '../../src/base/revision.js';
 import type { Revision } from '../../src/base/revision.js';
 import { createReplica } from '../../src/replica/replica.js';
 import type { CallResult, Event, Genesis } from '../../src/replica/types.js';
-import { entryCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/record/command.js';
 import { defaultOptions } from '../support/replica-options.js';
 
 const [kind = '', all = '0', early = '0', finished = '0', logKeep = '0'] = process.argv.slice(2);

@@ -56,7 +56,7 @@ short logs[18];
 #error "logs is too short"
 #endif
 
-/* A leadership (src/replica/leading.ts): all zero while the member does not lead. */
+/* A leadership (src/replica/leadership.ts): all zero while the member does not lead. */
 bool leads[MEMBERS];
 bool ready[MEMBERS];   /* its own no-op is applied */
 byte first[MEMBERS];   /* place of that no-op */
@@ -67,7 +67,7 @@ byte version[MEMBERS]; /* ... Checkpoints and Voids of this lease so far */
 byte noted[MEMBERS];   /* ... its checkpoint, time left + 1, or 0 for none */
 bool closed[MEMBERS];  /* ... grants are held back until EndHold */
 byte left[MEMBERS];    /* lease clock: time until expiry; while closed, until the hold is over */
-byte decided[MEMBERS]; /* index of its newest Checkpoint of the lease (src/replica/clock.ts, checkpointIndex) */
+byte decided[MEMBERS]; /* index of its newest Checkpoint of the lease (src/replica/expiry/clock.ts, checkpointIndex) */
 byte open[MEMBERS];    /* index of its Expire or EndHold without an outcome */
 byte round[MEMBERS];   /* confirmation round: 0 none under way, 1 sent, 2 answered by a majority, its answers on their way */
 
@@ -112,7 +112,7 @@ hidden byte effect;
 #define reached(event) skip
 #endif
 
-/* A lease is flagged from the moment its Checkpoint is decided, whoever wrote it (F5; src/replica/renewal.ts, isFlagged). */
+/* A lease is flagged from the moment its Checkpoint is decided, whoever wrote it (F5; src/replica/expiry/renewal.ts, isFlagged). */
 #if defined(NO_VOID)
 #define flagged(n) false
 #elif defined(FLAG_AT_APPLY)
@@ -134,7 +134,7 @@ inline endCall(c) {
   called[c] = 0; age[c] = 0; waits[c] = 0; needs[c] = 0
 }
 
-/* Calls, rounds and the lease clock go with the leadership (S9.1; src/replica/leading.ts, followRole). */
+/* Calls, rounds and the lease clock go with the leadership (S9.1; src/replica/leadership.ts, followRole). */
 inline stopLeading(n) {
 #ifdef CLOCK_KEPT
   keptToken[n] = token[n]; keptLeft[n] = left[n];
@@ -198,7 +198,7 @@ inline renewClock(n, c) {
   fi
 }
 
-/* Appended after the call arrived; the answer waits until it is applied (F5; src/replica/renewal.ts, renewOne). */
+/* Appended after the call arrived; the answer waits until it is applied (F5; src/replica/expiry/renewal.ts, renewOne). */
 inline voidIfFlagged(n, c) {
   if
   :: flagged(n) && full(n) -> endCall(c)
@@ -211,7 +211,7 @@ inline voidIfFlagged(n, c) {
   fi
 }
 
-/* A call of c waited for the entry just applied (src/replica/applying.ts, settle). */
+/* A call of c waited for the entry just applied (src/replica/apply.ts, settle). */
 inline settleCall(n, c) {
   if
   :: called[c] == n + 1 && needs[c] == applied[n] ->
@@ -229,7 +229,7 @@ inline settleCall(n, c) {
   fi
 }
 
-/* Expire is compare-and-set (src/lease/finish.ts). */
+/* Expire is compare-and-set (src/lease/release.ts). */
 #ifdef EXPIRE_OF_ANY_TERM
 #define ofItsTerm(e) true
 #else
@@ -379,7 +379,7 @@ inline appendTo(n, v) {
   fi
 }
 
-/* A member answers the round that is under way; that needs no disk (research 5.4; src/raft/rounds.ts). */
+/* A member answers the round that is under way; that needs no disk (research 5.4; src/raft/read-index.ts). */
 #define canConfirm(n, v) (leads[n] && round[n] == 1 && term[v] <= term[n])
 inline confirm(n, v) {
   follow(v, term[n]);

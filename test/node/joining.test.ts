@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import type { MemberChange } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
-import type { NodeConfig } from '../../src/node/config.js';
+import type { NodeConfig } from '../../src/node/config/types.js';
 import { createLog } from '../../src/node/log.js';
 import { Node } from '../../src/node/node.js';
 import { systemPorts } from '../../src/node/ports.js';
@@ -13,7 +13,7 @@ import type { Replica } from '../../src/replica/replica.js';
 import type { Event } from '../../src/replica/types.js';
 import { until } from '../transport/harness.js';
 import { freePort } from '../support/ports.js';
-import { configOf } from './config-kit.js';
+import { configOf } from './config/kit.js';
 
 const cleanUp: (() => Promise<unknown>)[] = [];
 

@@ -6,7 +6,7 @@ import { measureLoopDelay } from '../../src/node/metrics/loop-delay.js';
 import { createMeter } from '../../src/node/metrics/meter.js';
 import { until } from '../process/cluster.js';
 import { acquireOf, granted, refOf, release, renew } from '../replica/helpers.js';
-import { scene, wait } from '../replica/queue-kit.js';
+import { scene, wait } from '../replica/waiters/kit.js';
 import type { ClusterSettings } from '../support/cluster-node.js';
 import { samplesOf } from '../support/samples.js';
 

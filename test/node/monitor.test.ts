@@ -8,7 +8,7 @@ import { poolOf } from '../support/pools.js';
 import { freePorts } from '../support/ports.js';
 import { probe } from '../process/http.js';
 import { acquireOf } from '../replica/helpers.js';
-import { scene } from '../replica/queue-kit.js';
+import { scene } from '../replica/waiters/kit.js';
 import type { MemoryCluster } from '../support/memory-cluster.js';
 import { samplesOf } from '../support/samples.js';
 

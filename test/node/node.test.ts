@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { NodeId } from '../../src/base/ids.js';
-import type { NodeConfig } from '../../src/node/config.js';
+import type { NodeConfig } from '../../src/node/config/types.js';
 import { createLog } from '../../src/node/log.js';
 import { Node } from '../../src/node/node.js';
 import type { Ending } from '../../src/node/node.js';
 import { nodeFiles } from '../../src/storage/files.js';
 import { freePort } from '../support/ports.js';
-import { configOf } from './config-kit.js';
+import { configOf } from './config/kit.js';
 
 const directories: string[] = [];
 

@@ -40,9 +40,9 @@ describe('the main export', () => {
 
   it('loads the client, the public wire format and what both stand on', () => {
     expect(roomsOf(graph)).toEqual(['base', 'client', 'wire']);
-    expect(graph.files.filter((file) => /^wire\/(?!public|field-writer)/.test(file))).toEqual([]);
-    expect(graph.files).toContain('client/renewer.js');
-    expect(graph.files).toContain('wire/public.js');
+    expect(graph.files.filter((file) => /^wire\/(?!public\/|codec\/writer)/.test(file))).toEqual([]);
+    expect(graph.files).toContain('client/lease/renewer.js');
+    expect(graph.files).toContain('wire/public/methods.js');
   });
 
   it('loads these packages and no database', () => {
@@ -57,16 +57,16 @@ describe('the main export', () => {
 describe('the other exports', () => {
   it.each([
     'conformance/index',
-    'dynamodb',
-    'http',
+    'dynamodb/index',
+    'http/index',
     'leveldb',
     'memory',
-    'mysql',
-    'outbox',
-    'postgres',
-    'redis',
-    's3',
-    'sqlite',
+    'mysql/index',
+    'postgres/outbox',
+    'postgres/index',
+    'redis/index',
+    's3/index',
+    'sqlite/index',
   ])('guard/%s loads guards and what they stand on, and no driver', (guard) => {
     const graph = graphOf(`guard/${guard}.js`);
     expect(roomsOf(graph)).toEqual(['base', 'guard']);
@@ -74,7 +74,7 @@ describe('the other exports', () => {
   });
 
   it('guard/grpc loads guards and what they stand on, and the packages that the client loads too', () => {
-    const graph = graphOf('guard/grpc.js');
+    const graph = graphOf('guard/grpc/index.js');
     expect(roomsOf(graph)).toEqual(['base', 'guard']);
     expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual(['@grpc/grpc-js', 'protobufjs']);
   });

@@ -8,7 +8,7 @@ import type { NodeId } from '../../src/base/ids.js';
 import * as limits from '../../src/base/limits.js';
 import { connect } from '../../src/client/index.js';
 import type { Client, ConnectOptions } from '../../src/client/index.js';
-import { openPipelineChannel } from '../../src/client/pipeline-channel.js';
+import { openPipelineChannel } from '../../src/client/rpc/pipeline-channel.js';
 import { acquireOf } from '../replica/helpers.js';
 import { MANY_PAIRS, ONE_PAIR } from '../support/largest.js';
 import { freePort } from '../support/ports.js';

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Reading } from '../../src/client/clock.js';
-import { safeMs } from '../../src/client/deadline.js';
+import { safeMs } from '../../src/client/lease/deadline.js';
 import { connect, LeaseLostError } from '../../src/client/index.js';
 import type { Client, Lease } from '../../src/client/index.js';
 import { ProcessCluster, until } from './cluster.js';

@@ -9,9 +9,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 import type { Answer, Call, GetStatusAnswer, Header } from '../../src/base/api.js';
-import { METHOD_OF } from '../../src/wire/public.js';
-import { requestOf } from '../../src/wire/public-request.js';
-import type { PublicResponse } from '../../src/wire/public-answer.js';
+import { METHOD_OF } from '../../src/wire/public/methods.js';
+import { requestOf } from '../../src/wire/public/request-encode.js';
+import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 import { freePorts } from '../support/ports.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');

@@ -1,8 +1,8 @@
 /** A user of the client library in a process of its own: acquires one lease, looks at it all the time, writes under it. */
 import { existsSync } from 'node:fs';
 import type * as library from '../../src/client/index.js';
-import { now } from './chaos/clock.js';
-import { orderOf } from './chaos/orders.js';
+import { now } from '../chaos/clock.js';
+import { orderOf } from '../chaos/orders.js';
 import type { HolderNews, HolderOrder, HolderTask, Written } from './holder-process.js';
 
 /** Between two looks, in milliseconds. */

@@ -2,8 +2,8 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { Program } from './chaos/children.js';
-import type { ResourceOrder } from './chaos/orders.js';
+import { Program } from '../chaos/children.js';
+import type { ResourceOrder } from '../chaos/orders.js';
 import { freePorts } from '../support/ports.js';
 import { bundle, TalkingChild } from './talking-child.js';
 

@@ -17,7 +17,7 @@ describe('killing the leader under load', () => {
 describe('that check notices', () => {
   it('a history without a base, at the wipe', async () => {
     await using broken = await patchedPackage({
-      file: 'replica/forming.js',
+      file: 'bootstrap/machine.js',
       text: 'const base = Math.max(clock, options.floor ?? 0);',
       replacement: 'const base = 1;',
     });

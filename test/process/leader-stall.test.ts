@@ -10,7 +10,7 @@ import { ELECTION_MAX_MS, TICK_MS } from '../../src/base/limits.js';
 import type { Revision } from '../../src/base/revision.js';
 import { connect } from '../../src/client/index.js';
 import type { Lease } from '../../src/client/index.js';
-import { now } from './chaos/clock.js';
+import { now } from '../chaos/clock.js';
 import { patchedPackage, ProcessCluster, until } from './cluster.js';
 import type { ProcessNode } from './cluster.js';
 

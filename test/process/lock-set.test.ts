@@ -5,7 +5,7 @@
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { FencedDatabase } from '../guard/postgres-database.js';
+import { FencedDatabase } from '../guard/postgres/database.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { ProcessCluster, until } from './cluster.js';
 import type { SetOrder } from './guards/set-child.js';

@@ -1,6 +1,6 @@
 /** The story of `database-guards.ts` on MariaDB. */
 import { describe } from 'vitest';
-import { FencedDatabase } from '../guard/mysql-database.js';
+import { FencedDatabase } from '../guard/mysql/database.js';
 import { MARIADB } from '../servers/mariadb.js';
 import { describeStoppedWorker } from './database-guards.js';
 

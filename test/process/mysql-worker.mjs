@@ -1,7 +1,7 @@
 /** A worker of `mysql-guard.test.ts`. */
 import { createRequire } from 'node:module';
 import { URL } from 'node:url';
-import { mysqlFence, mysqlRows } from '../../dist/guard/mysql.js';
+import { mysqlFence, mysqlRows } from '../../dist/guard/mysql/index.js';
 import { inRows, inTransactions, order, pause, read, work } from './database-worker.mjs';
 
 const mysql = createRequire(new URL('../servers/package.json', import.meta.url))('mysql2/promise');

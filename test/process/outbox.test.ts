@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { FencedDatabase } from '../guard/postgres-database.js';
+import { FencedDatabase } from '../guard/postgres/database.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { MailServer } from '../support/mail-server.js';
 import { ProcessCluster, until } from './cluster.js';

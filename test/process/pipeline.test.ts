@@ -5,8 +5,8 @@ import type { AcquireCall, AcquireAnswer, Answer, Call } from '../../src/base/ap
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Channel, Reply } from '../../src/client/channel.js';
-import { openPipelineChannel } from '../../src/client/pipeline-channel.js';
+import type { Channel, Reply } from '../../src/client/rpc/channel.js';
+import { openPipelineChannel } from '../../src/client/rpc/pipeline-channel.js';
 import { PLAIN } from '../support/answers.js';
 import { ProcessCluster, until } from './cluster.js';
 import type { ProcessNode } from './cluster.js';

@@ -1,6 +1,6 @@
 /** The story of `database-guards.ts` on PostgreSQL. */
 import { describe } from 'vitest';
-import { FencedDatabase } from '../guard/postgres-database.js';
+import { FencedDatabase } from '../guard/postgres/database.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { describeStoppedWorker } from './database-guards.js';
 

@@ -1,7 +1,7 @@
 /** A worker of `postgres-guard.test.ts`. */
 import { createRequire } from 'node:module';
 import { URL } from 'node:url';
-import { postgresFence, postgresRows } from '../../dist/guard/postgres.js';
+import { postgresFence, postgresRows } from '../../dist/guard/postgres/index.js';
 import { inRows, inTransactions, order, pause, read, work } from './database-worker.mjs';
 
 const pg = createRequire(new URL('../servers/package.json', import.meta.url))('pg');

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { NotGrantedError, connect } from '../../src/client/index.js';
 import type { AcquireOptions, Client, Lease } from '../../src/client/index.js';
-import { now } from './chaos/clock.js';
+import { now } from '../chaos/clock.js';
 import { ProcessCluster, until } from './cluster.js';
 import { WatchedClient } from './watched-client.js';
 

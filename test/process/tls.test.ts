@@ -8,12 +8,12 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import type { Call } from '../../src/base/api.js';
 import type { RequestId } from '../../src/base/ids.js';
 import { connect as connectCli } from '../../src/cli/connect.js';
-import type { Reply } from '../../src/client/channel.js';
-import { openGrpcChannel } from '../../src/client/grpc-channel.js';
+import type { Reply } from '../../src/client/rpc/channel.js';
+import { openGrpcChannel } from '../../src/client/rpc/unary-channel.js';
 import { connect } from '../../src/client/index.js';
 import type { Client, ConnectOptions, TlsOptions } from '../../src/client/index.js';
-import { openPipelineChannel } from '../../src/client/pipeline-channel.js';
-import { securityOf } from '../../src/client/tls.js';
+import { openPipelineChannel } from '../../src/client/rpc/pipeline-channel.js';
+import { securityOf } from '../../src/client/rpc/tls.js';
 import { run } from '../cli/kit.js';
 import { acquireOf } from '../replica/helpers.js';
 import { ProcessCluster, until } from './cluster.js';

@@ -8,8 +8,8 @@ import { loadSync } from '@grpc/proto-loader';
 import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/client/index.js';
 import type { Client, DomainChange, Observation } from '../../src/client/index.js';
-import { seenIn } from './chaos/observer.js';
-import { Observers } from './chaos/observers.js';
+import { seenIn } from '../chaos/observer.js';
+import { Observers } from '../chaos/observers.js';
 import { ProcessCluster, until } from './cluster.js';
 import type { ProcessNode } from './cluster.js';
 

@@ -7,9 +7,9 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../src/raft/types.js';
-import { decodeMessage } from '../../src/wire/message.js';
-import { encodeMessage } from '../../src/wire/message-bytes.js';
-import { runScenario, WORLDS } from './run.js';
+import { decodeMessage } from '../../src/wire/peer/message-decode.js';
+import { encodeMessage } from '../../src/wire/peer/message-encode.js';
+import { runScenario, WORLDS } from './harness/run.js';
 
 const FOLDER = import.meta.dirname;
 

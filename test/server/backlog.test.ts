@@ -9,11 +9,11 @@ import { issue } from '../../src/cli/cert/authority.js';
 import { BACKLOG_LIMITS } from '../../src/server/backlog.js';
 import type { BacklogLimits } from '../../src/server/backlog.js';
 import { MessageFrames } from '../../src/server/message-frames.js';
-import { pathOf } from '../../src/wire/public-messages.js';
-import { readResults } from '../../src/wire/public-pipeline-read.js';
-import { PIPELINE_METHOD, RequestBatch } from '../../src/wire/public-pipeline.js';
-import { WATCH_METHOD } from '../../src/wire/public-watch.js';
-import { encodeCall } from '../../src/wire/public.js';
+import { pathOf } from '../../src/wire/public/messages.js';
+import { readResults } from '../../src/wire/public/pipeline-decode.js';
+import { PIPELINE_METHOD, RequestBatch } from '../../src/wire/public/pipeline.js';
+import { WATCH_METHOD } from '../../src/wire/public/watch.js';
+import { encodeCall } from '../../src/wire/public/methods.js';
 import { AUTHORITY, SERVER, tlsOf, written } from '../support/certificates.js';
 import { poolOf } from '../support/pools.js';
 import {
@@ -34,7 +34,7 @@ import {
   until,
 } from './kit.js';
 import type { Script, Served } from './kit.js';
-import { renewOf } from './pipeline-kit.js';
+import { renewOf } from './pipeline/kit.js';
 
 afterEach(endAll);
 

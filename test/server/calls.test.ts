@@ -4,8 +4,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { failure } from '../../src/base/errors.js';
 import type { Reason } from '../../src/base/errors.js';
 import type { Domain } from '../../src/base/ids.js';
-import { pathOf } from '../../src/wire/public-messages.js';
-import type { CallType } from '../../src/wire/public-types.js';
+import { pathOf } from '../../src/wire/public/messages.js';
+import type { CallType } from '../../src/wire/public/types.js';
 import {
   ANSWERING,
   ANSWERS,

@@ -15,11 +15,11 @@ import { WatchTable } from '../../src/server/watch-table.js';
 import { createClientServer } from '../../src/server/client-server.js';
 import type { ClientServer, ClientTls } from '../../src/server/client-server.js';
 import type { HandlerContext } from '../../src/server/handler.js';
-import type { PublicResponse } from '../../src/wire/public-answer.js';
-import { pathOf } from '../../src/wire/public-messages.js';
-import { requestOf } from '../../src/wire/public-request.js';
-import type { CallType } from '../../src/wire/public-types.js';
-import { METHOD_OF } from '../../src/wire/public.js';
+import type { PublicResponse } from '../../src/wire/public/response-encode.js';
+import { pathOf } from '../../src/wire/public/messages.js';
+import { requestOf } from '../../src/wire/public/request-encode.js';
+import type { CallType } from '../../src/wire/public/types.js';
+import { METHOD_OF } from '../../src/wire/public/methods.js';
 import { domainAnswer, notGranted } from '../support/answers.js';
 import { poolOf } from '../support/pools.js';
 

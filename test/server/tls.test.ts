@@ -10,13 +10,13 @@ import type { ConnectionOptions } from 'node:tls';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { issue } from '../../src/cli/cert/authority.js';
 import type { Pair } from '../../src/cli/cert/authority.js';
-import type { Reply } from '../../src/client/channel.js';
-import { openGrpcChannel } from '../../src/client/grpc-channel.js';
+import type { Reply } from '../../src/client/rpc/channel.js';
+import { openGrpcChannel } from '../../src/client/rpc/unary-channel.js';
 import { connect } from '../../src/client/index.js';
 import type { TlsOptions } from '../../src/client/index.js';
-import { securityOf } from '../../src/client/tls.js';
-import type { Security } from '../../src/client/tls.js';
-import { wellFormed } from '../../src/wire/fields.js';
+import { securityOf } from '../../src/client/rpc/tls.js';
+import type { Security } from '../../src/client/rpc/tls.js';
+import { wellFormed } from '../../src/wire/codec/fields.js';
 import {
   asClient,
   AUTHORITY,

@@ -7,8 +7,8 @@ import type { Domain } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { WatchCall, WatchNews } from '../../src/base/watch.js';
 import type { Event } from '../../src/replica/types.js';
-import type { ReadWatchMessage } from '../../src/wire/public-watch.js';
-import { WATCH_METHOD } from '../../src/wire/public-watch.js';
+import type { ReadWatchMessage } from '../../src/wire/public/watch.js';
+import { WATCH_METHOD } from '../../src/wire/public/watch.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import {
   ANSWERING,

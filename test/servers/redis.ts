@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type * as ioredis from 'ioredis';
 import type * as nodeRedis from 'redis';
-import type { RedisClient } from '../../src/guard/redis.js';
+import type { RedisClient } from '../../src/guard/redis/index.js';
 import { freePorts } from '../support/ports.js';
 
 const NPM = resolve('test/servers/node_modules');

@@ -2,7 +2,7 @@
 import { createRequire, isBuiltin } from 'node:module';
 import { resolve } from 'node:path';
 import type BetterSqlite from 'better-sqlite3';
-import type { SqliteDatabase } from '../../src/guard/sqlite.js';
+import type { SqliteDatabase } from '../../src/guard/sqlite/index.js';
 
 /** A connection of either driver, as the tests use it. */
 export interface SqliteConnection extends SqliteDatabase {

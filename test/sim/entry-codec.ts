@@ -1,8 +1,8 @@
 /** The production codec of entries, for one run: members and judges that hold the very same bytes decode them once. */
 import type { Command } from '../../src/lease/commands.js';
 import type { EntryCodec } from '../../src/replica/ports.js';
-import { entryCodec } from '../../src/wire/command.js';
-import { deepFreeze } from '../scenario/freeze.js';
+import { entryCodec } from '../../src/wire/record/command.js';
+import { deepFreeze } from '../scenario/harness/freeze.js';
 
 /** Remembers only what was decoded: the command that a leader encoded is still held against what its bytes say. */
 export function createEntryCodec(): EntryCodec {

@@ -8,9 +8,9 @@ import { MAX_PAGE_BYTES, STATE_LIMITS, STEP_BUDGET, WATCH_LIMITS } from '../../s
 import { nextInt } from '../../src/base/random.js';
 import type { StateLimits } from '../../src/lease/types.js';
 import type { ReplicaOptions } from '../../src/replica/types.js';
-import { between, chance, skewed, skewedInt, stream, weighted } from './chance.js';
-import { FAULT_WEIGHTS } from './fault-kinds.js';
-import type { FaultKind } from './fault-kinds.js';
+import { between, chance, skewed, skewedInt, stream, weighted } from './random.js';
+import { FAULT_WEIGHTS } from './faults/kinds.js';
+import type { FaultKind } from './faults/kinds.js';
 import type { NetworkParameters } from './network/parameters.js';
 
 /** What a replica is run with but for who it is. */

@@ -7,7 +7,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
 import type { Store } from '../../src/replica/ports.js';
 import type { Loaded } from '../../src/replica/types.js';
-import { storeGenesis } from '../../src/storage/begin.js';
+import { storeGenesis } from '../../src/storage/initialize.js';
 import { prepareDirectory } from '../../src/storage/directory.js';
 import { nodeFiles, type Files } from '../../src/storage/files.js';
 import { openStore } from '../../src/storage/open.js';

@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Loaded } from '../../src/replica/types.js';
-import { maskedCrc } from '../../src/storage/leveldb-records.js';
+import { maskedCrc } from '../../src/storage/leveldb/record-file.js';
 import { DirectoryRefused } from '../../src/storage/refused.js';
 import { openStore } from '../../src/storage/open.js';
 import { EXPECTED, removePaths } from './fixtures.js';

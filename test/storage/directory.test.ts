@@ -2,7 +2,7 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
-import { storeGenesis } from '../../src/storage/begin.js';
+import { storeGenesis } from '../../src/storage/initialize.js';
 import { inspectDirectory, prepareDirectory } from '../../src/storage/directory.js';
 import { diskFree } from '../../src/storage/free-space.js';
 import { openStore } from '../../src/storage/open.js';

@@ -1,12 +1,12 @@
 /** The bytes on disk, frozen: a directory written by one version is read by the next. */
 import { describe, expect, it } from 'vitest';
 import type { Incarnation } from '../../src/base/ids.js';
-import { CorruptBytes } from '../../src/wire/corrupt.js';
+import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import { crc32c } from '../../src/base/digest.js';
-import { blockKey, firstOfBlockKey, metaKey, tableKey } from '../../src/wire/disk.js';
-import { decodeIdentity, encodeIdentity } from '../../src/wire/disk-identity.js';
-import { decodeBlock, encodeBlock } from '../../src/wire/disk-log.js';
-import { decodeMarkFile, encodeMarkSlot } from '../../src/wire/disk-mark.js';
+import { blockKey, firstOfBlockKey, metaKey, tableKey } from '../../src/storage/format/keys.js';
+import { decodeIdentity, encodeIdentity } from '../../src/storage/format/identity.js';
+import { decodeBlock, encodeBlock } from '../../src/storage/format/log-block.js';
+import { decodeMarkFile, encodeMarkSlot } from '../../src/storage/format/mark.js';
 import {
   decodeCutMeta,
   decodeHardState,
@@ -16,7 +16,7 @@ import {
   encodePointer,
   sealGenesis,
   unsealGenesis,
-} from '../../src/wire/disk-records.js';
+} from '../../src/storage/format/records.js';
 import { A, B, C, configurationEntry, CONFIGURATION, entries, EXPECTED, GENESIS, meta, SUMMARY } from './fixtures.js';
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');

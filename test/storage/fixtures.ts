@@ -9,7 +9,7 @@ import type { Configuration, Entry, HardState, LogWrite, Member, SnapshotMeta } 
 import type { SnapshotReader, StoreListener } from '../../src/replica/ports.js';
 import type { Cut, Genesis, SnapshotChunk } from '../../src/replica/types.js';
 import type { Expected } from '../../src/storage/directory.js';
-import { encodeConfiguration } from '../../src/wire/configuration.js';
+import { encodeConfiguration } from '../../src/wire/record/configuration.js';
 
 export const EXPECTED: Expected = { cluster: 'test', node: 'a' as NodeId };
 

@@ -12,12 +12,12 @@ import type { Database } from '../../src/storage/database.js';
 import { loadLog } from '../../src/storage/load-log.js';
 import { loadTable } from '../../src/storage/load-table.js';
 import { TableSum } from '../../src/storage/table-sum.js';
-import { CorruptBytes } from '../../src/wire/corrupt.js';
-import { blockKey, firstOfBlockKey, metaKey, POINTER_KEY, tableKey } from '../../src/wire/disk.js';
-import { encodeBlock } from '../../src/wire/disk-log.js';
-import { encodeCutMeta, encodePointer } from '../../src/wire/disk-records.js';
-import type { ChainPosition, CutMeta } from '../../src/wire/disk-records.js';
-import { encodeStateRecord } from '../../src/wire/state.js';
+import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
+import { blockKey, firstOfBlockKey, metaKey, POINTER_KEY, tableKey } from '../../src/storage/format/keys.js';
+import { encodeBlock } from '../../src/storage/format/log-block.js';
+import { encodeCutMeta, encodePointer } from '../../src/storage/format/records.js';
+import type { ChainPosition, CutMeta } from '../../src/storage/format/records.js';
+import { encodeStateRecord } from '../../src/wire/record/state.js';
 import * as any from '../wire/arbitraries.js';
 import { blindly } from '../wire/mutations.js';
 

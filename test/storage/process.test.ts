@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
 import { createRandom, nextInt } from '../../src/base/random.js';
-import { storeGenesis } from '../../src/storage/begin.js';
+import { storeGenesis } from '../../src/storage/initialize.js';
 import { prepareDirectory } from '../../src/storage/directory.js';
 import { openStore } from '../../src/storage/open.js';
 import { DirectoryRefused } from '../../src/storage/refused.js';

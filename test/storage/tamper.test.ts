@@ -7,16 +7,16 @@ import { ClassicLevel } from 'classic-level';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Loaded } from '../../src/replica/types.js';
 import { openStore } from '../../src/storage/open.js';
-import { blockKey, HARD_KEY, metaKey, POINTER_KEY, tableKey } from '../../src/wire/disk.js';
-import { decodeBlock, encodeBlock } from '../../src/wire/disk-log.js';
+import { blockKey, HARD_KEY, metaKey, POINTER_KEY, tableKey } from '../../src/storage/format/keys.js';
+import { decodeBlock, encodeBlock } from '../../src/storage/format/log-block.js';
 import {
   decodeCutMeta,
   decodeHardState,
   encodeCutMeta,
   encodeHardState,
   encodePointer,
-} from '../../src/wire/disk-records.js';
-import { encodeStateRecord } from '../../src/wire/state.js';
+} from '../../src/storage/format/records.js';
+import { encodeStateRecord } from '../../src/wire/record/state.js';
 import { B, C, domainRecord, entries, EXPECTED, removePaths } from './fixtures.js';
 import { ImageDirectory, removeImages } from './images.js';
 import { memberImage, type MemberImage } from './member-image.js';

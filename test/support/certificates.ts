@@ -11,7 +11,7 @@ import { createLog } from '../../src/node/log.js';
 import type { LogFields } from '../../src/node/log.js';
 import type { Port } from '../../src/node/tls/certificates.js';
 import { loadTls } from '../../src/node/tls/node-tls.js';
-import { configOf } from '../node/config-kit.js';
+import { configOf } from '../node/config/kit.js';
 
 /** Signs for members and clients alike, which is the harder case. */
 export const AUTHORITY = await createAuthority('ours');

@@ -2,7 +2,7 @@ import type { BootId, NodeId } from '../../src/base/ids.js';
 import type { StateLimits } from '../../src/lease/types.js';
 import type { Executor } from '../../src/node/executor.js';
 import type { Member } from '../../src/raft/types.js';
-import type { Meter } from '../../src/replica/meter.js';
+import type { Meter } from '../../src/replica/metrics.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { CallResult, Event, ReplicaOptions } from '../../src/replica/types.js';
 import type { MemoryDisk, MemoryStore } from '../../src/testing/memory-store.js';

@@ -16,7 +16,7 @@ import { createReplica } from '../../src/replica/replica.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { CallResult, Event, Genesis } from '../../src/replica/types.js';
 import { createMemoryDisk, openMemoryStore } from '../../src/testing/memory-store.js';
-import { entryCodec } from '../../src/wire/command.js';
+import { entryCodec } from '../../src/wire/record/command.js';
 import type { ClusterCall, ClusterNode, ClusterSettings } from './cluster-node.js';
 import { MemoryTransfers } from './memory-transfers.js';
 import { MemoryWatches } from './memory-watches.js';

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from 'vitest';
 import { nodeUri } from '../../src/base/ids.js';
 import { issue } from '../../src/cli/cert/authority.js';
 import type { Pair } from '../../src/cli/cert/authority.js';
-import { identityRequest } from '../../src/transport/forming.js';
+import { identityRequest } from '../../src/transport/bootstrap.js';
 import type { PeerTls } from '../../src/transport/peer-tls.js';
 import { asClient, asMember, AUTHORITY, FOREIGN, issuedIn, tlsOf, written } from '../support/certificates.js';
 import { closeAll, cluster, until } from './harness.js';

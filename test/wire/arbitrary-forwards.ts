@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import type { Call, ForwardableCall } from '../../src/base/api.js';
 import type { CallResult } from '../../src/replica/types.js';
-import type { ForwardedCall, ForwardedResult } from '../../src/wire/forward.js';
+import type { ForwardedCall, ForwardedResult } from '../../src/wire/peer/forward.js';
 import * as any from './arbitraries.js';
 import { call, failure, forwardableAnswer } from './arbitrary-answers.js';
 

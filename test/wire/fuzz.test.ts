@@ -7,17 +7,17 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
 import { createRandom, nextInt } from '../../src/base/random.js';
-import { decodeChunk, encodeChunk } from '../../src/wire/chunk.js';
-import { decodeCommand, encodeCommand } from '../../src/wire/command.js';
-import { decodeConfiguration, encodeConfiguration } from '../../src/wire/configuration.js';
-import { CorruptBytes } from '../../src/wire/corrupt.js';
+import { decodeChunk, encodeChunk } from '../../src/wire/peer/chunk.js';
+import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
+import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
+import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import {
   decodeForwardedCall,
   decodeForwardedResult,
   encodeForwardedCall,
   encodeForwardedResult,
-} from '../../src/wire/forward.js';
-import { decodeGenesis, encodeGenesis } from '../../src/wire/genesis.js';
+} from '../../src/wire/peer/forward.js';
+import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
 import {
   decodeFormRequest,
   decodeFormResponse,
@@ -25,19 +25,19 @@ import {
   encodeFormRequest,
   encodeFormResponse,
   encodeHello,
-} from '../../src/wire/hello.js';
-import { decodeMessage } from '../../src/wire/message.js';
-import { encodeMessage } from '../../src/wire/message-bytes.js';
-import { decodeDone, decodeFrame, doneFrame, helloFrame, numberFrame, partFrame } from '../../src/wire/peer-frames.js';
-import type { Frame } from '../../src/wire/peer-frames.js';
-import { encodeFields, messageType } from '../../src/wire/proto.js';
-import { failureFromTrailers } from '../../src/wire/public-error.js';
-import { parseRequest } from '../../src/wire/public-parse.js';
-import { UnexpectedResponse } from '../../src/wire/public-unexpected.js';
-import { WATCH_METHOD } from '../../src/wire/public-watch.js';
-import { encodeCall, METHOD_OF } from '../../src/wire/public.js';
-import { decodeStateRecord, encodeStateRecord } from '../../src/wire/state.js';
-import { decodeSummary, encodeSummary } from '../../src/wire/summary.js';
+} from '../../src/wire/peer/hello.js';
+import { decodeMessage } from '../../src/wire/peer/message-decode.js';
+import { encodeMessage } from '../../src/wire/peer/message-encode.js';
+import { decodeDone, decodeFrame, doneFrame, helloFrame, numberFrame, partFrame } from '../../src/wire/peer/frames.js';
+import type { Frame } from '../../src/wire/peer/frames.js';
+import { encodeFields, messageType } from '../../src/wire/codec/schema.js';
+import { failureFromTrailers } from '../../src/wire/public/status.js';
+import { parseRequest } from '../../src/wire/public/request-parse.js';
+import { UnexpectedResponse } from '../../src/wire/public/unexpected-response.js';
+import { WATCH_METHOD } from '../../src/wire/public/watch.js';
+import { encodeCall, METHOD_OF } from '../../src/wire/public/methods.js';
+import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
+import { decodeSummary, encodeSummary } from '../../src/wire/record/summary.js';
 import * as any from './arbitraries.js';
 import { answer, call, header, LIMITS } from './arbitrary-answers.js';
 import { watchMessage } from './arbitrary-watches.js';

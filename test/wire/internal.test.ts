@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeChunk, encodeChunk } from '../../src/wire/chunk.js';
-import { decodeCommand, encodeCommand } from '../../src/wire/command.js';
-import { decodeConfiguration, encodeConfiguration } from '../../src/wire/configuration.js';
-import { CorruptBytes } from '../../src/wire/corrupt.js';
-import { decodeGenesis, encodeGenesis } from '../../src/wire/genesis.js';
+import { decodeChunk, encodeChunk } from '../../src/wire/peer/chunk.js';
+import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
+import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
+import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
+import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
 import {
   decodeFormRequest,
   decodeFormResponse,
@@ -12,11 +12,11 @@ import {
   encodeFormRequest,
   encodeFormResponse,
   encodeHello,
-} from '../../src/wire/hello.js';
-import { decodeMessage } from '../../src/wire/message.js';
-import { encodeMessage } from '../../src/wire/message-bytes.js';
-import { decodeStateRecord, encodeStateRecord } from '../../src/wire/state.js';
-import { decodeSummary, encodeSummary } from '../../src/wire/summary.js';
+} from '../../src/wire/peer/hello.js';
+import { decodeMessage } from '../../src/wire/peer/message-decode.js';
+import { encodeMessage } from '../../src/wire/peer/message-encode.js';
+import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
+import { decodeSummary, encodeSummary } from '../../src/wire/record/summary.js';
 import * as any from './arbitraries.js';
 
 interface Codec<T> {

@@ -4,9 +4,9 @@ import { AssertionFailed } from '../../src/base/assert.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { Lease, RecordKey, StateRecord } from '../../src/lease/types.js';
-import { CorruptBytes } from '../../src/wire/corrupt.js';
-import { encodeFields, messageType } from '../../src/wire/proto.js';
-import { decodeStateRecord, encodeStateRecord, recordKey } from '../../src/wire/state.js';
+import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
+import { encodeFields, messageType } from '../../src/wire/codec/schema.js';
+import { decodeStateRecord, encodeStateRecord, recordKey } from '../../src/wire/record/state.js';
 
 const ID = '123e4567-e89b-42d3-a456-426614174000' as RequestId;
 const ID_HEX = Buffer.from(ID).toString('hex');

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { isNodeId } from '../../base/ids.js';
-import { UsageFaults } from '../../node/usage-faults.js';
+import { UsageFaults } from '../../node/usage-error.js';
 import { VALID_DAYS } from '../cert/authority.js';
 import { AUTHORITIES, fillFolder, type NodeHosts } from '../cert/folder.js';
 import type { CommandSpec } from '../command.js';

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { loadConfig } from '../../node/load-config.js';
-import { UsageFaults } from '../../node/usage-faults.js';
+import { loadConfig } from '../../node/config/load.js';
+import { UsageFaults } from '../../node/usage-error.js';
 import type { CommandSpec } from '../command.js';
 import { isFree, type LocalNode, runLocalCluster } from '../local-cluster.js';
 

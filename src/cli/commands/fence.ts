@@ -6,7 +6,7 @@ import { migrate, printMigration } from '../fence/migrate.js';
 import { reset } from '../fence/reset.js';
 import { ADDRESS_FORMS, readResource, withResource } from '../fence/resources.js';
 import { show } from '../fence/show.js';
-import type { ResetRequest } from '../fence/store.js';
+import type { ResetRequest } from '../../guard/admin/store.js';
 import type { Input } from '../input.js';
 
 const ACTIONS = ['migrate', 'show', 'reset', 'doctor'] as const;

@@ -1,7 +1,7 @@
 import type { LimitsChange, PrefixQuota, SharedLimits } from '../../base/shared-limits.js';
 import { LIMIT_NAMES, LIMIT_RANGES, quotaFaults } from '../../base/shared-limits.js';
 import { errorWith } from '../../client/errors.js';
-import { FIELDS, flagName, readText } from '../../node/config-fields.js';
+import { FIELDS, flagName, readText } from '../../node/config/fields.js';
 import type { Cluster } from '../cluster.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';

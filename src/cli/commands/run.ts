@@ -3,7 +3,7 @@ import { DEFAULT_TTL_MS, MAX_TTL_MS } from '../../base/limits.js';
 import type { Client } from '../../client/client.js';
 import { FencepostError, NotGrantedError } from '../../client/errors.js';
 import { connect } from '../../client/index.js';
-import type { Lease } from '../../client/lease.js';
+import type { Lease } from '../../client/lease/lease.js';
 import { ACQUIRE_OPTIONS, type Asked, readAsked } from '../acquire-options.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, JSON_OPTION, readEndpoints } from '../endpoints.js';

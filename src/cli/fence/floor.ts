@@ -1,7 +1,7 @@
 /** What the fences of a resource say of the cluster: from where a new one has to begin, and which tokens none can have granted. */
 import { MAX_FLOOR_AHEAD_US } from '../../base/limits.js';
-import { fault } from './findings.js';
-import type { Finding, StoredFence } from './store.js';
+import { fault } from '../../guard/admin/findings.js';
+import type { Finding, StoredFence } from '../../guard/admin/store.js';
 import { tokenText } from './views.js';
 
 /** The cluster to compare with. */

@@ -3,7 +3,7 @@ import { print } from '../print.js';
 import { printableJson } from '../printable.js';
 import { toned } from '../table.js';
 import { noFence } from './show.js';
-import type { FenceStore, ResetRequest } from './store.js';
+import type { FenceStore, ResetRequest } from '../../guard/admin/store.js';
 import { fenceJson, tokenText } from './views.js';
 
 /** `fence reset <domain> <token> --note TEXT`. */

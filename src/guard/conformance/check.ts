@@ -1,5 +1,5 @@
 /** Leases, expectations and pauses that the cases share. */
-import type { FencedLease, Outcome, Rejected } from '../types.js';
+import type { FencedLease, Outcome, Rejected } from '../core/types.js';
 import type { Between, GuardedStore } from './subject.js';
 
 /** Most cases have one domain with one item. */

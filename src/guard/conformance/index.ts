@@ -13,7 +13,7 @@ import type { CaseName, GuardedStore, GuardSubject } from './subject.js';
 
 export { CASE_NAMES } from './subject.js';
 export type { Between, CaseName, GuardedStore, GuardSubject, SubjectTenure } from './subject.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../types.js';
+export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /** For {@link conformanceCases}. */
 export interface ConformanceOptions {

@@ -1,5 +1,5 @@
 /** What the author of a guard writes to have it tested: a store behind the guard, in whatever layout. */
-import type { FencedLease, Outcome } from '../types.js';
+import type { FencedLease, Outcome } from '../core/types.js';
 
 /** The cases, in their order. */
 export const CASE_NAMES = [

@@ -3,7 +3,7 @@ import { getHeapStatistics } from 'node:v8';
 import { Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
-import { revisionHeadroomUs } from '../../replica/leading.js';
+import { revisionHeadroomUs } from '../../replica/leadership.js';
 import type { Context } from '../../replica/state.js';
 import { applyLag } from '../readiness.js';
 

@@ -1,7 +1,7 @@
 /** Counters and histograms of what a replica does. No label comes from a client, so the number of series is fixed. */
 import { Counter, Histogram } from 'prom-client';
 import type { Registry } from 'prom-client';
-import type { Meter } from '../../replica/meter.js';
+import type { Meter } from '../../replica/metrics.js';
 import { SECONDS } from './buckets.js';
 
 /** Shown as 0 from the start: `increase()` does not see the first event of a series that begins with it. */

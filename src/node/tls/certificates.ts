@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../base/ids.js';
 import { messageOf } from '../../transport/channel.js';
-import type { NodeConfig } from '../config.js';
+import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
 import { checkMaterial } from './material.js';
 import type { Found, Material, PortFiles } from './material.js';

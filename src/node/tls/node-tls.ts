@@ -5,9 +5,9 @@ import type { ClientTls } from '../../server/client-server.js';
 import { subjectFault } from '../../server/principal.js';
 import { nodesNamed } from '../../transport/peer-tls.js';
 import type { PeerTls } from '../../transport/peer-tls.js';
-import type { NodeConfig } from '../config.js';
+import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
-import { UsageFaults } from '../usage-faults.js';
+import { UsageFaults } from '../usage-error.js';
 import { createAcceptor } from './acceptor.js';
 import { Certificates } from './certificates.js';
 

@@ -1,6 +1,6 @@
 /** Each finding of `fencepost fence doctor` on MariaDB: absent from a server that is as it should be, there when the fault is made. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { FencedDatabase, MIGRATIONS } from '../../guard/mysql-database.js';
+import { FencedDatabase, MIGRATIONS } from '../../guard/mysql/database.js';
 import { until } from '../../process/cluster.js';
 import { MARIADB, MariadbServer } from '../../servers/mariadb.js';
 import { doctor, fence } from './support.js';

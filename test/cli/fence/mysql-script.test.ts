@@ -1,7 +1,7 @@
 /** The script of the procedures as statements that a driver can send. */
 import { describe, expect, it } from 'vitest';
-import { statementsOf } from '../../../src/cli/fence/mysql-script.js';
-import { MIGRATION } from '../../guard/mysql-database.js';
+import { statementsOf } from '../../../src/guard/mysql/admin/script.js';
+import { MIGRATION } from '../../guard/mysql/database.js';
 
 describe('statementsOf', () => {
   it.each<[string, string, readonly string[]]>([

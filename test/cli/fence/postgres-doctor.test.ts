@@ -1,8 +1,8 @@
 /** Each finding of `fencepost fence doctor`: absent from a server that is as it should be, there when the fault is made. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { postgres } from '../../../src/cli/fence/postgres.js';
-import { FencedDatabase } from '../../guard/postgres-database.js';
+import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { FencedDatabase } from '../../guard/postgres/database.js';
 import { newPool, POSTGRES } from '../../servers/postgres.js';
 import { addressOf, doctor } from './support.js';
 

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { sqliteFence } from '../../../src/guard/sqlite.js';
+import { sqliteFence } from '../../../src/guard/sqlite/index.js';
 import { SQLITE } from '../../servers/sqlite.js';
 import { doctor, fence } from './support.js';
 

@@ -1,6 +1,6 @@
 /** `fencepost fence` with the drivers of the test servers. */
 import { resolve } from 'node:path';
-import type { Finding } from '../../../src/cli/fence/store.js';
+import type { Finding } from '../../../src/guard/admin/store.js';
 import type { PostgresServer } from '../../servers/postgres.js';
 import { run } from '../kit.js';
 import type { Replies, Run } from '../kit.js';

@@ -1,5 +1,5 @@
 /** Guards whose fence does not last, or whose setting lasts too long. */
-import type { FencedLease } from '../../../src/guard/types.js';
+import type { FencedLease } from '../../../src/guard/core/types.js';
 import { Reference } from './reference.js';
 
 type Leases = readonly FencedLease[];

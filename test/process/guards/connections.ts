@@ -1,10 +1,10 @@
 /** The worker's side of each kind of resource. */
 import { join } from 'node:path';
-import type * as grpc from '../../../src/guard/grpc.js';
-import type * as http from '../../../src/guard/http.js';
-import type * as redis from '../../../src/guard/redis.js';
-import type { FencedLease } from '../../../src/guard/types.js';
-import { GrpcCaller } from '../../guard/grpc-service.js';
+import type * as grpc from '../../../src/guard/grpc/index.js';
+import type * as http from '../../../src/guard/http/index.js';
+import type * as redis from '../../../src/guard/redis/index.js';
+import type { FencedLease } from '../../../src/guard/core/types.js';
+import { GrpcCaller } from '../../guard/grpc/service.js';
 import { REDIS_DRIVERS } from '../../servers/redis.js';
 import { toDynamo } from './dynamodb.js';
 import { pastS3Guard, throughS3Guard } from './s3.js';
@@ -51,7 +51,7 @@ function withHeaders(url: string, path: string, guarded: boolean): Connection {
   // As above.
   const init = { method: 'POST', headers: { connection: 'close' } };
   const send = async (lease: FencedLease, address: string): Promise<Status> => {
-    const { fencedFetch } = (await import(`${path}/dist/guard/http.js`)) as typeof http;
+    const { fencedFetch } = (await import(`${path}/dist/guard/http/index.js`)) as typeof http;
     return (await fencedFetch(lease)(url + address, init)).status;
   };
   const plainly = async (address: string): Promise<string> => (await fetch(url + address, init)).text();
@@ -60,7 +60,7 @@ function withHeaders(url: string, path: string, guarded: boolean): Connection {
 
 /** `service-child.ts` over gRPC. */
 function withMetadata(address: string, path: string, guarded: boolean): Connection {
-  const loaded = import(`${path}/dist/guard/grpc.js`) as Promise<typeof grpc>;
+  const loaded = import(`${path}/dist/guard/grpc/index.js`) as Promise<typeof grpc>;
   const calling = loaded.then(({ fencedCall }) => new GrpcCaller(address, fencedCall));
   const send = async (lease: FencedLease, text: string): Promise<Status> =>
     (await (await calling).call(lease, text)).status;
@@ -88,7 +88,7 @@ async function toRedis(name: string, port: number, guarded: boolean, path: strin
   const key = '{guarded}:text';
   const driver = REDIS_DRIVERS.find((each) => each.name === name);
   if (driver === undefined) throw new Error(`no driver is called ${name}`);
-  const { redisFence } = (await import(join(path, 'dist/guard/redis.js'))) as typeof redis;
+  const { redisFence } = (await import(join(path, 'dist/guard/redis/index.js'))) as typeof redis;
   const connection = await driver.connect(port);
   const fence = redisFence(connection.client);
   return {

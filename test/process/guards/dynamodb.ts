@@ -1,5 +1,5 @@
 /** One text in DynamoDB, for workers: through the guard, and as the same program would write it without one. */
-import { dynamoFence } from '../../../src/guard/dynamodb.js';
+import { dynamoFence } from '../../../src/guard/dynamodb/index.js';
 import { openDynamo } from '../../servers/dynamodb.js';
 import type { Connection } from './resource.js';
 

@@ -6,7 +6,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Program } from '../chaos/children.js';
+import { Program } from '../../chaos/children.js';
 import { ProcessCluster, until } from '../cluster.js';
 import { freePorts } from '../../support/ports.js';
 import { bundle, TalkingChild } from '../talking-child.js';

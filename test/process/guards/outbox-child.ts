@@ -2,10 +2,10 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type * as library from '../../../src/client/index.js';
-import type * as outbox from '../../../src/guard/outbox.js';
-import type * as postgres from '../../../src/guard/postgres.js';
+import type * as outbox from '../../../src/guard/postgres/outbox.js';
+import type * as postgres from '../../../src/guard/postgres/index.js';
 import type { Pool } from '../../servers/postgres.js';
-import { orderOf } from '../chaos/orders.js';
+import { orderOf } from '../../chaos/orders.js';
 
 /** What a child is started with. */
 export interface OutboxOrder {
@@ -45,8 +45,8 @@ process.on('disconnect', () => process.exit());
 
 const load = (path: string): Promise<unknown> => import(join(order.package, 'dist', path));
 const { connect } = (await load('client/index.js')) as typeof library;
-const { enqueue, outboxDispatcher, outboxDomain } = (await load('guard/outbox.js')) as typeof outbox;
-const { postgresFence } = (await load('guard/postgres.js')) as typeof postgres;
+const { enqueue, outboxDispatcher, outboxDomain } = (await load('guard/postgres/outbox.js')) as typeof outbox;
+const { postgresFence } = (await load('guard/postgres/index.js')) as typeof postgres;
 const pg = createRequire(join(order.package, 'test/servers/package.json'))('pg') as {
   readonly Pool: new (connection: object) => Pool;
 };

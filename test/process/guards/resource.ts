@@ -1,5 +1,5 @@
 /** What the frame needs of a resource, on both sides; an adapter for each kind. */
-import type { FencedLease, Outcome } from '../../../src/guard/types.js';
+import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
 import type { S3Place } from '../../servers/s3.js';
 
 /** How a guarded operation ended. */

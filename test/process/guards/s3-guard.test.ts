@@ -1,6 +1,6 @@
 /** S3: workers reach the store themselves, through its real client. */
 import { describe, it } from 'vitest';
-import { s3Fence } from '../../../src/guard/s3.js';
+import { s3Fence } from '../../../src/guard/s3/index.js';
 import { openS3, S3_STORES } from '../../servers/s3.js';
 import type { S3Kind } from '../../servers/s3.js';
 import { describeStaleHolder } from './frame.js';

@@ -6,10 +6,10 @@
  *     POST /write-unguarded?value=…
  *     POST /read
  */
-import type { Outcome } from '../../../src/guard/types.js';
-import { startGrpc } from '../../guard/grpc-service.js';
-import { HTTP } from '../../guard/http-frameworks.js';
-import { orderOf } from '../chaos/orders.js';
+import type { Outcome } from '../../../src/guard/core/types.js';
+import { startGrpc } from '../../guard/grpc/service.js';
+import { HTTP } from '../../guard/http/frameworks.js';
+import { orderOf } from '../../chaos/orders.js';
 import { STORES } from './stores.js';
 import type { StoreKind } from './stores.js';
 

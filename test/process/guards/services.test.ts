@@ -2,9 +2,9 @@
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { fencedCall } from '../../../src/guard/grpc.js';
-import { GrpcCaller } from '../../guard/grpc-service.js';
-import { HTTP } from '../../guard/http-frameworks.js';
+import { fencedCall } from '../../../src/guard/grpc/index.js';
+import { GrpcCaller } from '../../guard/grpc/service.js';
+import { HTTP } from '../../guard/http/frameworks.js';
 import { bundle, TalkingChild } from '../talking-child.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';

@@ -7,9 +7,9 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type * as library from '../../../src/client/index.js';
-import type * as postgres from '../../../src/guard/postgres.js';
+import type * as postgres from '../../../src/guard/postgres/index.js';
 import type { Pool } from '../../servers/postgres.js';
-import { orderOf } from '../chaos/orders.js';
+import { orderOf } from '../../chaos/orders.js';
 
 /** What a worker is started with. */
 export interface SetOrder {
@@ -28,7 +28,7 @@ process.on('disconnect', () => process.exit());
 
 const load = (path: string): Promise<unknown> => import(join(order.package, 'dist', path));
 const { connect } = (await load('client/index.js')) as typeof library;
-const { postgresFence } = (await load('guard/postgres.js')) as typeof postgres;
+const { postgresFence } = (await load('guard/postgres/index.js')) as typeof postgres;
 const pg = createRequire(join(order.package, 'test/servers/package.json'))('pg') as {
   readonly Pool: new (connection: object) => Pool;
 };

@@ -7,8 +7,8 @@
  *     GET  /
  */
 import { createServer } from 'node:http';
-import type { FencedLease } from '../../../src/guard/types.js';
-import { orderOf } from '../chaos/orders.js';
+import type { FencedLease } from '../../../src/guard/core/types.js';
+import { orderOf } from '../../chaos/orders.js';
 import { STORES } from './stores.js';
 import type { StoreKind } from './stores.js';
 

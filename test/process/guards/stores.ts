@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import type * as leveldb from '../../../src/guard/leveldb.js';
-import type * as sqlite from '../../../src/guard/sqlite.js';
+import type * as sqlite from '../../../src/guard/sqlite/index.js';
 import type * as memory from '../../../src/guard/memory.js';
-import type { FencedLease } from '../../../src/guard/types.js';
+import type { FencedLease } from '../../../src/guard/core/types.js';
 import { SQLITE } from '../../servers/sqlite.js';
 import type { Status } from './resource.js';
 
@@ -38,7 +38,7 @@ export const STORES = {
   },
 
   async SQLite(path: string, directory: string): Promise<Store> {
-    const { sqliteFence } = (await import(join(path, 'dist/guard/sqlite.js'))) as typeof sqlite;
+    const { sqliteFence } = (await import(join(path, 'dist/guard/sqlite/index.js'))) as typeof sqlite;
     const db = SQLITE[0]?.open?.(join(directory, 'data.db'));
     if (db === undefined) throw new Error('SQLite has no driver here');
     db.exec('pragma journal_mode = WAL');

@@ -3,7 +3,7 @@
  * does not look at its lease again before it writes: that is what a guard is for.
  */
 import type * as library from '../../../src/client/index.js';
-import { orderOf } from '../chaos/orders.js';
+import { orderOf } from '../../chaos/orders.js';
 import { connectTo } from './connections.js';
 import type { Status, Where } from './resource.js';
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { TestContext } from 'vitest';
 import { connect } from '../../../src/client/index.js';
 import type { Client } from '../../../src/client/index.js';
-import { postgresFence } from '../../../src/guard/postgres.js';
+import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import type { Pool } from '../../servers/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';

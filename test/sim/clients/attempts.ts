@@ -2,7 +2,7 @@
 import type { Call } from '../../../src/base/api.js';
 import type { Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { Reply } from '../../../src/client/channel.js';
+import type { Reply } from '../../../src/client/rpc/channel.js';
 
 /** A call on its way to one node. */
 export interface Attempt {

@@ -1,9 +1,9 @@
 /** The simulated {@link Channel}: reports what `client/grpc-channel.ts` reports, over {@link ClientLinks}. */
 import type { Call } from '../../../src/base/api.js';
 import type { NodeId } from '../../../src/base/ids.js';
-import type { Channel, OpenChannel, Reply } from '../../../src/client/channel.js';
+import type { Channel, OpenChannel, Reply } from '../../../src/client/rpc/channel.js';
 import type { Principal } from '../../../src/replica/types.js';
-import { between, chance } from '../chance.js';
+import { between, chance } from '../random.js';
 import type { Server, Surroundings } from '../ports.js';
 import type { Attempts } from './attempts.js';
 import { received, refusal, replyOf } from './codec.js';

@@ -1,6 +1,6 @@
 /** What every simulated client is given, and what the world sees of it. */
 import type { Domain } from '../../../src/base/ids.js';
-import type { Claim } from '../judges/holds.js';
+import type { Claim } from '../checkers/holds.js';
 import type { Machine } from '../machine.js';
 import type { Report } from '../observation.js';
 import type { ClientParameters } from '../parameters.js';

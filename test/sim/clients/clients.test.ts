@@ -1,10 +1,10 @@
 /** Clients against one lease table: nothing is wrong with a right one, and every wrong one is found out. */
 import { describe, expect, it } from 'vitest';
 import { createRandom } from '../../../src/base/random.js';
-import { stream } from '../chance.js';
+import { stream } from '../random.js';
 import { Coverage } from '../coverage.js';
 import type { Fault } from '../observation.js';
-import { Watches } from '../judges/watches.js';
+import { Watches } from '../checkers/watches.js';
 import { Resource } from '../resource.js';
 import { Scheduler } from '../scheduler.js';
 import { Clients } from './clients.js';

@@ -3,11 +3,11 @@ import type { Call, Header } from '../../../src/base/api.js';
 import { ERRORS, failure } from '../../../src/base/errors.js';
 import type { Failure } from '../../../src/base/errors.js';
 import { MAX_TTL_MS } from '../../../src/base/limits.js';
-import type { Reply } from '../../../src/client/channel.js';
+import type { Reply } from '../../../src/client/rpc/channel.js';
 import type { CallResult } from '../../../src/replica/types.js';
-import { failureFromTrailers, failureToStatus } from '../../../src/wire/public-error.js';
-import { parseRequest } from '../../../src/wire/public-parse.js';
-import { METHOD_OF, encodeCall } from '../../../src/wire/public.js';
+import { failureFromTrailers, failureToStatus } from '../../../src/wire/public/status.js';
+import { parseRequest } from '../../../src/wire/public/request-parse.js';
+import { METHOD_OF, encodeCall } from '../../../src/wire/public/methods.js';
 
 /** TTLs are the run's to choose. */
 const LIMITS = { minTtlMs: 1, maxTtlMs: MAX_TTL_MS, defaultTtlMs: 15_000 };

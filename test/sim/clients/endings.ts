@@ -6,8 +6,8 @@
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import { CLOCK_DRIFT, EXPIRY_MARGIN_MS } from '../../../src/base/limits.js';
 import type { Random } from '../../../src/base/random.js';
-import { between, weighted } from '../chance.js';
-import { requestId } from './surroundings.js';
+import { between, weighted } from '../random.js';
+import { requestId } from './runtime.js';
 
 type Acquire = Extract<Call, { type: 'acquire' }>;
 

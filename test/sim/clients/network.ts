@@ -1,6 +1,6 @@
 /** The way between client machines and nodes: TCP connections that are slow, break, fall silent and come back. */
 import type { NodeId } from '../../../src/base/ids.js';
-import { between, chance } from '../chance.js';
+import { between, chance } from '../random.js';
 import type { ClientParameters } from '../parameters.js';
 import type { Surroundings } from '../ports.js';
 

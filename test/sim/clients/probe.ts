@@ -3,12 +3,12 @@ import type { Domain } from '../../../src/base/ids.js';
 import { createClient } from '../../../src/client/client.js';
 import type { Client } from '../../../src/client/client.js';
 import { FencepostError } from '../../../src/client/errors.js';
-import type { Claim } from '../judges/holds.js';
-import { chance } from '../chance.js';
+import type { Claim } from '../checkers/holds.js';
+import { chance } from '../random.js';
 import { endpointOf, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
-import { clientSurroundings } from './surroundings.js';
+import { clientSurroundings } from './runtime.js';
 import { simWatches } from './watching.js';
 
 /** In 1 000 runs: how often it keeps its lease beyond a TTL. In the others it renews once or twice: time costs events. */

@@ -8,16 +8,16 @@ import type { Random } from '../../../src/base/random.js';
 import { nextInt } from '../../../src/base/random.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { Channel, Reply } from '../../../src/client/channel.js';
-import { chance, pick, skewed, skewedInt, between, weighted } from '../chance.js';
-import type { Claim } from '../judges/holds.js';
+import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
+import { chance, pick, skewed, skewedInt, between, weighted } from '../random.js';
+import type { Claim } from '../checkers/holds.js';
 import { openChannel } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { planEnding } from './endings.js';
 import { Holdings } from './holdings.js';
 import { ClientProcess } from './process.js';
 import { Queueing } from './queueing.js';
-import { requestId } from './surroundings.js';
+import { requestId } from './runtime.js';
 
 /** Calls that are kept to be sent again, and calls that are open at once. */
 const REMEMBERED = 60;

@@ -18,8 +18,8 @@ import { isFinished } from '../../../src/lease/requests.js';
 import type { Applied, Lease, Result } from '../../../src/lease/types.js';
 import { sharedLimits, stateChange } from '../../../src/replica/limits.js';
 import type { CallResult, Principal } from '../../../src/replica/types.js';
-import { endedView, leaseState, leaseView, waiterView } from '../../../src/replica/views.js';
-import { between } from '../chance.js';
+import { endedView, leaseState, leaseView, waiterView } from '../../../src/replica/requests/views.js';
+import { between } from '../random.js';
 import type { Server, Surroundings } from '../ports.js';
 import { HeldCalls } from './held-calls.js';
 

@@ -7,15 +7,15 @@ import type { Random } from '../../../src/base/random.js';
 import { createClient } from '../../../src/client/client.js';
 import type { Client } from '../../../src/client/client.js';
 import { FencepostError, LeaseLostError } from '../../../src/client/errors.js';
-import type { Lease } from '../../../src/client/lease.js';
-import { between, chance, pick, skewed, skewedInt, weighted } from '../chance.js';
-import { safeHoldMs } from '../judges/holds.js';
-import type { Claim } from '../judges/holds.js';
+import type { Lease } from '../../../src/client/lease/lease.js';
+import { between, chance, pick, skewed, skewedInt, weighted } from '../random.js';
+import { safeHoldMs } from '../checkers/holds.js';
+import type { Claim } from '../checkers/holds.js';
 import { endpointOf, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
-import { UPTIME_SLACK_MS, clientSurroundings } from './surroundings.js';
-import type { ClientSurroundings } from './surroundings.js';
+import { UPTIME_SLACK_MS, clientSurroundings } from './runtime.js';
+import type { ClientSurroundings } from './runtime.js';
 import { simWatches } from './watching.js';
 
 /** Acts that one worker has under way at once. */

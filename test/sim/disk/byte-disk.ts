@@ -2,7 +2,7 @@
 import type { DirectoryId } from '../../../src/base/ids.js';
 import type { Store } from '../../../src/replica/ports.js';
 import type { Genesis } from '../../../src/replica/types.js';
-import { storeGenesis } from '../../../src/storage/begin.js';
+import { storeGenesis } from '../../../src/storage/initialize.js';
 import { DATABASE, inspectDirectory, prepareDirectory, type Expected } from '../../../src/storage/directory.js';
 import { openStore } from '../../../src/storage/open.js';
 import type { StoragePorts } from '../../../src/storage/ports.js';

@@ -6,9 +6,9 @@
 import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { DATABASE, IDENTITY_FILE, MARK_FILE } from '../../../src/storage/directory.js';
-import { firstOfBlockKey } from '../../../src/wire/disk.js';
-import { decodeBlock, encodeBlock } from '../../../src/wire/disk-log.js';
-import { chance, pick } from '../chance.js';
+import { firstOfBlockKey } from '../../../src/storage/format/keys.js';
+import { decodeBlock, encodeBlock } from '../../../src/storage/format/log-block.js';
+import { chance, pick } from '../random.js';
 import { FileNode, type DirectoryNode } from './file-tree.js';
 import { bytesOf, type Change, type KeyText, type Records } from './records.js';
 import { DatabaseNode } from './sim-database.js';
@@ -19,7 +19,7 @@ export interface Place {
   readonly records: Records;
 }
 
-/** What a key begins with (src/wire/disk.ts). */
+/** What a key begins with (src/storage/format/keys.ts). */
 const [HARD, LOG, TABLE] = ['\x01', '\x03', '\x05'] as const;
 /** The byte of a table's key that tells its meta record, 0, from its other records. */
 const PART_OFFSET = 9;

@@ -1,7 +1,7 @@
 /** The judge of what a start leaves: it must see rubbish, and take nothing that is in force for it. */
 import { describe, expect, it } from 'vitest';
-import { blockKey, metaKey, POINTER_KEY, tableKey } from '../../../src/wire/disk.js';
-import { decodeCutMeta, encodeCutMeta, encodePointer } from '../../../src/wire/disk-records.js';
+import { blockKey, metaKey, POINTER_KEY, tableKey } from '../../../src/storage/format/keys.js';
+import { decodeCutMeta, encodeCutMeta, encodePointer } from '../../../src/storage/format/records.js';
 import { ByteDisk } from './byte-disk.js';
 import { DatabaseNode } from './sim-database.js';
 import { DirectoryNode } from './file-tree.js';

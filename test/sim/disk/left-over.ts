@@ -1,6 +1,6 @@
 /** LEAK on a disk: what lies in a database beside the table and the log that are in force (S2.2). */
-import { blockRange, metaKey, otherPrefixes, POINTER_KEY, type KeyRange } from '../../../src/wire/disk.js';
-import { decodeCutMeta, decodePointer } from '../../../src/wire/disk-records.js';
+import { blockRange, metaKey, otherPrefixes, POINTER_KEY, type KeyRange } from '../../../src/storage/format/keys.js';
+import { decodeCutMeta, decodePointer } from '../../../src/storage/format/records.js';
 import { textOf, type View } from './records.js';
 
 /** How many records a start should have removed, in words; undefined when there is none. `view` is what a start has accepted. */

@@ -1,5 +1,5 @@
 /** The port `Database` over simulated records: what LevelDB does for the store, in the time that a disk takes. */
-import { CorruptBytes } from '../../../src/wire/corrupt.js';
+import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
 import {
   refusing,
   type Database,
@@ -8,7 +8,7 @@ import {
   type Databases,
   type Operation,
 } from '../../../src/storage/database.js';
-import type { KeyRange } from '../../../src/wire/disk.js';
+import type { KeyRange } from '../../../src/storage/format/keys.js';
 import { never, type Device, type DiskProcess } from './device.js';
 import { DirectoryNode, FileNode, type Node } from './file-tree.js';
 import { bytesOf, changesOf, Records, textOf, type Change, type KeyText, type View } from './records.js';

@@ -2,14 +2,14 @@
 import { assert } from '../../../src/base/assert.js';
 import type { Message } from '../../../src/raft/types.js';
 import type { FormRequest, FormResponse, Hello, SnapshotChunk } from '../../../src/replica/types.js';
-import { decodeChunk, encodeChunk } from '../../../src/wire/chunk.js';
+import { decodeChunk, encodeChunk } from '../../../src/wire/peer/chunk.js';
 import {
   decodeForwardedCall,
   decodeForwardedResult,
   encodeForwardedCall,
   encodeForwardedResult,
-} from '../../../src/wire/forward.js';
-import type { ForwardedCall, ForwardedResult } from '../../../src/wire/forward.js';
+} from '../../../src/wire/peer/forward.js';
+import type { ForwardedCall, ForwardedResult } from '../../../src/wire/peer/forward.js';
 import {
   decodeFormRequest,
   decodeFormResponse,
@@ -17,9 +17,9 @@ import {
   encodeFormRequest,
   encodeFormResponse,
   encodeHello,
-} from '../../../src/wire/hello.js';
-import { decodeMessage } from '../../../src/wire/message.js';
-import { encodeMessage } from '../../../src/wire/message-bytes.js';
+} from '../../../src/wire/peer/hello.js';
+import { decodeMessage } from '../../../src/wire/peer/message-decode.js';
+import { encodeMessage } from '../../../src/wire/peer/message-encode.js';
 import {
   decodeDone,
   decodeFrame,
@@ -27,7 +27,7 @@ import {
   helloFrame,
   numberFrame,
   partFrame,
-} from '../../../src/wire/peer-frames.js';
+} from '../../../src/wire/peer/frames.js';
 
 /** Something under way: reads what arrived. */
 export type Carried<T> = () => T;

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/base/ids.js';
 import type { Message } from '../../../src/raft/types.js';
 import type { FormRequest, FormResponse, Hello } from '../../../src/replica/types.js';
 import type { IncomingKind } from '../../../src/transport/incoming.js';
-import type { ForwardedResult } from '../../../src/wire/forward.js';
+import type { ForwardedResult } from '../../../src/wire/peer/forward.js';
 import type { Carriage, Carried } from './carriage.js';
 import type { Part } from './part.js';
 import type { SimProcess } from './process.js';

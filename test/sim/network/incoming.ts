@@ -3,7 +3,7 @@ import { assert } from '../../../src/base/assert.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Message } from '../../../src/raft/types.js';
 import type { CallId, CallResult, Hello } from '../../../src/replica/types.js';
-import { helloFault } from '../../../src/transport/greeting.js';
+import { helloFault } from '../../../src/transport/handshake.js';
 import type { Carried } from './carriage.js';
 import type { DialOwner, Network } from './dialling.js';
 import type { Part } from './part.js';

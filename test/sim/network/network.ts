@@ -12,7 +12,7 @@ import type { Endpoint, FormingEndpoint, Surroundings } from '../ports.js';
 import { createCarriage } from './carriage.js';
 import type { Carriage } from './carriage.js';
 import type { Dialled, DialOwner, Knock, Network } from './dialling.js';
-import { ask } from './forming.js';
+import { ask } from './bootstrap.js';
 import { Noise } from './noise.js';
 import type { NetworkParameters } from './parameters.js';
 import type { Part } from './part.js';

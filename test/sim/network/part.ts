@@ -1,7 +1,7 @@
 /** What streams carry from the end that dialled. */
 import type { Message } from '../../../src/raft/types.js';
 import type { SnapshotChunk } from '../../../src/replica/types.js';
-import type { ForwardedCall } from '../../../src/wire/forward.js';
+import type { ForwardedCall } from '../../../src/wire/peer/forward.js';
 import type { Carried } from './carriage.js';
 
 /** A core message. */

@@ -5,7 +5,7 @@ import type { Member, Message } from '../../../src/raft/types.js';
 import type { PeerEffect, PeerPort } from '../../../src/replica/ports.js';
 import type { Event } from '../../../src/replica/types.js';
 import type { LaneKind } from '../../../src/transport/channel.js';
-import { identityOf, identityRequest } from '../../../src/transport/forming.js';
+import { identityOf, identityRequest } from '../../../src/transport/bootstrap.js';
 import { isAnswer } from '../../../src/transport/message-stream.js';
 import type { Network } from './dialling.js';
 import { IncomingStreams } from './incoming.js';

@@ -1,7 +1,7 @@
 /** A process as the network knows it: whether it lives and runs, and what it is told. */
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Event, Hello } from '../../../src/replica/types.js';
-import { FORMAT } from '../../../src/wire/proto.js';
+import { FORMAT } from '../../../src/wire/codec/schema.js';
 import type { Endpoint, Surroundings } from '../ports.js';
 
 /** See the head of the file. What a process does happens in {@link run}: never when it is gone, later when it stands still. */

@@ -5,7 +5,7 @@
 import { AssertionFailed } from '../../../src/base/assert.js';
 import type { Member } from '../../../src/raft/types.js';
 import { CONNECT_TIMEOUT_MS } from '../../../src/transport/channel.js';
-import { helloFault } from '../../../src/transport/greeting.js';
+import { helloFault } from '../../../src/transport/handshake.js';
 import type { Dialled, Network } from './dialling.js';
 import type { SimProcess } from './process.js';
 

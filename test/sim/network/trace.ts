@@ -1,6 +1,6 @@
 /** What the network tells the trace, in the notation of scenario files with node ids for names. */
 import type { Entry, Message } from '../../../src/raft/types.js';
-import { KINDS, positionText } from '../../scenario/text.js';
+import { KINDS, positionText } from '../../scenario/harness/text.js';
 
 /** `n1>n2 AE t3 prev 4@2 [2 3] commit 4`: of entries the terms only. */
 export function messageLine(message: Message): string {

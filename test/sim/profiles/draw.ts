@@ -2,16 +2,16 @@
  * Runs that are about one thing: swarm testing once more, for rules that matter for a few milliseconds only. A profile
  * changes what `drawParameters` drew; what it leaves alone is as in any other run.
  */
-import { chance, stream, weighted } from '../chance.js';
+import { chance, stream, weighted } from '../random.js';
 import { drawParameters } from '../parameters.js';
 import type { Parameters } from '../parameters.js';
-import { PLOTS } from '../plots/plots.js';
+import { PLOTS } from '../faults/scripted/scenarios.js';
 import { hardOnDisks } from './disks.js';
 import { elections } from './elections.js';
 import { endings } from './endings.js';
-import { forming } from './forming.js';
+import { forming } from './bootstrap.js';
 import { members } from './members.js';
-import { plotted } from './plotted.js';
+import { plotted } from './scripted.js';
 import { snapshots } from './snapshots.js';
 import { takeover } from './takeover.js';
 import { transfer } from './transfer.js';

@@ -1,7 +1,7 @@
 /** Clocks, latencies and disks that are the same everywhere: only what is drawn by the members tells them apart (E6). */
 import type { Random } from '../../../src/base/random.js';
-import { between, chance, pick, skewed } from '../chance.js';
-import type { FaultKind } from '../fault-kinds.js';
+import { between, chance, pick, skewed } from '../random.js';
+import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
 import { sameMachines } from './alike.js';
 

@@ -1,7 +1,7 @@
 /** How leases end: many of them, each left alone until then, within a short time. */
 import { nextInt } from '../../../src/base/random.js';
 import type { Random } from '../../../src/base/random.js';
-import { between, skewedInt } from '../chance.js';
+import { between, skewedInt } from '../random.js';
 import type { Parameters } from '../parameters.js';
 
 /** `drawn` as such a run. */

@@ -4,8 +4,8 @@
  */
 import { nextInt } from '../../../src/base/random.js';
 import type { Random } from '../../../src/base/random.js';
-import { between, chance, skewed, skewedInt, weighted } from '../chance.js';
-import type { FaultKind } from '../fault-kinds.js';
+import { between, chance, skewed, skewedInt, weighted } from '../random.js';
+import type { FaultKind } from '../faults/kinds.js';
 import { drawRate } from '../parameters.js';
 import type { Parameters } from '../parameters.js';
 

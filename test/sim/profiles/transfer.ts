@@ -1,8 +1,8 @@
 /** Members that fall behind, conflict and get snapshots, and lose power in the midst of a switch. */
 import { nextInt } from '../../../src/base/random.js';
 import type { Random } from '../../../src/base/random.js';
-import { between, chance, skewed, skewedInt } from '../chance.js';
-import type { FaultKind } from '../fault-kinds.js';
+import { between, chance, skewed, skewedInt } from '../random.js';
+import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
 
 const FAULTS: readonly (readonly [FaultKind, number])[] = [

@@ -13,7 +13,7 @@ import type { LeaderClock } from './leader-clock.js';
 import type { LeaseModel, Outcome } from './lease-model.js';
 import { isSame } from './limits.js';
 import type { RaftModel } from './raft-state.js';
-import type { Reign } from './reign.js';
+import type { Reign } from './leader-term.js';
 import type { Leaving } from './waits.js';
 
 /** Rounding of doubles. */

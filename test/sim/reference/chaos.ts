@@ -8,7 +8,7 @@ import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { ClusterCall } from '../../support/cluster-node.js';
 import type { Fault, Observer } from '../observation.js';
 import { ObservedCluster } from './observed-cluster.js';
-import { Relation } from './relation.js';
+import { Relation } from './refinement.js';
 
 /** What a run came to. */
 export interface ChaosResult {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { STATE_LIMITS, TICK_MS } from '../../../src/base/limits.js';
 import type { Fault } from '../observation.js';
 import { ObservedCluster } from './observed-cluster.js';
-import { Relation } from './relation.js';
+import { Relation } from './refinement.js';
 
 describe('the clock of the relation', () => {
   // A time-out drawn and over within one step is not to be seen in the core after it: another was drawn since.

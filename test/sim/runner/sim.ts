@@ -1,5 +1,5 @@
 /** `npm run sim`: runs seeds on all cores, says what happened in them, shows the first failure so that it can be replayed. */
-import { LISTED } from '../listed.js';
+import { LISTED } from '../expected-coverage.js';
 import type { RunResult } from '../result.js';
 import { bundle, removeBundles } from './bundle.js';
 import { failureText, reduceFaults } from './failure.js';

@@ -1,0 +1,169 @@
+import type { LeaseRef, NotGranted } from '../../base/api.js';
+import { follow } from '../abort.js';
+import { abortedError, acquire } from './acquire.js';
+import type { AcquirePorts, Granted } from './acquire.js';
+import type { Timeline } from '../clock.js';
+import { ClosedError, NotGrantedError } from '../errors.js';
+import type { FencepostError } from '../errors.js';
+import { FirstHeader } from './first-header.js';
+import { holdLease } from './lease.js';
+import type { Lease } from './lease.js';
+import { acquireSettings } from '../options.js';
+import type { AcquireOptions, ClientSettings } from '../options.js';
+import { Renewer } from './renewer.js';
+import type { Kept, RenewReply } from './renewer.js';
+import type { Surroundings } from '../runtime.js';
+import type { Transport } from '../rpc/retry.js';
+import { leaseInfo } from '../views.js';
+
+interface Held {
+  readonly type: 'held';
+  readonly lease: Lease;
+}
+
+/** How long `close` waits for releases and withdrawals that are under way, in milliseconds. */
+const CLOSE_MS = 2_000;
+
+/** The leases of one client, from the acquire through the renewals to the release. */
+export class Holdings {
+  readonly #settings: ClientSettings;
+  readonly #surroundings: Surroundings;
+  readonly #transport: Transport;
+  readonly #renewer: Renewer;
+  readonly #background = new Set<Promise<unknown>>();
+  readonly #acquiring = new Map<AbortController, Promise<unknown>>();
+  readonly #acquirePorts: AcquirePorts;
+  #closing = false;
+
+  constructor(settings: ClientSettings, surroundings: Surroundings, timeline: Timeline, transport: Transport) {
+    this.#settings = settings;
+    this.#surroundings = surroundings;
+    this.#transport = transport;
+    this.#renewer = new Renewer({
+      timeline,
+      timers: surroundings.timers,
+      random: () => surroundings.random(),
+      renew: (leases, timeoutMs, done) => {
+        surface(this.#renewOnce(leases, timeoutMs).then(done));
+      },
+    });
+    this.#acquirePorts = {
+      transport,
+      firstHeader: new FirstHeader(transport),
+      timeline,
+      surroundings,
+      holder: settings.holder,
+      callTimeoutMs: settings.callTimeoutMs,
+      background: (work) => {
+        this.#background.add(work);
+        surface(work.finally(() => this.#background.delete(work)));
+      },
+    };
+  }
+
+  /** Aborts the acquires with `closed`, releases the leases, waits briefly for that, and closes the transport. */
+  async close(closed: ClosedError): Promise<void> {
+    this.#closing = true;
+    for (const abort of [...this.#acquiring.keys()]) abort.abort(closed);
+    const releases = this.#renewer
+      .kept()
+      .filter((kept) => this.#renewer.release(kept))
+      .map((kept) => this.#sendRelease(kept));
+    const tidied = async (): Promise<void> => {
+      // What was under way gives its request id back in the background; that begins once it has ended.
+      await Promise.allSettled(this.#acquiring.values());
+      await Promise.all([...releases, ...this.#background]);
+    };
+    let cancel: () => void = () => undefined;
+    const enough = new Promise<void>((resolve) => {
+      cancel = this.#surroundings.timers.set(CLOSE_MS, resolve);
+    });
+    await Promise.race([tidied(), enough]);
+    cancel();
+    this.#transport.close();
+  }
+
+  /** As {@link acquire}, but throws when the lease is not granted. */
+  async acquireOrThrow(
+    domain: string,
+    options: AcquireOptions,
+    retrying?: (error: FencepostError) => void,
+  ): Promise<Lease> {
+    const outcome = await this.acquire(domain, options, retrying);
+    if (outcome.type === 'held') return outcome.lease;
+    throw this.notGranted(domain, outcome, options);
+  }
+
+  /** Acquires a lease and starts to renew it. `retrying` hears of errors that the wait outlasts. */
+  async acquire(
+    domain: string,
+    options: AcquireOptions,
+    retrying?: (error: FencepostError) => void,
+  ): Promise<Held | NotGranted> {
+    const settings = acquireSettings(domain, options);
+    if (this.#closing) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
+    const abort = new AbortController();
+    const unfollow = follow(settings.signal, abort);
+    const work = acquire(this.#acquirePorts, { ...settings, signal: abort.signal, retrying });
+    this.#acquiring.set(abort, work);
+    try {
+      const outcome = await work;
+      if (outcome.type === 'notGranted') return outcome;
+      const lease = this.#hold(outcome, settings.coolDownMs);
+      if (!abort.signal.aborted) return { type: 'held', lease };
+      // Given up in the very moment of the grant.
+      this.#acquirePorts.background(lease.release());
+      throw abortedError(abort.signal);
+    } finally {
+      this.#acquiring.delete(abort);
+      unfollow();
+    }
+  }
+
+  /** The error for a rejected acquire. It says so when one of these leases is the obstacle. */
+  notGranted(domain: string, { reason, current }: NotGranted, { waitMs = 0 }: AcquireOptions): NotGrantedError {
+    if (current === undefined) return new NotGrantedError(domain, reason, undefined, waitMs);
+    const own =
+      (reason === 'held' || reason === 'wait_over') &&
+      current.holder === this.#settings.holder &&
+      this.#renewer.kept().some(({ ref }) => ref.domain === current.domain && ref.token === current.token);
+    return new NotGrantedError(domain, reason, leaseInfo(current), waitMs, own);
+  }
+
+  #hold(granted: Granted, coolDownMs: number): Lease {
+    return holdLease(
+      {
+        renewer: this.#renewer,
+        sendRelease: (kept) => this.#sendRelease(kept),
+        background: this.#acquirePorts.background,
+      },
+      granted,
+      coolDownMs,
+    );
+  }
+
+  async #sendRelease(kept: Kept): Promise<void> {
+    const call = { type: 'release', lease: kept.ref } as const;
+    const waitedMs = Math.min(kept.ttlMs, this.#settings.callTimeoutMs);
+    const outcome = await this.#transport.call(call, waitedMs).result;
+    if (outcome.type === 'answer' || !outcome.error.retryable || waitedMs === kept.ttlMs) return;
+    // Nobody waits for it any longer, but the next holder does, until the lease has ended by itself.
+    this.#acquirePorts.background(this.#transport.call(call, kept.ttlMs - waitedMs).result);
+  }
+
+  async #renewOnce(leases: readonly LeaseRef[], timeoutMs: number): Promise<RenewReply> {
+    const outcome = await this.#transport.once({ type: 'renew', leases }, timeoutMs).result;
+    if (outcome.type === 'failed') return { type: 'failed' };
+    const { results } = outcome.answer;
+    return results.length === leases.length ? { type: 'answer', sentAt: outcome.sentAt, results } : { type: 'failed' };
+  }
+}
+
+/** A failure of this work is a defect of the package, and must not be swallowed. */
+function surface(work: Promise<unknown>): void {
+  work.catch((defect: unknown) => {
+    queueMicrotask(() => {
+      throw defect;
+    });
+  });
+}

@@ -1,0 +1,93 @@
+import type { Call } from '../../base/api.js';
+import { nameOf } from '../../base/domain.js';
+import type { Reply, Send } from '../rpc/channel.js';
+
+/** A call that waits for releases. */
+interface Deferred {
+  /** How many releases of its name that began before it are still open. */
+  releases: number;
+  start(): void;
+  fail(why: string): void;
+}
+
+/**
+ * Defers acquires and withdrawals until the earlier releases of their name have ended. A node keeps the order only within
+ * one stream, and releases travel on another. Without this, `void lease.release(); await client.tryAcquire(domain)` could
+ * find the old lease still held. Releases and renewals are never deferred.
+ */
+export class ReleaseOrder {
+  readonly #send: Send;
+  /** The open releases of each name, each with the calls that wait for it, oldest first. */
+  readonly #releases = new Map<string, Set<Set<Deferred>>>();
+
+  constructor(send: Send) {
+    this.#send = send;
+  }
+
+  /** As `Channel.send`. The time that a call is deferred counts towards its timeout. */
+  send(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
+    if (call.type === 'release') return this.#release(nameOf(call.lease.domain), call, timeoutMs, done);
+    const earlier = call.type === 'acquire' || call.type === 'withdraw' ? this.#releases.get(call.domain) : undefined;
+    return earlier === undefined ? this.#send(call, timeoutMs, done) : this.#defer([...earlier], call, timeoutMs, done);
+  }
+
+  /** Fails the deferred calls. None of them was sent. */
+  failDeferred(why: string): void {
+    for (const releases of this.#releases.values()) {
+      for (const waiting of releases) for (const deferred of waiting) deferred.fail(why);
+    }
+  }
+
+  #release(name: string, call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
+    const waiting = new Set<Deferred>();
+    const releases = this.#releases.get(name) ?? new Set();
+    const ended = (): void => {
+      if (!releases.delete(waiting)) return;
+      if (releases.size === 0) this.#releases.delete(name);
+      for (const deferred of waiting) if (--deferred.releases === 0) deferred.start();
+    };
+    const giveUp = this.#send(call, timeoutMs, (reply) => {
+      ended();
+      done(reply);
+    });
+    this.#releases.set(name, releases.add(waiting));
+    return () => {
+      const reached = giveUp();
+      ended();
+      return reached;
+    };
+  }
+
+  #defer(
+    earlier: readonly Set<Deferred>[],
+    call: Call,
+    timeoutMs: number,
+    done: (reply: Reply) => void,
+  ): () => boolean {
+    const deadline = performance.now() + timeoutMs;
+    let giveUp: (() => boolean) | undefined;
+    const leave = (): void => {
+      clearTimeout(timer);
+      for (const waiting of earlier) waiting.delete(deferred);
+    };
+    const deferred: Deferred = {
+      releases: earlier.length,
+      start: () => {
+        leave();
+        giveUp = this.#send(call, Math.max(1, deadline - performance.now()), done);
+      },
+      fail: (why) => {
+        leave();
+        done({ type: 'silent', reached: false, why });
+      },
+    };
+    const timer = setTimeout(() => {
+      deferred.fail(`no response to an earlier release within ${Math.ceil(timeoutMs)} ms`);
+    }, timeoutMs).unref();
+    for (const waiting of earlier) waiting.add(deferred);
+    return () => {
+      leave();
+      return giveUp?.() ?? false;
+    };
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * The {@link Channel} with streams that carry many calls: those of one turn of the event loop leave as one message. Calls that
+ * a pipeline does not carry go as plain calls over the same connection, and all of them when the node knows no pipeline.
+ */
+import { status } from '@grpc/grpc-js';
+import type { StatusObject } from '@grpc/grpc-js';
+import type { Call } from '../../base/api.js';
+import { PIPELINE_CALLS } from '../../wire/public/pipeline-messages.js';
+import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
+import type { Channel, Reply } from './channel.js';
+import type { Phase } from './connect-phase.js';
+import { replyFor, sendUnary } from './unary-channel.js';
+import { GrpcConnection } from './connection.js';
+import { PipelineStream } from './pipeline-stream.js';
+import type { OpenOperation } from './pipeline-stream.js';
+import { ReleaseOrder } from '../lease/release-order.js';
+import { PLAIN } from './tls.js';
+import type { Security } from './tls.js';
+
+/** A node that knows no pipeline is asked again for one after this, in milliseconds: it may have been replaced. */
+const UNARY_MS = 60_000;
+
+/** Opens the channel to `endpoint`, `host:port`. Connects with the first call. */
+export function openPipelineChannel(endpoint: string, security = PLAIN): Channel {
+  return new PipelineChannel(endpoint, security);
+}
+
+class PipelineChannel implements Channel {
+  readonly #connection: GrpcConnection;
+  /**
+   * A node runs the operations of one stream in order for each domain, and only so many at once. Renewals and releases
+   * have a stream of their own, so that a holder never queues behind the acquires of its own process.
+   */
+  readonly #streams = new Map<'holders' | 'contenders', PipelineStream>();
+  readonly #order = new ReleaseOrder((call, timeoutMs, done) => this.#sendNow(call, timeoutMs, done));
+  #unaryUntil = -Infinity;
+
+  constructor(endpoint: string, security: Security) {
+    this.#connection = new GrpcConnection(endpoint, security);
+  }
+
+  send(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
+    return this.#order.send(call, timeoutMs, done);
+  }
+
+  connectingPhase(): Phase | undefined {
+    return this.#connection.connectingPhase();
+  }
+
+  close(): void {
+    const why = 'the connection was closed';
+    // First, because the end of a release would start the calls that wait for it.
+    this.#order.failDeferred(why);
+    // grpc-js lets a stream go on when its client is closed.
+    for (const stream of this.#streams.values()) stream.abort({ type: 'silent', reached: true, why });
+    this.#connection.close();
+  }
+
+  #sendNow(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
+    if (!isPipelined(call) || performance.now() < this.#unaryUntil) {
+      return sendUnary(this.#connection, call, timeoutMs, done);
+    }
+    const kind = call.type === 'renew' || call.type === 'release' ? 'holders' : 'contenders';
+    let stream = this.#streams.get(kind);
+    if (stream?.usable !== true) {
+      stream = this.#begin();
+      this.#streams.set(kind, stream);
+    }
+    return stream.send(call, timeoutMs, done);
+  }
+
+  #begin(): PipelineStream {
+    const link = this.#connection.link();
+    const mayHaveSent = link.mayHaveSent();
+    const stream = new PipelineStream(link.client, {
+      ended: (end, open) => {
+        unwatch();
+        unsubscribe();
+        if (end.code === status.UNIMPLEMENTED && end.metadata.get('fencepost-reason').length === 0) this.#goUnary(open);
+        else this.#fail(end, open, mayHaveSent());
+      },
+      hasConnected: mayHaveSent,
+      connectingPhase: () => this.connectingPhase(),
+      deserted: () => {
+        if (this.#connection.dropUnlessReady(link))
+          stream.abort({ type: 'silent', reached: false, why: 'no connection' });
+      },
+    });
+    const unsubscribe = link.onReady(() => {
+      stream.connected();
+    });
+    const unwatch = this.#connection.watch(link, (why) => {
+      stream.abort({ type: 'silent', reached: mayHaveSent(), why });
+    });
+    return stream;
+  }
+
+  /** Nothing of it was done: the node knows no such method. */
+  #goUnary(open: readonly OpenOperation[]): void {
+    this.#unaryUntil = performance.now() + UNARY_MS;
+    for (const operation of open) {
+      operation.instead((call, timeoutMs, done) => sendUnary(this.#connection, call, timeoutMs, done));
+    }
+  }
+
+  #fail(end: StatusObject, open: readonly OpenOperation[], connected: boolean): void {
+    for (const { done, sent } of open) {
+      const reply = replyFor(end, connected, 0);
+      // What was still here is not done, whatever became of the stream.
+      done(reply.type === 'silent' && !sent ? { ...reply, reached: false } : reply);
+    }
+  }
+}
+
+function isPipelined(call: Call): call is PipelineCall {
+  return (PIPELINE_CALLS as readonly string[]).includes(call.type);
+}

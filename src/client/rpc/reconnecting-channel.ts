@@ -1,0 +1,78 @@
+/**
+ * Replaces a connection that has gone silent. TCP does not report a hung node or a middlebox that has dropped its state,
+ * and gRPC's keepalive takes longer than most TTLs. Behind a load balancer only a new connection reaches another node.
+ */
+import type { Call } from '../../base/api.js';
+import type { Channel, Reply } from './channel.js';
+import type { Phase } from './connect-phase.js';
+
+/** The silence that ends a connection, in milliseconds: just under the time limit of a call's first attempt. */
+const SILENCE_MS = 900;
+/** It doubles up to this with each replacement, so that a slow link or a slow node is not redialled again and again. */
+const MAX_SILENCE_MS = 8_000;
+/** A timer may fire slightly early, in milliseconds. */
+const TIMER_SLACK_MS = 5;
+
+/** A {@link Channel} over a series of channels from `open`. */
+export class ReconnectingChannel implements Channel {
+  readonly #open: () => Channel;
+  readonly #nowMs: () => number;
+  #channel: Channel;
+  #heardAt = -Infinity;
+  /** When the first call was sent that has timed out since the last response. */
+  #silentSince: number | undefined;
+  #limitMs = SILENCE_MS;
+  #closed = false;
+
+  /** `nowMs` reads a monotonic clock. */
+  constructor(open: () => Channel, nowMs = (): number => performance.now()) {
+    this.#open = open;
+    this.#nowMs = nowMs;
+    this.#channel = open();
+  }
+
+  send(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
+    const channel = this.#channel;
+    const sentAt = this.#nowMs();
+    const unanswered = (reached: boolean): void => {
+      // A node holds a waiter's call on purpose, but responds before its deadline. Only a timeout says anything.
+      const timedOut = this.#nowMs() >= sentAt + timeoutMs - TIMER_SLACK_MS;
+      if (reached && timedOut && channel === this.#channel) this.#timedOut(sentAt);
+    };
+    const giveUp = channel.send(call, timeoutMs, (reply) => {
+      if (reply.type === 'silent') unanswered(reply.reached);
+      else if (channel === this.#channel) this.#heard(sentAt);
+      done(reply);
+    });
+    return () => {
+      const reached = giveUp();
+      unanswered(reached);
+      return reached;
+    };
+  }
+
+  connectingPhase(): Phase | undefined {
+    return this.#channel.connectingPhase?.();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#channel.close();
+  }
+
+  #heard(sentAt: number): void {
+    this.#heardAt = this.#nowMs();
+    this.#silentSince = undefined;
+    if (this.#heardAt - sentAt < SILENCE_MS / 2) this.#limitMs = SILENCE_MS;
+  }
+
+  #timedOut(sentAt: number): void {
+    this.#silentSince ??= Math.max(sentAt, this.#heardAt);
+    if (this.#closed || this.#nowMs() - this.#silentSince < this.#limitMs) return;
+    const dead = this.#channel;
+    this.#channel = this.#open();
+    this.#silentSince = undefined;
+    this.#limitMs = Math.min(2 * this.#limitMs, MAX_SILENCE_MS);
+    dead.close();
+  }
+}

@@ -1,0 +1,168 @@
+/** The {@link Channel} with a gRPC call for each send. */
+import { Metadata, status } from '@grpc/grpc-js';
+import type { ServiceError, StatusObject } from '@grpc/grpc-js';
+import type { Call } from '../../base/api.js';
+import { HANDSHAKE_FAILED, handshakeFaultIn } from '../../base/handshake.js';
+import { failureFromTrailers } from '../../wire/public/status.js';
+import { METHOD_OF, encodeCall } from '../../wire/public/methods.js';
+import { timeoutReason } from './channel.js';
+import type { Channel, Reply } from './channel.js';
+import type { Phase } from './connect-phase.js';
+import { GrpcConnection } from './connection.js';
+import { PLAIN } from './tls.js';
+
+/** Opens the channel to `endpoint`, `host:port`, with a call for each send. Connects with the first one. */
+export function openGrpcChannel(endpoint: string, security = PLAIN): Channel {
+  const connection = new GrpcConnection(endpoint, security);
+  return {
+    send: (call, timeoutMs, done) => sendUnary(connection, call, timeoutMs, done),
+    connectingPhase: () => connection.connectingPhase(),
+    close() {
+      connection.close();
+    },
+  };
+}
+
+/** One call over a connection, as {@link Channel.send} has it. */
+export function sendUnary(
+  connection: GrpcConnection,
+  call: Call,
+  timeoutMs: number,
+  done: (reply: Reply) => void,
+): () => boolean {
+  const link = connection.link();
+  const mayHaveSent = link.mayHaveSent();
+  let open = true;
+  const finish = (reply: Reply): void => {
+    if (!open) return;
+    open = false;
+    unwatch();
+    done(reply);
+  };
+  const unary = link.client.makeUnaryRequest(
+    METHOD_OF[call.type].path,
+    asIs,
+    asIs,
+    encodeCall(call),
+    new Metadata(),
+    { deadline: Date.now() + timeoutMs },
+    (error: ServiceError | null, bytes?: Buffer) => {
+      if (!open) return;
+      if (error === null) finish(answerIn(call.type, bytes));
+      else if (error.code === status.DEADLINE_EXCEEDED && !mayHaveSent()) {
+        const why = timeoutReason(timeoutMs, connection.connectingPhase());
+        // The watchdog ends with the call, so calls of less than a second would share a hung attempt for ever.
+        connection.dropUnlessReady(link);
+        finish({ type: 'silent', reached: false, why });
+      } else finish(replyFor(error, mayHaveSent(), timeoutMs));
+    },
+  );
+  const unwatch = connection.watch(link, (why) => {
+    finish({ type: 'silent', reached: mayHaveSent(), why });
+    unary.cancel();
+  });
+  return () => {
+    const reached = mayHaveSent();
+    if (!open) return reached;
+    open = false;
+    unwatch();
+    unary.cancel();
+    connection.dropUnlessReady(link);
+    return reached;
+  };
+}
+
+function asIs(bytes: Buffer): Buffer {
+  return bytes;
+}
+
+function answerIn(type: keyof typeof METHOD_OF, bytes: Buffer | undefined): Reply {
+  if (bytes === undefined) return { type: 'foreign', why: 'the answer has no message' };
+  try {
+    return { type: 'answer', ...METHOD_OF[type].responseDeserialize(bytes) };
+  } catch (error) {
+    return {
+      type: 'foreign',
+      why: `the answer cannot be read: ${error instanceof Error ? error.message : String(error)}`,
+    };
+  }
+}
+
+/** What a status means that came instead of an answer; `connected`: the call may have left. */
+export function replyFor(
+  error: StatusObject,
+  connected: boolean,
+  timeoutMs: number,
+): Exclude<Reply, { type: 'answer' }> {
+  const received = failureFromTrailers(error.details, error.metadata);
+  if (received !== undefined) return { type: 'failure', ...received };
+  switch (error.code) {
+    // What gRPC itself says when a connection or a node breaks.
+    case status.UNAVAILABLE:
+    case status.DEADLINE_EXCEEDED:
+    case status.CANCELLED:
+    case status.UNKNOWN:
+    case status.INTERNAL:
+    case status.ABORTED:
+    case status.DATA_LOSS:
+    case status.OK:
+      return { type: 'silent', reached: connected && !neverLeft(error), why: inPlainWords(error, timeoutMs) };
+    // What no Fencepost node says without a reason of its own.
+    case status.INVALID_ARGUMENT:
+    case status.NOT_FOUND:
+    case status.ALREADY_EXISTS:
+    case status.PERMISSION_DENIED:
+    case status.RESOURCE_EXHAUSTED:
+    case status.FAILED_PRECONDITION:
+    case status.OUT_OF_RANGE:
+    case status.UNIMPLEMENTED:
+    case status.UNAUTHENTICATED:
+      return { type: 'foreign', why: `no Fencepost node answers there (${status[error.code]}: ${error.details})` };
+  }
+}
+
+/** How grpc-js begins the details of a call that found no connection to leave by. */
+const NO_CONNECTION = 'No connection established';
+const NO_ADDRESS = 'Name resolution failed';
+
+/** Said by grpc-js itself, not by the peer: what a peer says comes with headers. */
+function neverLeft({ code, details, metadata }: StatusObject): boolean {
+  return (
+    code === status.UNAVAILABLE &&
+    (details.startsWith(NO_CONNECTION) || details.startsWith(NO_ADDRESS)) &&
+    Object.keys(metadata.getMap()).length === 0
+  );
+}
+
+/** Texts for the system's names of what went wrong with a connection. */
+const SYSTEM_ERRORS: Readonly<Record<string, string>> = {
+  ECONNREFUSED: 'connection refused',
+  ECONNRESET: 'the connection broke',
+  EPIPE: 'the connection broke',
+  ETIMEDOUT: 'no connection in time',
+  EHOSTUNREACH: 'no route to this host',
+  ENETUNREACH: 'no route to this network',
+  ENOTFOUND: 'this host name is not known',
+  EAI_AGAIN: 'this host name cannot be looked up now',
+  EACCES: 'connecting is forbidden here',
+};
+
+function during(phase: Phase, what: string): string {
+  return `${what} (during the ${phase})`;
+}
+
+function inPlainWords({ code, details }: StatusObject, timeoutMs: number): string {
+  const handshake = handshakeFaultIn(details);
+  if (handshake !== undefined)
+    return handshake.startsWith(HANDSHAKE_FAILED) ? handshake : during('HTTP/2 handshake', handshake);
+  const system = /\bE[A-Z_]{3,}\b/.exec(details)?.[0];
+  const known = system === undefined ? undefined : SYSTEM_ERRORS[system];
+  if (details.startsWith(NO_ADDRESS)) return during('DNS lookup', known ?? 'this host name is not known');
+  if (details.startsWith(NO_CONNECTION))
+    return system === undefined ? 'no connection' : during('TCP connect', known ?? `no connection (${system})`);
+  if (known !== undefined) return known;
+  if (code === status.DEADLINE_EXCEEDED) return timeoutReason(timeoutMs);
+  if (code === status.UNAVAILABLE || code === status.CANCELLED || details.startsWith('Received RST_STREAM'))
+    return 'the connection broke';
+  return `the call broke (${status[code]}: ${details})`;
+}

@@ -1,0 +1,106 @@
+/** The real {@link OpenWatch}: one gRPC connection, and one stream over it. */
+import type { ChannelOptions, ServiceError } from '@grpc/grpc-js';
+import type { WatchCall } from '../../base/watch.js';
+import { WATCH_METHOD } from '../../wire/public/watch.js';
+import { onAbort } from '../abort.js';
+import { replyFor } from '../rpc/unary-channel.js';
+import { GrpcConnection } from '../rpc/connection.js';
+import { PLAIN } from '../rpc/tls.js';
+import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from './channel.js';
+
+/**
+ * A quiet watch gets a message only every ten seconds, and it makes no calls that could time out. HTTP/2 pings find a dead
+ * connection sooner. A false alarm costs only a reconnect, because an observer resumes at its revision.
+ */
+const PINGS: ChannelOptions = { 'grpc.keepalive_time_ms': 3_000, 'grpc.keepalive_timeout_ms': 3_000 };
+
+/** A connection that no watch uses, and whose slow attempts go on. */
+interface Spare {
+  readonly connection: GrpcConnection;
+  readonly unsubscribe: () => void;
+}
+
+/**
+ * Makes the {@link OpenWatch} of one client. A watch that is not connected after a second ends, so that its observer tries
+ * another endpoint. Its attempt goes on, and the next watch at that endpoint takes it over.
+ */
+export function grpcWatches(security = PLAIN): OpenWatch {
+  const spares = new Map<string, Spare[]>();
+  return (endpoint, call, listener, closed) => {
+    const here = spares.get(endpoint) ?? [];
+    spares.set(endpoint, here);
+    const spare = here.shift();
+    spare?.unsubscribe();
+    const connection = spare?.connection ?? new GrpcConnection(endpoint, security, PINGS);
+    const close = (): void => {
+      connection.close();
+    };
+    return watchOver(connection, call, listener, (stillConnecting) => {
+      if (stillConnecting) here.push({ connection, unsubscribe: onAbort(closed, close) });
+      else close();
+    });
+  };
+}
+
+/** `giveBack` is called once, when the watch no longer needs the connection. */
+function watchOver(
+  connection: GrpcConnection,
+  call: WatchCall,
+  listener: WatchListener,
+  giveBack: (stillConnecting: boolean) => void,
+): OpenedWatch {
+  const link = connection.link();
+  const { path, requestSerialize, responseDeserialize } = WATCH_METHOD;
+  const stream = link.client.makeServerStreamRequest(path, requestSerialize, asIs, call);
+  let open = true;
+  const close = (stillConnecting: boolean): void => {
+    if (!open) return;
+    open = false;
+    unwatch();
+    stream.cancel();
+    giveBack(stillConnecting);
+  };
+  const end = (why: WatchEnd, stillConnecting = false): void => {
+    if (!open) return;
+    close(stillConnecting);
+    listener.end(why);
+  };
+  const unwatch = connection.watch(link, (why) => {
+    end({ type: 'silent', reached: false, why }, true);
+  });
+  stream.on('data', (bytes: Buffer) => {
+    if (!open) return;
+    const message = read(bytes);
+    if ('why' in message) end({ type: 'foreign', why: message.why });
+    else listener.message(message);
+  });
+  stream.on('error', (error: ServiceError) => {
+    end(replyFor(error, true, 0));
+  });
+  stream.on('end', () => {
+    end({ type: 'ended' });
+  });
+  return {
+    pause: () => {
+      stream.pause();
+    },
+    resume: () => {
+      stream.resume();
+    },
+    close: () => {
+      close(false);
+    },
+  };
+
+  function read(bytes: Buffer): ReturnType<typeof responseDeserialize> | { readonly why: string } {
+    try {
+      return responseDeserialize(bytes);
+    } catch (error) {
+      return { why: `a message cannot be read: ${error instanceof Error ? error.message : String(error)}` };
+    }
+  }
+}
+
+function asIs(bytes: Buffer): Buffer {
+  return bytes;
+}

@@ -1,0 +1,104 @@
+/** Drives the forming machine over the peer port and the data directory. It goes on for as long as the node runs. */
+import type { MemberAddress } from '../raft/types.js';
+import type { Forming, FormingEffect, FormingEvent } from '../bootstrap/machine.js';
+import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
+
+/** What the driver works with. */
+export interface FormingPorts {
+  readonly time: () => Time;
+  readonly ask: (peer: MemberAddress, request: FormRequest, timeoutMs: number) => Promise<FormResponse>;
+  /** Makes the directory a member's; rejects when the disk or the directory refuses. */
+  readonly store: (genesis: Genesis) => Promise<void>;
+  readonly formed: (genesis: Genesis) => void;
+  readonly refused: (message: string) => void;
+  /** The record could not be stored. */
+  readonly failed: (error: unknown) => void;
+  readonly log: (message: string) => void;
+}
+
+/** How long a member may take to answer. */
+const ASK_TIMEOUT_MS = 1_000;
+const TICK_MS = 50;
+
+/** See the head of the file. */
+export class FormingDriver {
+  readonly #forming: Forming;
+  readonly #ports: FormingPorts;
+  readonly #asked = new Map<number, (response: FormResponse) => void>();
+  #lastAsk = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(forming: Forming, ports: FormingPorts) {
+    this.#forming = forming;
+    this.#ports = ports;
+  }
+
+  start(): void {
+    this.#timer = setInterval(() => {
+      this.#step({ type: 'tick' });
+    }, TICK_MS);
+    this.#step({ type: 'tick' });
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** Answers a member that forms. */
+  answer(request: FormRequest): Promise<FormResponse> {
+    return new Promise((resolve) => {
+      this.#lastAsk++;
+      this.#asked.set(this.#lastAsk, resolve);
+      this.#step({ type: 'asked', id: this.#lastAsk, request });
+    });
+  }
+
+  /** The configuration in force lists these. */
+  configured(members: readonly ListedMember[]): void {
+    this.#step({ type: 'configured', members });
+  }
+
+  #step(event: FormingEvent): void {
+    for (const effect of this.#forming.step(this.#ports.time(), [event])) this.#perform(effect);
+  }
+
+  #perform(effect: FormingEffect): void {
+    switch (effect.type) {
+      case 'ask': {
+        const { peer, request } = effect;
+        this.#ports.ask(peer, request, ASK_TIMEOUT_MS).then(
+          (response) => {
+            if (this.#timer !== undefined) this.#step({ type: 'answered', peer, response });
+          },
+          () => {
+            if (this.#timer !== undefined) this.#step({ type: 'unreachable', peer });
+          },
+        );
+        return;
+      }
+      case 'respond':
+        this.#asked.get(effect.id)?.(effect.response);
+        this.#asked.delete(effect.id);
+        return;
+      case 'store':
+        this.#ports.store(effect.genesis).then(
+          () => {
+            this.#step({ type: 'stored' });
+          },
+          (error: unknown) => {
+            this.#ports.failed(error);
+          },
+        );
+        return;
+      case 'formed':
+        this.#ports.formed(effect.genesis);
+        return;
+      case 'refused':
+        this.#ports.refused(effect.message);
+        return;
+      case 'log':
+        this.#ports.log(effect.message);
+    }
+  }
+}

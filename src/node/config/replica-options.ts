@@ -1,0 +1,75 @@
+/** From the settings of a node to what its replica is told. */
+import { randomBytes } from 'node:crypto';
+import type { DirectoryId } from '../../base/ids.js';
+import {
+  CUT_BYTES,
+  CUT_MS,
+  LOG_KEEP_BYTES,
+  LOG_KEEP_TRANSFER_BYTES,
+  MAX_APPEND_BYTES,
+  MAX_HELD_CALLS,
+  MAX_INFLIGHT_APPENDS,
+  MAX_INFLIGHT_BYTES,
+  MAX_PAGE_BYTES,
+  MAX_UNAPPLIED_ENTRIES,
+  MAX_UNCOMMITTED_BYTES,
+  STATE_LIMITS,
+  STEP_BUDGET,
+  TIMED_PER_TICK,
+  WAITER_GRACE_MS,
+  WATCH_LIMITS,
+} from '../../base/limits.js';
+import type { StateLimits } from '../../lease/types.js';
+import type { ReplicaOptions } from '../../replica/types.js';
+import type { NodeConfig } from './types.js';
+import { memoryQuota } from '../heap.js';
+
+/** The options of the replica that runs on `directory`, with a new seed. */
+export function replicaOptions(config: NodeConfig, directory: DirectoryId): ReplicaOptions {
+  const { nodeId: node, heartbeatMs, electionMinMs, electionMaxMs, tickMs, diskFloorBytes } = config;
+  const { auditGrants, auditReleases } = config;
+  return {
+    self: { node, directory },
+    addresses: addressesOf(config),
+    heartbeatMs,
+    electionMinMs,
+    electionMaxMs,
+    tickMs,
+    memoryQuotaBytes: memoryQuota(config.memoryQuotaBytes),
+    diskFloorBytes,
+    maxAppendBytes: MAX_APPEND_BYTES,
+    maxInflightAppends: MAX_INFLIGHT_APPENDS,
+    maxInflightBytes: MAX_INFLIGHT_BYTES,
+    maxUncommittedBytes: MAX_UNCOMMITTED_BYTES,
+    maxUnappliedEntries: MAX_UNAPPLIED_ENTRIES,
+    maxPageBytes: MAX_PAGE_BYTES,
+    stepBudget: STEP_BUDGET,
+    timedPerTick: TIMED_PER_TICK,
+    cutBytes: CUT_BYTES,
+    cutMs: CUT_MS,
+    logKeepBytes: LOG_KEEP_BYTES,
+    logKeepTransferBytes: LOG_KEEP_TRANSFER_BYTES,
+    maxHeldCalls: MAX_HELD_CALLS,
+    waiterGraceMs: WAITER_GRACE_MS,
+    limits: limitsOf(config),
+    auditGrants,
+    auditReleases,
+    watch: WATCH_LIMITS,
+    seed: randomBytes(4).readUInt32LE(),
+  };
+}
+
+/** Where the configuration says that the members are. */
+export function addressesOf({ members }: NodeConfig): ReplicaOptions['addresses'] {
+  return members.map(({ nodeId, peerAddress }) => ({ node: nodeId, peerAddress }));
+}
+
+/** The limits with which a new history of this configuration begins. */
+export function limitsOf({
+  queueLimit,
+  leasesPerPrincipal,
+  waitersPerPrincipal,
+  prefixQuotas,
+}: NodeConfig): StateLimits {
+  return { ...STATE_LIMITS, queue: queueLimit, leasesPerPrincipal, waitersPerPrincipal, prefixes: prefixQuotas };
+}

@@ -1,0 +1,38 @@
+/** Finds `FENCEPOST_*` variables that a node ignores. A misspelt one can silently leave TLS or authentication off. */
+import { editDistance } from '../../base/spelling.js';
+import { environmentName, FIELD_NAMES } from './fields.js';
+import type { NodeConfig } from './types.js';
+
+const PREFIX = 'FENCEPOST_';
+const SETTINGS = FIELD_NAMES.map(environmentName);
+
+/** Kubernetes makes these up from the name of every service that starts with "fencepost". */
+const KUBERNETES_NAME = /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(ADDR|PORT|PROTO))?$/;
+const KUBERNETES_PORT = /^(tcp|udp|sctp):\/\//;
+
+/** The command line reads these to reach a cluster. Each is harmless beside the node's setting of the same purpose. */
+const CLIENT_VARIABLES: Readonly<Record<string, keyof NodeConfig>> = {
+  FENCEPOST_ENDPOINTS: 'clientAddress',
+  FENCEPOST_CA_FILE: 'clientCaFile',
+  FENCEPOST_CERT_FILE: 'clientCertFile',
+  FENCEPOST_KEY_FILE: 'clientKeyFile',
+};
+
+/** One warning for each ignored variable. It names the nearest setting, and never the value, which may be a secret. */
+export function unknownVariables(
+  environment: Readonly<Record<string, string | undefined>>,
+  config: NodeConfig,
+): string[] {
+  return Object.entries(environment).flatMap(([name, value = '']) => {
+    if (!name.startsWith(PREFIX) || SETTINGS.includes(name)) return [];
+    if (KUBERNETES_NAME.test(name) || (name.endsWith('_PORT') && KUBERNETES_PORT.test(value))) return [];
+    const counterpart = CLIENT_VARIABLES[name];
+    if (counterpart !== undefined && config[counterpart] !== '') return [];
+    const meant = counterpart === undefined ? nearest(name) : environmentName(counterpart);
+    return [`${name} is not a setting of a node and is ignored; did you mean ${meant}?`];
+  });
+}
+
+function nearest(name: string): string {
+  return SETTINGS.reduce((best, each) => (editDistance(name, each) < editDistance(name, best) ? each : best));
+}

@@ -1,0 +1,113 @@
+/**
+ * Keeps clients from filling the heap. Every member holds every lease, so the leader admits an acquire only if the state
+ * still fits the smallest member's quota. Heaps differ between members, so the decision is made before the log and never
+ * in `apply`. Each node also limits the calls that it keeps open.
+ */
+import type { Call } from '../../base/api.js';
+import { ACQUIRE_SHARE, MIN_MEMORY_QUOTA_BYTES } from '../../base/limits.js';
+import { metadataFootprint, requestFootprint } from '../../lease/footprint.js';
+import type { Requested } from '../../lease/footprint.js';
+import { findRequest } from '../../lease/lookup.js';
+import { listedMembers } from '../membership/current.js';
+import { bulkOf } from '../requests/pacing.js';
+import { log } from '../state.js';
+import type { Context, EntryCall, Leadership, MemoryQuota } from '../state.js';
+
+/** The alarm starts above the first share of the quota and ends below the second, so that it does not flap. */
+const ALARM_SHARE = 0.8;
+const ALARM_END_SHARE = 0.75;
+/** The heap of one open call, in the replica and in the gRPC server. */
+const CALL_BYTES = 2_048;
+/** The heap of one lease in a Renew call, without its name. */
+const RENEWAL_BYTES = 128;
+/** The elements of all large calls of one kind. A new leader gets every open call at once, and must decode them. */
+const MAX_BULK_ELEMENTS = 100_000;
+/** Repeated acquires keep waiters in their queues. They and large renewals get more room than new acquires, but not all. */
+const REPEATED_ACQUIRE_SHARE = 0.875;
+
+/** The quota that limits the cluster. A member that is down keeps its last known quota, since it has to catch up. */
+function smallestQuota(context: Context): MemoryQuota {
+  let smallest = { node: context.options.self.node, bytes: context.options.memoryQuotaBytes };
+  for (const { node } of listedMembers(context)) {
+    const bytes = context.peers.get(node)?.memoryQuotaBytes ?? Infinity;
+    if (bytes < smallest.bytes) smallest = { node, bytes };
+  }
+  return smallest;
+}
+
+/** Why the leader rejects a new acquire; undefined if it fits. Acquires that are proposed and not yet applied count too. */
+export function overMemoryQuota(context: Context, leadership: Leadership, acquire: Requested): string | undefined {
+  const { node, bytes } = context.memoryQuota;
+  const used = context.lease.footprint + leadership.proposedFootprint;
+  const needed = requestFootprint(acquire);
+  if (used + needed <= bytes) return undefined;
+  return (
+    `leases and waiters take ${used} bytes, this request needs ${needed}, and the memory quota of node ${node} is ` +
+    `${bytes}: release leases, send less metadata, or give that node a larger heap`
+  );
+}
+
+/** The heap that a call takes while it is open, in bytes. */
+export function callFootprint(call: Call): number {
+  return CALL_BYTES + contentFootprint(call);
+}
+
+/** The heap that the metadata or the leases of a call take, in bytes. */
+export function contentFootprint(call: Call): number {
+  if (call.type === 'acquire') return metadataFootprint(call.metadata);
+  let bytes = 0;
+  if (call.type === 'renew') for (const { domain } of call.leases) bytes += RENEWAL_BYTES + domain.length;
+  return bytes;
+}
+
+/** Why this node takes no further call like `call`; undefined if it has room. */
+export function overCallLimit(context: Context, call: Call, bytes: number): string | undefined {
+  const { node } = context.options.self;
+  const bulk = bulkOf(call);
+  if (bulk !== undefined && context.bulkElements[bulk.type] + bulk.elements > MAX_BULK_ELEMENTS) {
+    const what = bulk.type === 'renew' ? 'leases' : 'metadata pairs';
+    return `the large open calls at node ${node} have ${context.bulkElements[bulk.type]} ${what}; the limit is ${MAX_BULK_ELEMENTS}`;
+  }
+  const limit = Math.floor(context.callLimitBytes * shareOf(context, call));
+  if (context.callFootprint + bytes <= limit) return undefined;
+  return `the open calls at node ${node} take ${context.callFootprint} bytes of memory, and the limit for this kind of call is ${limit}`;
+}
+
+/** Counts a call that opens (1) or ends (-1). */
+export function countCall(context: Context, { call, footprint }: EntryCall, change: 1 | -1): void {
+  context.callFootprint += change * footprint;
+  const bulk = bulkOf(call);
+  if (bulk !== undefined) context.bulkElements[bulk.type] += change * bulk.elements;
+}
+
+function shareOf(context: Context, call: Call): number {
+  if (call.type === 'renew' || call.type === 'release') return bulkOf(call) === undefined ? 1 : REPEATED_ACQUIRE_SHARE;
+  const repeated = call.type === 'acquire' && findRequest(context.lease, call.requestId) !== undefined;
+  return repeated ? REPEATED_ACQUIRE_SHARE : ACQUIRE_SHARE;
+}
+
+/** Derives the limits from the members' quotas. Called when the members change and when one introduces itself. */
+export function updateMemoryLimits(context: Context): void {
+  const quota = smallestQuota(context);
+  context.memoryQuota = quota;
+  // The leader also holds the calls that all other members forward.
+  const members = Math.max(1, listedMembers(context).length);
+  context.callLimitBytes = Math.max(MIN_MEMORY_QUOTA_BYTES, quota.bytes / members);
+}
+
+/** Starts, updates or ends the alarm. Called at each tick. */
+export function checkMemory(context: Context): void {
+  const quota = context.memoryQuota;
+  const used = context.lease.footprint;
+  const alarmed = context.alarms.has('memory');
+  if (used > quota.bytes * (alarmed ? ALARM_END_SHARE : ALARM_SHARE)) {
+    const text =
+      `leases and waiters take ${used} bytes, and the memory quota of node ${quota.node} is ${quota.bytes}: ` +
+      'new leases are rejected at the quota; release leases or give that node a larger heap';
+    context.alarms.set('memory', text);
+    if (!alarmed) log(context, 'warn', text);
+  } else if (alarmed) {
+    context.alarms.delete('memory');
+    log(context, 'info', 'leases and waiters are well below the memory quota again', { used, quota: quota.bytes });
+  }
+}

@@ -1,0 +1,41 @@
+/** Entries of the log ↔ their messages. An entry's index is not written: it follows from its place. */
+import { assert } from '../../base/assert.js';
+import type { Entry, EntryKind } from '../../raft/types.js';
+import { decodeConfiguration } from '../record/configuration.js';
+import { CorruptBytes } from '../codec/corrupt.js';
+import type { FieldWriter } from '../codec/writer.js';
+import { bytes as bytesOf, enumName, enumNumber, integer, parts } from '../codec/fields.js';
+import type { Names } from '../codec/fields.js';
+import { uint64 } from '../codec/numbers.js';
+import type { Fields } from '../codec/schema.js';
+
+/** In the order of their numbers on the wire. */
+export const ENTRY_KINDS: Names<EntryKind> = ['noop', 'command', 'configuration'];
+
+/** As a part of another message; the entries must be consecutive. */
+export function writeEntries(writer: FieldWriter, field: number, entries: readonly Entry[]): void {
+  let next = entries[0]?.index ?? 0;
+  for (const { index, term, kind, payload } of entries) {
+    assert(index === next, () => `entry ${index} stands where ${next} belongs`);
+    next++;
+    const entry = writer.begin(field);
+    writer.integer(1, uint64(term, 'term'));
+    writer.integer(2, enumNumber(ENTRY_KINDS, kind));
+    writer.bytes(3, payload);
+    writer.end(entry);
+  }
+}
+
+/** From the field `entries` of another message. */
+export function readEntries(fields: Fields, firstIndex: number, what: string): readonly Entry[] {
+  const entries = parts(fields, 'entries', what);
+  if (!Number.isSafeInteger(firstIndex + entries.length)) {
+    throw new CorruptBytes(what, 'has entries with an index above 2^53 - 1');
+  }
+  return entries.map((entry, at) => {
+    const payload = bytesOf(entry, 'payload', what);
+    const kind = enumName(ENTRY_KINDS, entry, 'kind', what);
+    const base = { index: firstIndex + at, term: integer(entry, 'term', what), kind, payload };
+    return kind === 'configuration' ? { ...base, configuration: decodeConfiguration(payload) } : base;
+  });
+}

@@ -1,0 +1,102 @@
+/** The bytes of the core's messages (`peer.proto`, CoreMessage); `message.ts` reads them. */
+import { assert, unreachable } from '../../base/assert.js';
+import type { Member, Message, Position } from '../../raft/types.js';
+import { metaFields } from '../record/configuration.js';
+import { writeEntries } from './entry.js';
+import { FieldWriter } from '../codec/writer.js';
+import { uint64 } from '../codec/numbers.js';
+import { encodeFields, messageType } from '../codec/schema.js';
+
+const META = messageType('SnapshotMeta');
+
+/** The members of the oneof. */
+const BODY: Readonly<Record<Message['type'], number>> = {
+  preVote: 4,
+  preVoteReply: 5,
+  vote: 6,
+  voteReply: 7,
+  append: 8,
+  appendReply: 9,
+  heartbeat: 10,
+  heartbeatReply: 11,
+  installSnapshot: 12,
+  timeoutNow: 13,
+  notMember: 14,
+};
+
+const writer = new FieldWriter();
+
+/** The bytes of one message; streams carry messages in frames, see `peer-frames.ts`. */
+export function encodeMessage(message: Message): Uint8Array {
+  writer.clear();
+  writeMember(1, message.from);
+  writeMember(2, message.to);
+  writer.integer(3, uint64(message.term, 'term'));
+  const body = writer.begin(BODY[message.type]);
+  writeBody(message);
+  writer.end(body);
+  return writer.take();
+}
+
+function writeBody(message: Message): void {
+  switch (message.type) {
+    case 'preVote':
+    case 'vote':
+      writePosition(1, message.last);
+      writer.integer(2, uint64(message.attempt, 'attempt'));
+      if (message.type === 'vote') writer.flag(3, message.transfer);
+      return;
+    case 'preVoteReply':
+    case 'voteReply':
+      writer.flag(1, message.granted);
+      writer.integer(2, uint64(message.attempt, 'attempt'));
+      return;
+    case 'append':
+      assert(
+        message.entries[0] === undefined || message.entries[0].index === message.prev.index + 1,
+        () => `entries after ${message.prev.index} begin at ${message.entries[0]?.index ?? 0}`,
+      );
+      writePosition(1, message.prev);
+      writeEntries(writer, 2, message.entries);
+      writer.integer(3, uint64(message.commit, 'commit'));
+      writer.integer(4, uint64(message.request, 'request'));
+      return;
+    case 'appendReply':
+      writer.integer(1, uint64(message.request, 'request'));
+      if (message.result.type === 'proved') writer.integer(2, uint64(message.result.index, 'proved'));
+      else writePosition(3, message.result.hint);
+      writer.integer(4, uint64(message.durable, 'durable'));
+      writer.flag(5, message.diskLow);
+      return;
+    case 'heartbeat':
+      writer.integer(1, uint64(message.commit, 'commit'));
+      writer.integer(2, uint64(message.round, 'round'));
+      return;
+    case 'heartbeatReply':
+      writer.integer(1, uint64(message.round, 'round'));
+      writer.flag(2, message.diskLow);
+      return;
+    case 'installSnapshot':
+      writer.bytes(1, encodeFields(META, metaFields(message.meta)));
+      writer.integer(2, uint64(message.request, 'request'));
+      return;
+    case 'timeoutNow':
+    case 'notMember':
+      return;
+  }
+  unreachable(message);
+}
+
+function writeMember(field: number, { node, directory }: Member): void {
+  const member = writer.begin(field);
+  writer.text(1, node);
+  writer.text(2, directory);
+  writer.end(member);
+}
+
+function writePosition(field: number, { index, term }: Position): void {
+  const position = writer.begin(field);
+  writer.integer(1, uint64(index, 'index'));
+  writer.integer(2, uint64(term, 'term'));
+  writer.end(position);
+}

@@ -1,0 +1,120 @@
+/**
+ * The public API on the wire, for the server and the client: raw gRPC method definitions whose serialisers map bytes
+ * to the types of `base/api.ts`. It has exactly the methods that this version serves; others of the files are not
+ * registered and answer UNIMPLEMENTED.
+ */
+import type { Call, GetAnswer } from '../../base/api.js';
+import { responseOf } from './response-encode.js';
+import type { PublicResponse } from './response-encode.js';
+import { elementsFault, requestTypeOf } from './elements.js';
+import { decodeRequest, decodeResponse, encodeRequest, encodeResponse, pathOf } from './messages.js';
+import { readResponse } from './response-decode.js';
+import { requestOf } from './request-encode.js';
+import type { CallType, WireRequest, WireResponse } from './types.js';
+import { UnexpectedResponse } from './unexpected-response.js';
+import { addWaiters, takeWaiters } from './waiters.js';
+import { WATCH_METHOD } from './watch.js';
+
+/** A unary method as grpc-js takes it, on both sides. */
+export interface PublicMethod {
+  readonly path: string;
+  readonly requestStream: false;
+  readonly responseStream: false;
+  /** A client makes the request by `requestOf(call)`. */
+  readonly requestSerialize: (request: WireRequest) => Buffer;
+  /** Never throws: a request that cannot be read has no message, and `parseRequest` says so. */
+  readonly requestDeserialize: (bytes: Buffer) => WireRequest;
+  readonly responseSerialize: (response: PublicResponse) => Buffer;
+  /** Throws `UnexpectedResponse`. */
+  readonly responseDeserialize: (bytes: Buffer) => PublicResponse;
+}
+
+/** `fencepost.v1.LeaseService`. */
+export const LEASE_SERVICE = {
+  Acquire: method('acquire'),
+  Renew: method('renew'),
+  Release: method('release'),
+  Withdraw: method('withdraw'),
+  Verify: method('verify'),
+  Get: method('get'),
+  List: method('list'),
+  Watch: WATCH_METHOD,
+} as const;
+
+/** `fencepost.v1.ClusterService`. */
+export const CLUSTER_SERVICE = {
+  GetStatus: method('getStatus'),
+  TransferLeadership: method('transferLeadership'),
+  ForceRelease: method('forceRelease'),
+  ChangeLimits: method('changeLimits'),
+  ChangeMembers: method('changeMembers'),
+  GetStateHash: method('getStateHash'),
+} as const;
+
+/** The method of a call. */
+export const METHOD_OF: Readonly<Record<CallType, PublicMethod>> = {
+  acquire: LEASE_SERVICE.Acquire,
+  renew: LEASE_SERVICE.Renew,
+  release: LEASE_SERVICE.Release,
+  withdraw: LEASE_SERVICE.Withdraw,
+  verify: LEASE_SERVICE.Verify,
+  get: LEASE_SERVICE.Get,
+  list: LEASE_SERVICE.List,
+  getStatus: CLUSTER_SERVICE.GetStatus,
+  transferLeadership: CLUSTER_SERVICE.TransferLeadership,
+  forceRelease: CLUSTER_SERVICE.ForceRelease,
+  changeLimits: CLUSTER_SERVICE.ChangeLimits,
+  changeMembers: CLUSTER_SERVICE.ChangeMembers,
+  getStateHash: CLUSTER_SERVICE.GetStateHash,
+};
+
+/** The bytes of a call's request message. */
+export function encodeCall(call: Call): Buffer {
+  return serializeRequest(requestOf(call));
+}
+
+function serializeRequest(request: WireRequest): Buffer {
+  if (request.message === undefined) throw new TypeError(`the request of ${request.type} has no message`);
+  return encodeRequest(request.type, request.message);
+}
+
+function method(type: CallType): PublicMethod {
+  return {
+    path: pathOf(type),
+    requestStream: false,
+    responseStream: false,
+    requestSerialize: serializeRequest,
+    requestDeserialize: (bytes) => readableRequest(type, bytes),
+    responseSerialize: (response) => {
+      const { type: of, message } = responseOf(response);
+      const bytes = encodeResponse(of, message);
+      return response.answer.type === 'get' ? addWaiters(bytes, response.answer.waiters) : bytes;
+    },
+    responseDeserialize: (bytes) => {
+      try {
+        if (type === 'get') return readGetResponse(bytes);
+        // The pair is of one type by construction, which the type checker does not follow through a type parameter.
+        return readResponse({ type, message: decodeResponse(type, bytes) } as WireResponse);
+      } catch (error) {
+        if (error instanceof UnexpectedResponse) throw error;
+        throw new UnexpectedResponse('the response', 'is no message', { cause: error });
+      }
+    },
+  };
+}
+
+function readGetResponse(bytes: Buffer): PublicResponse {
+  const { rest, waiters } = takeWaiters(bytes);
+  const response = readResponse({ type: 'get', message: decodeResponse('get', rest) });
+  return { ...response, answer: { ...(response.answer as GetAnswer), waiters } };
+}
+
+function readableRequest(type: CallType, bytes: Buffer): WireRequest {
+  try {
+    const fault = elementsFault(requestTypeOf(pathOf(type)), bytes);
+    if (fault !== undefined) return { type, message: undefined, fault };
+    return { type, message: decodeRequest(type, bytes) } as WireRequest;
+  } catch {
+    return { type, message: undefined };
+  }
+}

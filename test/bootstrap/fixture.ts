@@ -1,0 +1,155 @@
+import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
+import { STATE_LIMITS } from '../../src/base/limits.js';
+import { createForming } from '../../src/bootstrap/machine.js';
+import type { Forming, FormingEffect, FormingEvent, FormingOptions } from '../../src/bootstrap/machine.js';
+import type { Member as RaftMember, MemberAddress } from '../../src/raft/types.js';
+import type { Genesis } from '../../src/replica/types.js';
+import { START_UNIX_MS } from '../support/memory-cluster.js';
+
+/** One start after the other of one member. */
+export interface Member {
+  readonly name: string;
+  options: FormingOptions;
+  forming: Forming | undefined;
+  /** What its disk holds. */
+  genesis: Genesis | undefined;
+  formed: Genesis | undefined;
+  refused: string | undefined;
+  wallAheadMs: number;
+  readonly logs: string[];
+}
+
+/** Members that ask each other at once, over links that a test may cut; storing takes a step that a test may hold back. */
+export class Town {
+  now = 0;
+  readonly members = new Map<string, Member>();
+  readonly down = new Set<string>();
+  /** Whose stores are carried out. */
+  storing: (name: string) => boolean = () => true;
+  #asks = new Map<string, { from: Member; peer: MemberAddress }>();
+  #made = 0;
+
+  constructor(names = ['n1', 'n2', 'n3'], more: Partial<FormingOptions> = {}) {
+    for (const name of names) this.add(name, names, more);
+  }
+
+  add(name: string, names: readonly string[], more: Partial<FormingOptions> = {}): Member {
+    const options: FormingOptions = {
+      self: { node: name as NodeId, directory: this.#hex() as DirectoryId },
+      boot: this.#hex() as BootId,
+      cluster: 'test',
+      members: names.map((node) => ({ node: node as NodeId, peerAddress: `${node}:1` })),
+      form: true,
+      floor: undefined,
+      holdMs: 0,
+      limits: STATE_LIMITS,
+      incarnation: this.#hex() as Incarnation,
+      genesis: undefined,
+      ...more,
+    };
+    const member: Member = {
+      name,
+      options,
+      forming: undefined,
+      genesis: undefined,
+      formed: undefined,
+      refused: undefined,
+      wallAheadMs: 0,
+      logs: [],
+    };
+    this.members.set(name, member);
+    this.start(name);
+    return member;
+  }
+
+  member(name: string): Member {
+    const member = this.members.get(name);
+    if (member === undefined) throw new Error(`no member ${name}`);
+    return member;
+  }
+
+  start(name: string): void {
+    const member = this.member(name);
+    member.formed = undefined;
+    member.forming = createForming({
+      ...member.options,
+      boot: this.#hex() as BootId,
+      incarnation: this.#hex() as Incarnation,
+      genesis: member.genesis,
+    });
+  }
+
+  stop(name: string): void {
+    this.member(name).forming = undefined;
+  }
+
+  /** A new disk. */
+  wipe(name: string): void {
+    const member = this.member(name);
+    member.genesis = undefined;
+    member.options = { ...member.options, self: { ...member.options.self, directory: this.#hex() as DirectoryId } };
+  }
+
+  /** The configuration in force at `names` lists these. */
+  configure(names: readonly string[], members: readonly RaftMember[]): void {
+    for (const name of names)
+      this.step(this.member(name), {
+        type: 'configured',
+        members: members.map((member) => ({ ...member, peerAddress: `${member.node}:1` })),
+      });
+  }
+
+  run(ms: number): void {
+    const end = this.now + ms;
+    while (this.now < end) {
+      this.now += 50;
+      for (const member of this.members.values()) this.step(member, { type: 'tick' });
+    }
+  }
+
+  step(member: Member, event: FormingEvent): void {
+    const { forming } = member;
+    if (forming === undefined) return;
+    const unixMs = START_UNIX_MS + this.now + member.wallAheadMs;
+    for (const effect of forming.step({ nowMs: this.now, unixMs }, [event])) this.#perform(member, effect);
+  }
+
+  #perform(member: Member, effect: FormingEffect): void {
+    switch (effect.type) {
+      case 'ask': {
+        const to = this.members.get(effect.peer.node);
+        if (to?.forming === undefined || this.down.has(`${member.name}>${effect.peer.node}`)) {
+          this.step(member, { type: 'unreachable', peer: effect.peer });
+          return;
+        }
+        const id = ++this.#made;
+        this.#asks.set(String(id), { from: member, peer: effect.peer });
+        this.step(to, { type: 'asked', id, request: effect.request });
+        return;
+      }
+      case 'respond': {
+        const ask = this.#asks.get(String(effect.id));
+        this.#asks.delete(String(effect.id));
+        if (ask !== undefined) this.step(ask.from, { type: 'answered', peer: ask.peer, response: effect.response });
+        return;
+      }
+      case 'store':
+        if (!this.storing(member.name)) return;
+        member.genesis = effect.genesis;
+        this.step(member, { type: 'stored' });
+        return;
+      case 'formed':
+        member.formed = effect.genesis;
+        return;
+      case 'refused':
+        member.refused = effect.message;
+        return;
+      case 'log':
+        member.logs.push(effect.message);
+    }
+  }
+
+  #hex(): string {
+    return (++this.#made).toString(16).padStart(32, '0');
+  }
+}

@@ -1,0 +1,83 @@
+import { expect, it } from 'vitest';
+import type { Reply } from '../../../src/client/rpc/channel.js';
+import { ReconnectingChannel } from '../../../src/client/rpc/reconnecting-channel.js';
+
+const HEARD: Reply = { type: 'foreign', why: 'any response shows that the connection lives' };
+
+/** A channel over fake connections, on a clock that the test moves. */
+function setUp() {
+  const connections: { closed: boolean }[] = [];
+  const state = { nowMs: 0, reached: true, respond: (reply: Reply): unknown => reply };
+  const open = () => {
+    const connection = { closed: false };
+    connections.push(connection);
+    return {
+      send(_call: unknown, _timeoutMs: number, done: (reply: Reply) => void) {
+        state.respond = done;
+        return () => state.reached;
+      },
+      close: () => (connection.closed = true),
+    };
+  };
+  const channel = new ReconnectingChannel(open, () => state.nowMs);
+  const send = (timeoutMs: number) => channel.send({ type: 'getStatus' }, timeoutMs, () => undefined);
+  const timeOut = (timeoutMs: number): void => {
+    const giveUp = send(timeoutMs);
+    state.nowMs += timeoutMs;
+    giveUp();
+  };
+  return { state, send, timeOut, closed: () => connections.map(({ closed }) => closed) };
+}
+
+it('replaces a connection after a second of timeouts, however short each is', () => {
+  const { timeOut, closed } = setUp();
+  timeOut(500);
+  expect(closed()).toEqual([false]);
+  timeOut(500);
+  expect(closed()).toEqual([true, false]);
+});
+
+it('counts a timeout that the connection reports itself', () => {
+  const { state, send, closed } = setUp();
+  send(1_000);
+  state.nowMs += 1_000;
+  state.respond({ type: 'silent', reached: true, why: 'no response' });
+  expect(closed()).toEqual([true, false]);
+});
+
+it('keeps a connection on which another call has just had a response', () => {
+  const { state, send, closed } = setUp();
+  const giveUp = send(1_000);
+  state.nowMs += 800;
+  send(1_000);
+  state.respond(HEARD);
+  state.nowMs += 200;
+  giveUp();
+  expect(closed()).toEqual([false]);
+});
+
+it('keeps a connection when a held call is cancelled before its deadline', () => {
+  const { state, send, closed } = setUp();
+  const giveUp = send(4_000);
+  state.nowMs += 3_000;
+  giveUp();
+  expect(closed()).toEqual([false]);
+});
+
+it('leaves a connection alone that is still being made', () => {
+  const { state, timeOut, closed } = setUp();
+  state.reached = false;
+  timeOut(5_000);
+  expect(closed()).toEqual([false]);
+});
+
+it('waits longer after each replacement, until a response comes quickly', () => {
+  const { state, send, timeOut, closed } = setUp();
+  timeOut(1_000);
+  timeOut(1_000);
+  expect(closed()).toEqual([true, false]);
+  send(1_000);
+  state.respond(HEARD);
+  timeOut(1_000);
+  expect(closed()).toEqual([true, true, false]);
+});

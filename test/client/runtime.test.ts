@@ -1,0 +1,32 @@
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
+import { expect, test } from 'vitest';
+import { systemSurroundings } from '../../src/client/runtime.js';
+import { standStill } from './stub-server.js';
+import { settle } from './world.js';
+
+test('a timer that is overdue fires behind what had arrived; one that was cancelled never', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const accepted = once(server, 'connection') as Promise<[Socket]>;
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const [other] = await accepted;
+  const { timers } = systemSurroundings();
+  const order: string[] = [];
+  socket.on('data', () => order.push('data'));
+  await settle();
+  other.write('x');
+  const fired = new Promise<void>((resolve) => {
+    timers.set(1, () => {
+      order.push('timer');
+      resolve();
+    });
+  });
+  timers.set(1, () => order.push('cancelled'))();
+  standStill(50);
+  await fired;
+  expect(order).toEqual(['data', 'timer']);
+  socket.destroy();
+  server.close();
+});

@@ -1,0 +1,136 @@
+/** `cluster/kubernetes`: by the schemas of Kubernetes, against each other, and as a node in each pod would read it. */
+import { readdirSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { fillFolder } from '../../src/cli/cert/folder.js';
+import { environmentName, FIELD_NAMES } from '../../src/node/config/fields.js';
+import { loadConfig } from '../../src/node/config/load.js';
+import { createLog } from '../../src/node/log.js';
+import { loadTls } from '../../src/node/tls/node-tls.js';
+import { checkSchema, NO_SCHEMAS, readManifest } from '../servers/kubernetes.js';
+import type { Manifest } from '../servers/kubernetes.js';
+
+const PODS = ['fencepost-0', 'fencepost-1', 'fencepost-2'];
+
+/** What is read here; the declarations that come with the schemas do not compile with our options. */
+interface StatefulSet extends Manifest {
+  metadata: { name: string };
+  spec: {
+    serviceName: string;
+    replicas: number;
+    template: { metadata: { labels: object }; spec: { containers: [Container]; volumes: object[] } };
+    volumeClaimTemplates: { metadata: { name: string } }[];
+  };
+}
+
+interface Container {
+  env: { name: string; value?: string; valueFrom?: { fieldRef?: { fieldPath: string } } }[];
+  ports: { name: string; containerPort: number }[];
+  volumeMounts: { name: string; mountPath: string }[];
+}
+
+function statefulSet() {
+  const { metadata, spec } = readManifest('stateful-set.yaml') as StatefulSet;
+  const pod = spec.template.spec;
+  return { name: metadata.name, spec, pod, container: pod.containers[0] };
+}
+
+/** As the kubelet makes it, but with certificates in `secrets`. */
+function environmentOf(pod: string, secrets = '/etc/fencepost'): Record<string, string> {
+  const environment: Record<string, string> = {};
+  for (const { name, value = '', valueFrom } of statefulSet().container.env) {
+    const expanded = value.replace(/\$\((\w+)\)/g, (whole, other: string) => environment[other] ?? whole);
+    const isName = valueFrom?.fieldRef?.fieldPath === 'metadata.name';
+    environment[name] = isName ? pod : expanded.replace('/etc/fencepost', secrets);
+  }
+  return environment;
+}
+
+beforeEach((context) => {
+  context.skip(NO_SCHEMAS !== undefined, NO_SCHEMAS);
+});
+
+describe('the schemas', () => {
+  it.each(readdirSync('cluster/kubernetes'))('accept %s', (file) => {
+    expect(() => {
+      checkSchema(readManifest(file));
+    }).not.toThrow();
+  });
+
+  it.each([
+    ['replicas: 3', 'replicas: three', /replicas must be integer/],
+    ["value: 'true'", 'value: true', /value must be string/],
+    ['readinessProbe:', 'readynessProbe:', /unknown fields: .*readynessProbe/],
+  ])('refuse a mistake in "%s"', (right, wrong, says) => {
+    const manifest = readManifest('stateful-set.yaml', (text) => text.replace(right, wrong));
+    expect(() => {
+      checkSchema(manifest);
+    }).toThrow(says);
+  });
+});
+
+describe('the manifests', () => {
+  it('all select the same pods', () => {
+    const { spec, pod } = statefulSet();
+    const { labels } = spec.template.metadata;
+    const selector = { matchLabels: labels };
+    expect(spec).toHaveProperty('selector', selector);
+    expect(pod).toHaveProperty(
+      'affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution.0.labelSelector',
+      selector,
+    );
+    expect(readManifest('service.yaml')).toHaveProperty('spec.selector', labels);
+    expect(readManifest('disruption-budget.yaml')).toHaveProperty('spec.selector', selector);
+  });
+
+  it('let members start and find each other before any is ready, and restart none for want of a quorum', () => {
+    const { name, spec, container } = statefulSet();
+    expect(Array.from({ length: spec.replicas }, (_, at) => `${name}-${at}`)).toEqual(PODS);
+    expect(spec).toHaveProperty('podManagementPolicy', 'Parallel');
+    expect(readManifest('service.yaml')).toMatchObject({
+      metadata: { name: spec.serviceName },
+      spec: { clusterIP: 'None', publishNotReadyAddresses: true },
+    });
+    expect(container).toMatchObject({
+      startupProbe: { httpGet: { path: '/livez' } },
+      livenessProbe: { httpGet: { path: '/livez' } },
+      readinessProbe: { httpGet: { path: '/readyz' } },
+    });
+  });
+});
+
+describe.each(PODS)('the node of %s', (name) => {
+  it('takes its settings, which fit the ports, names and volumes of the pod', () => {
+    const { spec, pod, container } = statefulSet();
+    const environment = environmentOf(name);
+    expect(FIELD_NAMES.map(environmentName)).toEqual(expect.arrayContaining(Object.keys(environment)));
+    const config = loadConfig({ file: undefined, environment, flags: {} });
+    expect(Object.fromEntries(container.ports.map((port) => [port.name, `0.0.0.0:${port.containerPort}`]))).toEqual({
+      client: config.clientAddress,
+      peer: config.peerAddress,
+      http: config.httpAddress,
+    });
+    expect(config.members).toEqual(
+      PODS.map((nodeId) => ({
+        nodeId,
+        peerAddress: config.peerAddress.replace('0.0.0.0', [nodeId, spec.serviceName].join('.')),
+      })),
+    );
+    const volumeOf = (path: string) =>
+      container.volumeMounts.find(({ mountPath }) => mountPath === dirname(path))?.name;
+    expect(spec.volumeClaimTemplates.map(({ metadata }) => metadata.name)).toEqual([volumeOf(config.dataDir)]);
+    expect(pod.volumes).toContainEqual({ name: volumeOf(config.peerKeyFile), secret: { secretName: name } });
+  });
+
+  it('takes the certificates of a secret that was made from its folder of `fencepost cert`', async () => {
+    const secrets = await mkdtemp(join(tmpdir(), 'fencepost-secrets-'));
+    onTestFinished(() => rm(secrets, { recursive: true }));
+    await fillFolder(secrets, [{ name, hosts: [`${name}.fencepost`] }], []);
+    const config = loadConfig({ file: undefined, environment: environmentOf(name, secrets), flags: {} });
+    const { client, peer } = loadTls(config, createLog('error', { node: name }));
+    expect(client).toBeDefined();
+    expect(peer).toBeDefined();
+  });
+});

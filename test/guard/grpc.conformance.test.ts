@@ -1,6 +1,0 @@
-/** The conformance kit over gRPC. */
-import { GRPC_TRANSPORT } from './grpc-transport.js';
-import { serviceSubjects, SHORT_RACE } from './service-subjects.js';
-import { describeConformance } from './suite.js';
-
-for (const subject of serviceSubjects('gRPC', GRPC_TRANSPORT)) describeConformance(subject, SHORT_RACE);

@@ -1,0 +1,41 @@
+import type { NodeId } from '../../../src/base/ids.js';
+import { ZERO_REVISION } from '../../../src/base/revision.js';
+import type { NodeConfig } from '../../../src/node/config/types.js';
+
+/** The configuration of a node that forms a cluster of its own, on loopback. */
+export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, clientAddress: string): NodeConfig {
+  return {
+    cluster: 'test',
+    nodeId,
+    dataDir,
+    clientAddress,
+    peerAddress,
+    httpAddress: 'none',
+    drainMs: 0,
+    members: [{ nodeId, peerAddress }],
+    form: true,
+    floor: ZERO_REVISION,
+    holdMs: 0,
+    clientCertFile: '',
+    clientKeyFile: '',
+    clientCaFile: '',
+    peerCertFile: '',
+    peerKeyFile: '',
+    peerCaFile: '',
+    insecure: false,
+    diskFloorBytes: 0,
+    memoryQuotaBytes: 0,
+    tickMs: 10,
+    heartbeatMs: 100,
+    electionMinMs: 500,
+    electionMaxMs: 1_000,
+    defaultTtlMs: 15_000,
+    queueLimit: 1_000,
+    leasesPerPrincipal: 1_000,
+    waitersPerPrincipal: 1_000,
+    prefixQuotas: [],
+    logLevel: 'error',
+    auditGrants: false,
+    auditReleases: false,
+  };
+}

@@ -1,0 +1,213 @@
+/** What a leader does next for a change of the members: every answer, from what it knows. */
+import { describe, expect, it } from 'vitest';
+import type { MemberChange } from '../../../src/base/api.js';
+import type { DirectoryId, Incarnation, NodeId } from '../../../src/base/ids.js';
+import type { Member } from '../../../src/raft/types.js';
+import { nextStep } from '../../../src/replica/membership/plan.js';
+import type { MemberFacts } from '../../../src/replica/membership/plan.js';
+import type { Identity } from '../../../src/replica/types.js';
+
+const N = (name: string) => name as NodeId;
+/** `n3/b`: node n3 with directory b. */
+function members(text: string): Member[] {
+  return text.split(' ').flatMap((part) => {
+    const [node = '', directory = ''] = part.split('/');
+    return part === '' ? [] : [{ node: N(node), directory: directory as DirectoryId }];
+  });
+}
+
+interface Given {
+  readonly voters?: string;
+  readonly learners?: string;
+  /** Those that the leader hears; all by default. */
+  readonly heard?: string;
+  /** What each of them has, if not all 5 000 entries. */
+  readonly match?: number;
+  /** Where the configuration was set. */
+  readonly since?: number;
+}
+
+/** n1 leads and has 5 000 entries. */
+function factsOf({ voters = 'n1/a n2/a n3/a', learners = '', heard, match = 5_000, since = 7 }: Given): MemberFacts {
+  const roster = { voters: members(voters), learners: members(learners) };
+  const all = [...roster.voters, ...roster.learners];
+  const active = heard === undefined ? all : members(heard);
+  const nodes = [...new Set(all.map(({ node }) => node))];
+  return {
+    self: { node: N('n1'), directory: 'a' as DirectoryId },
+    cluster: 'test',
+    incarnation: 'i',
+    roster: { ...roster, addresses: nodes.map((node) => ({ node, peerAddress: `${node}:1` })) },
+    since,
+    lastIndex: 5_000,
+    followers: all.slice(1).map((member) => ({
+      member,
+      match,
+      active: active.some(({ node, directory }) => node === member.node && directory === member.directory),
+      diskLow: false,
+      voter: true,
+    })),
+  };
+}
+
+/** Who answers at the address: a node, its directory, its cluster and history. */
+function runs(node: string, directory: string, more: { cluster?: string; incarnation?: string } = {}): Identity {
+  const { cluster = 'test', incarnation = '' } = more;
+  return {
+    type: 'answered',
+    cluster,
+    incarnation: incarnation as Incarnation,
+    node: N(node),
+    directory: directory as DirectoryId,
+  };
+}
+
+/** The step in words: its type, then the roster it aims at, the reason, or the text. */
+function next(change: MemberChange, given: Given = {}, found?: Identity, force = false): string {
+  const step = nextStep(factsOf(given), { type: 'changeMembers', change, force }, found);
+  switch (step.type) {
+    case 'reconfigure': {
+      const { voters, learners, addresses } = step.to;
+      const list = (all: readonly Member[]) => all.map(({ node, directory }) => `${node}/${directory}`).join(' ');
+      return `${list(voters)} | ${list(learners)} | ${addresses.map(({ peerAddress }) => peerAddress).join(' ')}`;
+    }
+    case 'refuse':
+      return `${step.reason}: ${step.progress}`;
+    case 'identify':
+    case 'wait':
+    case 'done':
+      return `${step.type}: ${step.progress}`;
+  }
+}
+
+const NOBODY: Identity = { type: 'failed', reason: 'ECONNREFUSED' };
+
+describe('add', () => {
+  const add = { type: 'add', node: N('n4'), peerAddress: 'n4:1' } as const;
+
+  it('asks who runs there, then lists it as a learner', () => {
+    expect(next(add)).toBe('identify: asks who runs at n4:1');
+    expect(next(add, {}, NOBODY)).toMatch(/^wait: nobody answers at n4:1 \(ECONNREFUSED\): start n4 there/);
+    expect(next(add, {}, runs('n4', 'b'))).toBe('n1/a n2/a n3/a | n4/b | n1:1 n2:1 n3:1 n4:1');
+    expect(next(add, { learners: 'n4/b' })).toMatch(/^done: n4 is a member that learns; fencepost member promote n4/);
+    expect(next(add, { voters: 'n1/a n4/b' })).toBe('done: n4 is a member and votes');
+  });
+
+  it('is refused where there are seven, who learns among them', () => {
+    const six = 'n1/a n2/a n3/a n5/a n6/a n7/a';
+    expect(next(add, { voters: six, learners: 'n7/b' })).toBe('identify: asks who runs at n4:1');
+    expect(next(add, { voters: six, learners: 'n8/a' })).toBe(
+      'MEMBER_REFUSED: a cluster has at most 7 members, and there are n1, n2, n3, n5, n6, n7, n8: ' +
+        'remove one first, with fencepost member remove',
+    );
+  });
+
+  it('refuses who is somebody else', () => {
+    expect(next(add, {}, runs('n5', 'b'))).toBe('MEMBER_REFUSED: the process at n4:1 is n5, not n4');
+    expect(next(add, {}, runs('n4', 'b', { cluster: 'prod' }))).toMatch(
+      /^MEMBER_REFUSED: .* is of cluster prod, not test/,
+    );
+    expect(next(add, {}, runs('n4', 'b', { incarnation: 'old' }))).toMatch(
+      /^MEMBER_REFUSED: .* start it with an empty one/,
+    );
+    // A repeated call, or one who was a member before.
+    expect(next(add, {}, runs('n4', 'b', { incarnation: 'i' }))).toContain('| n4/b |');
+    expect(next({ ...add, node: N('n2') })).toMatch(/^MEMBER_REFUSED: n2 is a member already, at n2:1: /);
+  });
+});
+
+describe('promote', () => {
+  const promote = { type: 'promote', node: N('n4') } as const;
+  const learners = 'n4/b';
+
+  it('waits until the member is heard from and has what the leader has, its own admission at least', () => {
+    expect(next(promote, { learners })).toBe('n1/a n2/a n3/a n4/b |  | n1:1 n2:1 n3:1 n4:1');
+    expect(next(promote, { learners, match: 4_000 })).toContain('n4/b |  |');
+    expect(next(promote, { learners, match: 3_999 })).toBe('wait: n4 is catching up: it lacks 1001 of 5000 entries');
+    expect(next(promote, { learners, match: 4_999, since: 5_000 })).toMatch(/^wait: .* lacks 1 of 5000 entries/);
+    expect(next(promote, { learners, heard: 'n2/a n3/a' })).toMatch(/^wait: n4 is not heard from/);
+  });
+
+  it('is nothing for a voter, and refused for no member or one that is being replaced', () => {
+    expect(next({ ...promote, node: N('n2') })).toBe('done: n2 is a member and votes');
+    expect(next(promote)).toBe('UNKNOWN_MEMBER: n4 is not a member; the members are n1, n2, n3');
+    expect(next({ ...promote, node: N('n3') }, { learners: 'n3/b' })).toMatch(
+      /^MEMBER_REFUSED: .*member replace n3 goes on/,
+    );
+  });
+});
+
+describe('remove', () => {
+  const remove = { type: 'remove', node: N('n2') } as const;
+
+  it('takes out all directories of the node; its address stays until it has left, or the outgoing half could not be asked', () => {
+    expect(next(remove, { learners: 'n2/b n4/a' })).toBe('n1/a n3/a | n4/a | n1:1 n2:1 n3:1 n4:1');
+    expect(next({ ...remove, node: N('n9') })).toBe(
+      'done: n9 is not a member; the members are n1, n2, n3. If its node still runs, stop it and delete its data directory',
+    );
+  });
+
+  it('is refused where the leader would not hear from a majority, unless it is forced; never the last voter', () => {
+    expect(next(remove, { heard: 'n2/a' })).toMatch(/^WOULD_LOSE_QUORUM: of the 2 voters .* does not hear from n3: /);
+    expect(next(remove, { heard: 'n2/a' }, undefined, true)).toBe('n1/a n3/a |  | n1:1 n2:1 n3:1');
+    expect(next({ ...remove, node: N('n3') }, { heard: 'n2/a' })).toBe('n1/a n2/a |  | n1:1 n2:1 n3:1');
+    expect(next(remove, { voters: 'n1/a n3/a', learners: 'n2/a', heard: '' })).toContain('n1/a n3/a |  |');
+    expect(next({ ...remove, node: N('n1') }, { voters: 'n1/a' }, undefined, true)).toMatch(
+      /^WOULD_LOSE_QUORUM: n1 is the only/,
+    );
+  });
+
+  it('waits while a new leader does not know yet whom it hears', () => {
+    expect(next(remove, { match: 0 })).toMatch(/^wait: of the 2 voters .* does not hear from n3 yet/);
+  });
+});
+
+describe('replace', () => {
+  const replace = { type: 'replace', node: N('n3'), peerAddress: undefined } as const;
+  const lost = { heard: 'n2/a n3/b' };
+
+  it('lets the new directory learn, then swaps it for the old one', () => {
+    expect(next(replace, lost)).toBe('identify: asks who runs at n3:1');
+    expect(next(replace, lost, runs('n3', 'b'))).toBe('n1/a n2/a n3/a | n3/b | n1:1 n2:1 n3:1');
+    expect(next(replace, { ...lost, learners: 'n3/b', match: 7 }, runs('n3', 'b'))).toMatch(/^wait: n3 is catching up/);
+    expect(next(replace, { ...lost, learners: 'n3/b' }, runs('n3', 'b'))).toBe('n1/a n2/a n3/b |  | n1:1 n2:1 n3:1');
+    expect(next(replace, { voters: 'n1/a n2/a n3/b' }, runs('n3', 'b'))).toMatch(/^done: n3 is a member with the data/);
+  });
+
+  it('goes by the disk that is there: another one again, or the old one', () => {
+    const given = { ...lost, learners: 'n3/b' };
+    expect(next(replace, given, runs('n3', 'c'))).toBe('n1/a n2/a n3/a | n3/c | n1:1 n2:1 n3:1');
+    expect(next(replace, given, runs('n3', 'a', { incarnation: 'i' }))).toBe('n1/a n2/a n3/a |  | n1:1 n2:1 n3:1');
+  });
+
+  it('finds it elsewhere when told so', () => {
+    const moved = { ...replace, peerAddress: 'new:1' };
+    expect(next(moved, lost)).toBe('identify: asks who runs at new:1');
+    expect(next(moved, lost, runs('n3', 'b'))).toBe('n1/a n2/a n3/a | n3/b | n1:1 n2:1 new:1');
+    expect(next(moved, {}, runs('n3', 'a', { incarnation: 'i' }))).toBe('n1/a n2/a n3/a |  | n1:1 n2:1 new:1');
+  });
+
+  it('works for who only learns; not for who leads', () => {
+    const learner = { ...replace, node: N('n4') };
+    expect(next(learner, { learners: 'n4/a' }, runs('n4', 'b'))).toBe('n1/a n2/a n3/a | n4/b | n1:1 n2:1 n3:1 n4:1');
+    expect(next(learner, { learners: 'n4/b' }, runs('n4', 'b'))).toMatch(/^done: /);
+    expect(next({ ...replace, node: N('n1') }, {}, runs('n1', 'b'))).toBe(
+      'MEMBER_REFUSED: n1 runs and leads: stop it first',
+    );
+    expect(next(learner, {})).toMatch(/^UNKNOWN_MEMBER: /);
+  });
+});
+
+describe('set-address', () => {
+  const move = { type: 'setAddress', node: N('n3'), peerAddress: 'new:1' } as const;
+
+  it('wants the member to answer there, unless it is forced', () => {
+    const to = 'n1/a n2/a n3/a |  | n1:1 n2:1 new:1';
+    expect(next(move)).toBe('identify: asks who runs at new:1');
+    expect(next(move, {}, runs('n3', 'a', { incarnation: 'i' }))).toBe(to);
+    expect(next(move, {}, runs('n3', 'b'))).toMatch(/^MEMBER_REFUSED: .*fencepost member replace n3 new:1/);
+    expect(next(move, {}, NOBODY)).toMatch(/^MEMBER_REFUSED: nobody answers at new:1 .* start n3 there first/);
+    expect(next(move, {}, undefined, true)).toBe(to);
+    expect(next({ ...move, peerAddress: 'n3:1' })).toBe('done: n3 is found at n3:1');
+  });
+});

@@ -1,0 +1,22 @@
+/** A lease that was acquired with a certificate is renewed by that subject alone (S6.5). */
+import { expect, it } from 'vitest';
+import { acquireOf, answerOf, granted, refOf } from '../helpers.js';
+import { holderOf, scene } from '../waiters/kit.js';
+
+it('a renewal does nothing for the lease of another subject, and all for the own and the unbound ones beside it', async () => {
+  const { cluster, followers } = await scene();
+  const acquire = async (domain: string) =>
+    refOf(await granted(cluster, followers[0], acquireOf(domain, { ttlMs: 3_000, holder: domain })));
+  const leases = [await acquire('unbound')];
+  for (const name of ['alice', 'bob']) {
+    cluster.principal = { name: `CN=${name}`, authenticated: true };
+    leases.push(await acquire(name));
+  }
+  await cluster.run(2_000);
+  const renewed = answerOf(await cluster.answered(cluster.call(followers[0], { type: 'renew', leases })));
+  expect(renewed).toMatchObject({
+    results: [{ type: 'live' }, { ended: { reason: 'never_granted' } }, { type: 'live' }],
+  });
+  await cluster.run(2_000);
+  expect(leases.map(({ domain }) => holderOf(cluster, domain))).toEqual(['unbound', undefined, 'bob']);
+});

@@ -1,0 +1,42 @@
+import { describe, expect, it } from 'vitest';
+import type { Context } from '../../../../src/replica/state.js';
+import { forgottenCall, isIdle } from './forgotten.js';
+
+/** It holds one call of this type. */
+function leader(type: string, work: object = {}, role: object = { type: 'leader' }): Context {
+  const served = new Map([[1, { at: { type: 'served' }, call: { type } }]]);
+  const paced = { holderCalls: { waiting: [] }, largeRenewals: { waiting: [] }, otherCalls: { waiting: [] } };
+  const leadership = { served, pending: new Map(), rounds: [], waiting: [], ...paced, ...work };
+  return { calls: served, leadership, raft: { role } } as unknown as Context;
+}
+
+/** It has one call of this type, which is `at` this place. */
+function follower(type: string, at: string): Context {
+  const calls = new Map([[1, { at: { type: at }, call: { type } }]]);
+  return { calls, raft: { role: { type: 'follower' } } } as unknown as Context;
+}
+
+describe('BOUND', () => {
+  it('who does not lead serves no call but a hand-over', () => {
+    expect(forgottenCall(follower('get', 'served'))).toBe('a get waits for a leadership that is over');
+    expect(forgottenCall(follower('get', 'forwarded'))).toBeUndefined();
+    expect(forgottenCall(follower('transferLeadership', 'served'))).toBeUndefined();
+  });
+
+  it('an idle leader may hold an acquire, and no renewal', () => {
+    expect(forgottenCall(leader('acquire'))).toBeUndefined();
+    expect(forgottenCall(leader('renew'))).toBe('a renewal waits at a leader that is idle');
+  });
+
+  it.each([
+    ['a later step', leader('renew', { holderCalls: { waiting: [{}] } })],
+    ['an entry', leader('renew', { pending: new Map([[1, {}]]) })],
+    ['a round', leader('renew', { rounds: [{}] })],
+    ['the leader to serve', leader('renew', { waiting: [{}] })],
+    ['a hand-over', leader('renew', {}, { type: 'leader', handover: {} })],
+    ['another node', follower('renew', 'forwarded')],
+  ])('a renewal may wait for %s', (_, context) => {
+    expect(isIdle(context)).toBe(false);
+    expect(forgottenCall(context)).toBeUndefined();
+  });
+});

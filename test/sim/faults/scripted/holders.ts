@@ -1,0 +1,66 @@
+/** Plots against a holder: it hears late or not at all, while a rival waits for its domain (research 5.2, 5.3; F6). */
+import type { Call } from '../../../../src/base/api.js';
+import { DOMAIN, TTL_MS } from './stage.js';
+import type { Plot } from './stage.js';
+
+/** Milliseconds: more than the margins of client and leader together, less than what the client gives one attempt. */
+const LATE_MS = 400;
+/** Finished requests that are remembered, where a plot wants one forgotten. */
+const REMEMBERED = 10;
+
+/** See the head of the file. */
+export const HOLDER_PLOTS: readonly Plot[] = [
+  lastHeardLate('grant heard late, then nothing', 'acquire'),
+  lastHeardLate('renewal heard late, then nothing', 'renew'),
+  {
+    name: 'holder woken behind its successor',
+    async play(stage, leader) {
+      await stage.given(stage.holder.hold(DOMAIN, TTL_MS));
+      const ms = 1.2 * TTL_MS;
+      stage.holder.ports.sleep(ms, ms);
+      await Promise.all([stage.acquire(leader), stage.wait(ms)]);
+    },
+  },
+  {
+    name: 'copy of a forgotten request',
+    needs: ({ limits }) => ({ limits: { ...limits, finishedRequests: REMEMBERED } }),
+    async play(stage, leader) {
+      const { holder } = stage;
+      const { links, attempts, name } = holder.ports;
+      const holdOnce = async (): Promise<void> => {
+        const lease = await stage.given(holder.hold(DOMAIN, TTL_MS));
+        await stage.given(lease.release().then(() => true));
+      };
+      // Only a connection that stands keeps a call that its client has given up.
+      await holdOnce();
+      const { node } = await stage.given(attempts.all.findLast(({ client }) => client === name));
+      links.cut(node);
+      await holdOnce();
+      await stage.fillLog(leader, REMEMBERED + 1);
+      links.heal();
+      await stage.beat();
+    },
+  },
+];
+
+/** The holder stands still while the answer to such a call comes, and reaches no node after it. The leader's clock is fast. */
+function lastHeardLate(name: string, type: 'acquire' | 'renew'): Plot {
+  const isIt = (call: Call): boolean =>
+    call.type === type && (call.type === 'renew' ? call.leases[0] : call)?.domain === DOMAIN;
+  return {
+    name,
+    needs: ({ rates }) => ({ rates: rates.map(() => 1.01) }),
+    async play(stage, leader) {
+      const { holder, world } = stage;
+      stage.begin(holder.hold(DOMAIN, TTL_MS));
+      await stage.step(leader, ({ events }) =>
+        events.some((event) => (event.type === 'call' || event.type === 'forwarded') && isIt(event.call)),
+      );
+      holder.halt('stopped');
+      await stage.wait(LATE_MS);
+      for (const { node } of world.members) holder.ports.links.cut(node);
+      holder.goOn('stopped');
+      await stage.acquire(leader);
+    },
+  };
+}

@@ -1,0 +1,20 @@
+/** The plots, and how one begins. */
+import type { Random } from '../../../../src/base/random.js';
+import type { World } from '../../world.js';
+import { EXPIRY_PLOTS } from './expiry.js';
+import { FORMING_PLOTS } from './bootstrap.js';
+import { HOLDER_PLOTS } from './holders.js';
+import { LEADER_PLOTS } from './leaders.js';
+import { Stage } from './stage.js';
+import type { Plot } from './stage.js';
+
+/** All of them; each is played as often as the others. */
+export const PLOTS: readonly Plot[] = [...LEADER_PLOTS, ...EXPIRY_PLOTS, ...HOLDER_PLOTS, ...FORMING_PLOTS];
+
+/** Begins the one that the parameters name; throws when there is none. */
+export function playPlot(world: World, random: Random, inflict: Stage['inflict']): void {
+  const plot = PLOTS.find(({ name }) => name === world.parameters.plot);
+  if (plot === undefined) throw new Error(`the parameters of seed ${world.parameters.seed} name no plot`);
+  const stage = new Stage(world, random, inflict);
+  stage.begin(stage.play(plot));
+}

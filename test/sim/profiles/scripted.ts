@@ -1,0 +1,51 @@
+/** One of `plots/` is played among the usual clients: with the product's time-outs, on a fast network, mostly as the only fault. */
+import { STATE_LIMITS } from '../../../src/base/limits.js';
+import type { Random } from '../../../src/base/random.js';
+import { between, chance } from '../random.js';
+import type { Parameters } from '../parameters.js';
+import { DOMAIN, QUEUE, TTL_MS } from '../faults/scripted/stage.js';
+import type { Plot } from '../faults/scripted/stage.js';
+import { sameMachines } from './alike.js';
+
+/** `drawn` as such a run. */
+export function plotted(random: Random, drawn: Parameters, plot: Plot): Parameters {
+  const { replica, network, disk, clients } = drawn;
+  const latencyMs = [0.05, between(random, 0.2, 3)] as const;
+  const parameters: Parameters = {
+    ...drawn,
+    ...sameMachines(3),
+    plot: plot.name,
+    replica: {
+      ...replica,
+      tickMs: 50,
+      heartbeatMs: 125,
+      electionMinMs: 500,
+      electionMaxMs: 1_000,
+      maxInflightAppends: 64,
+      maxInflightBytes: 1_000_000,
+    },
+    network: { ...network, latencyMs, loss: 0, keepAliveMs: 10_000, room: 1_000 },
+    disk: { ...disk, syncMs: latencyMs, stepMs: [0.01, 0.1] },
+    clients: {
+      ...clients,
+      workers: 2,
+      raws: 1,
+      domains: 24,
+      reserved: [DOMAIN, QUEUE],
+      ttlMs: [TTL_MS, TTL_MS],
+      pauseMs: [1, 120],
+      latencyMs,
+      loss: 0,
+      limitsEveryMs: 0,
+    },
+    limits: STATE_LIMITS,
+    holdMs: 0,
+    turnMs: 0,
+    durationMs: 3.5 * TTL_MS,
+    safetyEvents: Infinity,
+    faultEveryMs: TTL_MS / 2,
+    faultWeights: chance(random, 200) ? drawn.faultWeights : [],
+    onceFaults: [['plot', 1_000, 0]],
+  };
+  return { ...parameters, ...plot.needs?.(parameters) };
+}
