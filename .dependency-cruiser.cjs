@@ -43,7 +43,12 @@ module.exports = {
       '^src/($1|wire|replica|raft|lease|base)/',
       'Ports do not know each other.',
     ),
-    only('node', '^src/node/', '^src/(node|server|storage|transport|wire|bootstrap|replica|raft|lease|base)/', 'Assembly.'),
+    only(
+      'node',
+      '^src/node/',
+      '^src/(node|server|storage|transport|wire|bootstrap|replica|raft|lease|base)/',
+      'Assembly.',
+    ),
     only(
       'client',
       '^src/client/',

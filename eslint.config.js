@@ -36,6 +36,7 @@ export default defineConfig(
       // Loops over the bytes of every record run several times faster by index.
       '@typescript-eslint/prefer-for-of': 'off',
       'no-restricted-syntax': ['error', eagerMessage],
+      'no-duplicate-imports': 'error',
       'early/max-lines': ['warn', { max: 400, skipBlankLines: true }],
       'max-lines': ['error', { max: 600, skipBlankLines: true }],
     },

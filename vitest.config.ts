@@ -1,6 +1,5 @@
 import { availableParallelism } from 'node:os';
-import { defineConfig } from 'vitest/config';
-import type { TestProjectInlineConfiguration } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 
 /** No sockets, no disk and no module state. */
 const pure = ['test/{base,raft,lease,bootstrap,replica,wire,scenario,sim}/**/*.test.ts'];

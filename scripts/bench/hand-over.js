@@ -4,8 +4,8 @@
  * All are timed in one run.
  */
 import { performance } from 'node:perf_hooks';
-import { openGrpcChannel } from '../../dist/client/rpc/unary-channel.js';
 import { openPipelineChannel } from '../../dist/client/rpc/pipeline-channel.js';
+import { openGrpcChannel } from '../../dist/client/rpc/unary-channel.js';
 import { call, granted } from './calls.js';
 import { acquireOf, BenchCluster, quantile } from './cluster.js';
 

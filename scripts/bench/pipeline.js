@@ -3,8 +3,8 @@
  * batches of 1 000. Every figure of a table is from one run, so that they can be compared.
  */
 import { performance } from 'node:perf_hooks';
-import { openGrpcChannel } from '../../dist/client/rpc/unary-channel.js';
 import { openPipelineChannel } from '../../dist/client/rpc/pipeline-channel.js';
+import { openGrpcChannel } from '../../dist/client/rpc/unary-channel.js';
 import { BATCH, call, granted, renew } from './calls.js';
 import { BenchCluster, quantile } from './cluster.js';
 

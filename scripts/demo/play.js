@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { startCluster } from './cluster.js';
 import { askStore } from './ask.js';
+import { startCluster } from './cluster.js';
 import { removeAtEnd, startProgram } from './processes.js';
 
 const TTL_MS = 3_000;

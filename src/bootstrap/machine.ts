@@ -14,8 +14,8 @@ import { encodeUtf8 } from '../base/utf8.js';
 import type { StateLimits } from '../lease/types.js';
 import { sameMember } from '../raft/member.js';
 import type { Member, MemberAddress } from '../raft/types.js';
-import { clockFault, clocksApart, formingWaits, notAddedYet, notAdmitted } from './messages.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
+import { clockFault, clocksApart, formingWaits, notAddedYet, notAdmitted } from './messages.js';
 
 /** The newest format of frames and records that this release speaks. */
 export const FORMAT = 1;

@@ -1,6 +1,6 @@
 import type { Call, Header } from '../base/api.js';
-import type { Observation } from '../client/watch/observe.js';
 import type { AnswerTo } from '../client/rpc/retry.js';
+import type { Observation } from '../client/watch/observe.js';
 
 /** An answer and the header that came with it. */
 export interface Answered<C extends Call> {

@@ -1,14 +1,14 @@
 import type { Call } from '../base/api.js';
 import { Timeline } from '../client/clock.js';
-import { openGrpcChannel } from '../client/rpc/unary-channel.js';
-import { grpcWatches } from '../client/watch/grpc.js';
-import { observe } from '../client/watch/observe.js';
 import { observeSettings } from '../client/options.js';
 import { ReconnectingChannel } from '../client/rpc/reconnecting-channel.js';
-import { systemSurroundings } from '../client/runtime.js';
+import { type OpenCall, Transport } from '../client/rpc/retry.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
 import { securityOf } from '../client/rpc/tls.js';
-import { type OpenCall, Transport } from '../client/rpc/retry.js';
+import { openGrpcChannel } from '../client/rpc/unary-channel.js';
+import { systemSurroundings } from '../client/runtime.js';
+import { grpcWatches } from '../client/watch/grpc.js';
+import { observe } from '../client/watch/observe.js';
 import type { Answered, Cluster } from './cluster.js';
 
 /** Opens a real way to a cluster. Connects at the first call, so it does not fail when no node is there. */

@@ -1,5 +1,5 @@
-import type { Freshness } from '../base/api.js';
 import { parseAddress } from '../base/address.js';
+import type { Freshness } from '../base/api.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
 import type { Cluster } from './cluster.js';
 import type { OptionSpec } from './command.js';

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { FencepostError } from '../client/errors.js';
+import { ResourceError } from '../guard/admin/resource-error.js';
 import { UsageFaults } from '../node/usage-error.js';
 import type { CommandSpec, OptionSpec } from './command.js';
 import { printFailure } from './failure.js';
-import { ResourceError } from '../guard/admin/resource-error.js';
 import { Input } from './input.js';
 import { EXIT, type Io } from './io.js';
 import { secretHider } from './secrets.js';

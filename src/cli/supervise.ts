@@ -4,8 +4,8 @@
  * comes no later than that deadline: nobody else can be granted the domain while the command still runs, unless this
  * process stood still or an operator ended the lease.
  */
-import type { Lease } from '../client/lease/lease.js';
 import { LeaseLostError } from '../client/errors.js';
+import type { Lease } from '../client/lease/lease.js';
 import { type CommandEnd, ProcessGroup } from './process-group.js';
 import { REASONS } from './views.js';
 

@@ -1,17 +1,16 @@
 /** The client's public methods, over all endpoints of one cluster. `holdings.ts` keeps its leases. */
 import type { Call, Freshness } from '../base/api.js';
 import { MAX_PAGE_SIZE } from '../base/limits.js';
-import type { OpenChannel } from './rpc/channel.js';
 import { Timeline } from './clock.js';
-import { ClosedError, UnexpectedAnswerError } from './errors.js';
-import type { FencepostError } from './errors.js';
-import { elect } from './lease/elect.js';
-import type { ElectOptions } from './lease/elect.js';
+import { ClosedError, type FencepostError, UnexpectedAnswerError } from './errors.js';
+import { elect, type ElectOptions } from './lease/elect.js';
 import { Holdings } from './lease/holdings.js';
 import type { Lease } from './lease/lease.js';
-import { observe } from './watch/observe.js';
-import type { Observation, ObservePorts } from './watch/observe.js';
+import { type Slots, slotsOf } from './lease/slots.js';
+import { checkedChange, type MembersChange, membersProgress, type MembersProgress } from './members.js';
+import { nodeInfo, type NodeStatus } from './node-status.js';
 import {
+  type AcquireOptions,
   checkedDomain,
   checkedLease,
   checkedNode,
@@ -19,21 +18,24 @@ import {
   checkElection,
   checkWork,
   clientSettings,
+  type ClientSettings,
+  type ConnectOptions,
+  type ObserveOptions,
   observeSettings,
 } from './options.js';
-import type { AcquireOptions, ClientSettings, ConnectOptions, ObserveOptions } from './options.js';
-import { slotsOf } from './lease/slots.js';
-import type { Slots } from './lease/slots.js';
+import type { OpenChannel } from './rpc/channel.js';
+import { type AnswerTo, type CallOutcome, Transport } from './rpc/retry.js';
 import type { Surroundings } from './runtime.js';
-import { Transport } from './rpc/retry.js';
-import type { AnswerTo, CallOutcome } from './rpc/retry.js';
-import { checkedChange, membersProgress } from './members.js';
-import type { MembersChange, MembersProgress } from './members.js';
-import { nodeInfo } from './node-status.js';
-import type { NodeStatus } from './node-status.js';
-import { domainInfo, domainSummary, tokenState } from './views.js';
-import type { DomainInfo, DomainSummary, TokenState } from './views.js';
+import {
+  domainInfo,
+  type DomainInfo,
+  domainSummary,
+  type DomainSummary,
+  tokenState,
+  type TokenState,
+} from './views.js';
 import type { OpenWatch } from './watch/channel.js';
+import { type Observation, observe, type ObservePorts } from './watch/observe.js';
 
 /** How long one endpoint gets to tell its status, in milliseconds. */
 const STATUS_MS = 2_000;

@@ -1,11 +1,9 @@
 /** The client's errors: one hierarchy of classes under {@link FencepostError}, one stable code each. */
-import { assert } from '../base/assert.js';
-import { ERRORS } from '../base/errors.js';
 import type { NotGrantedReason } from '../base/api.js';
-import type { Failure, Outcome, Reason } from '../base/errors.js';
+import { assert } from '../base/assert.js';
+import { ERRORS, type Failure, type Outcome, type Reason } from '../base/errors.js';
 import { withTextTokens } from '../base/json.js';
-import { CLIENT_ERRORS } from './error-codes.js';
-import type { ErrorCode } from './error-codes.js';
+import { CLIENT_ERRORS, type ErrorCode } from './error-codes.js';
 import type { EndInfo, LeaseInfo } from './views.js';
 
 /** What an error may say beside its text. */

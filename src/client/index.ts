@@ -3,15 +3,14 @@
  *
  * @packageDocumentation
  */
-import { createClient } from './client.js';
-import type { Client } from './client.js';
-import { openGrpcChannel } from './rpc/unary-channel.js';
-import { grpcWatches } from './watch/grpc.js';
+import { type Client, createClient } from './client.js';
 import type { ConnectOptions } from './options.js';
 import { openPipelineChannel } from './rpc/pipeline-channel.js';
 import { ReconnectingChannel } from './rpc/reconnecting-channel.js';
-import { systemSurroundings } from './runtime.js';
 import { securityOf } from './rpc/tls.js';
+import { openGrpcChannel } from './rpc/unary-channel.js';
+import { systemSurroundings } from './runtime.js';
+import { grpcWatches } from './watch/grpc.js';
 
 /**
  * Makes a client of the cluster behind `endpoints`. Connects when the first call needs it, so it returns at once and

@@ -1,7 +1,6 @@
 /** Changes of the members as the package shows them. */
 import type { ChangeMembersAnswer, MemberChange } from '../base/api.js';
-import { memberInfo } from './node-status.js';
-import type { MemberInfo } from './node-status.js';
+import { memberInfo, type MemberInfo } from './node-status.js';
 import { checkedNode } from './options.js';
 
 /** What shall become of the members. `peerAddress`: `host:port`, where the others find it. */

@@ -1,5 +1,6 @@
 /** What callers may ask for, with units, ranges and defaults; and the checks, which report every fault at once. */
 import { hostname } from 'node:os';
+import type { Metadata } from '../base/api.js';
 import {
   domainFault,
   leasedDomainFault,
@@ -7,9 +8,7 @@ import {
   MAX_DOMAIN_BYTES,
   MAX_SLOTS,
 } from '../base/domain.js';
-import { isNodeId } from '../base/ids.js';
-import type { Domain, NodeId } from '../base/ids.js';
-import type { Metadata } from '../base/api.js';
+import { type Domain, isNodeId, type NodeId } from '../base/ids.js';
 import {
   DEFAULT_CALL_MS,
   DEFAULT_TTL_MS,
@@ -20,13 +19,10 @@ import {
   MAX_TTL_MS,
   MAX_WAIT_MS,
 } from '../base/limits.js';
-import { ZERO_REVISION } from '../base/revision.js';
-import type { Revision } from '../base/revision.js';
+import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { utf8Length } from '../base/utf8.js';
-import { InvalidOptionsError } from './errors.js';
-import type { FencepostError } from './errors.js';
-import { tlsFaults } from './rpc/tls-files.js';
-import type { TlsOptions } from './rpc/tls-files.js';
+import { type FencepostError, InvalidOptionsError } from './errors.js';
+import { tlsFaults, type TlsOptions } from './rpc/tls-files.js';
 
 /** For {@link connect}. */
 export interface ConnectOptions {

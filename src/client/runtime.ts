@@ -1,10 +1,8 @@
 /** What the client needs from its surroundings besides the network; tests and the simulator give their own. */
 import { randomUUID } from 'node:crypto';
-import { parseRequestId } from '../base/ids.js';
-import type { RequestId } from '../base/ids.js';
 import { assert } from '../base/assert.js';
-import { systemClocks } from './clock.js';
-import type { Clocks } from './clock.js';
+import { parseRequestId, type RequestId } from '../base/ids.js';
+import { type Clocks, systemClocks } from './clock.js';
 
 /** Wakes up later. A timer is never the source of a deadline, only a reason to look at the clocks. */
 export interface Timers {

@@ -11,12 +11,10 @@
  * @packageDocumentation
  */
 import { serializable } from '../base/json.js';
-import { admitAll, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from './core/fence.js';
-import type { Fence } from './core/fence.js';
+import { admitAll, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
 import { Mutex } from './core/mutex.js';
+import { inTime, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
-import { inTime, workTimeoutOf } from './core/timeout.js';
-import type { WorkTimeOptions } from './core/timeout.js';
 
 export type { Fence } from './core/fence.js';
 export type { Applied, FencedLease, Rejected, Stale } from './core/types.js';

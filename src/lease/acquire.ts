@@ -1,10 +1,9 @@
 /** Acquire: grants, or queues. A known id is answered from the state as it is now, never from a recording (F8). */
 import type { Domain } from '../base/ids.js';
-import { beginCounting, joinQueue } from './mutate.js';
 import type { CommandOf } from './commands.js';
 import { grantPlace, grantWaiter } from './grant-next.js';
-import { askedFor, endedRequest, findRequest, leaseInTheWay, queueOf } from './lookup.js';
-import type { FoundRequest } from './lookup.js';
+import { askedFor, endedRequest, findRequest, type FoundRequest, leaseInTheWay, queueOf } from './lookup.js';
+import { beginCounting, joinQueue } from './mutate.js';
 import { overLeases, overNames, overWaiters } from './quotas.js';
 import { differenceFrom } from './reuse.js';
 import { freePlace, slotDomain, slotsDiffer } from './slots.js';

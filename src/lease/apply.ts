@@ -2,12 +2,12 @@
 import { AssertionFailed, unreachable } from '../base/assert.js';
 import type { Revision } from '../base/revision.js';
 import { acquire } from './acquire.js';
-import { forgetOldest } from './mutate.js';
 import { checkpoint, endCoolDown, stopHolding, voidCheckpoints } from './checkpoint.js';
 import type { Command } from './commands.js';
-import { endWait, expire, forceRelease, release, withdraw } from './release.js';
 import { changeLimits } from './limits.js';
 import { finishedLease } from './lookup.js';
+import { forgetOldest } from './mutate.js';
+import { endWait, expire, forceRelease, release, withdraw } from './release.js';
 import type { State } from './state.js';
 import type { Applied, Doing, Result } from './types.js';
 

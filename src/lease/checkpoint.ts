@@ -3,10 +3,10 @@
  * here: what is left of a lease is a number that the leader measured, and only the next leader reads it.
  */
 import type { Domain } from '../base/ids.js';
-import { endHold, open, setCheckpoint } from './mutate.js';
 import type { CommandOf } from './commands.js';
 import { handOverAll } from './grant-next.js';
 import { coolDownOf, liveLease } from './lookup.js';
+import { endHold, open, setCheckpoint } from './mutate.js';
 import type { State } from './state.js';
 import type { Doing } from './types.js';
 

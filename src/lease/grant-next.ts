@@ -1,8 +1,8 @@
 /** Hand-over: whatever frees a domain grants it to the next waiter in the same entry, whose revision is the token. */
 import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
-import { grant, leaveQueue } from './mutate.js';
 import type { Passing } from './commands.js';
+import { grant, leaveQueue } from './mutate.js';
 import { firstBut } from './queue.js';
 import { freePlace } from './slots.js';
 import type { State } from './state.js';

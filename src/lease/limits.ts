@@ -1,6 +1,6 @@
 /** The entry by which an operator sets the limits that the state machine uses. */
-import { setLimits } from './mutate.js';
 import type { CommandOf } from './commands.js';
+import { setLimits } from './mutate.js';
 import type { State } from './state.js';
 import type { Result } from './types.js';
 

@@ -1,14 +1,12 @@
 /** Questions to the state. Nothing here changes it. */
-import { AssertionFailed } from '../base/assert.js';
 import type { EndedView, EndReason } from '../base/api.js';
+import { AssertionFailed } from '../base/assert.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
-import { ZERO_REVISION } from '../base/revision.js';
-import type { Revision } from '../base/revision.js';
+import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import type { LeaseKey } from './commands.js';
 import { namesFrom } from './names.js';
-import { placeOf } from './queue.js';
-import type { Queue } from './queue.js';
+import { placeOf, type Queue } from './queue.js';
 import { ended, isFinished } from './requests.js';
 import { slotDomain } from './slots.js';
 import type { State } from './state.js';

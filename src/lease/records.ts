@@ -5,10 +5,8 @@
  * so a cut shares them with the state and still is the state at exactly one revision, however long it waits for the disk (S4).
  */
 import type { Revision } from '../base/revision.js';
-import { at, from, push } from './fifo.js';
-import type { Fifo } from './fifo.js';
-import { summaryOf } from './state.js';
-import type { State } from './state.js';
+import { at, type Fifo, from, push } from './fifo.js';
+import { type State, summaryOf } from './state.js';
 import type { FinishedRequest, RecordKey, StateChanges, StateRecord } from './types.js';
 
 /** Requests in one record of {@link allRecords}, unless more finished at one revision. */

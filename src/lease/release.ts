@@ -2,10 +2,10 @@
 import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import { ZERO_REVISION } from '../base/revision.js';
-import { close, end, finishUngranted, leaveQueue } from './mutate.js';
 import type { CommandOf } from './commands.js';
 import { handOver, handOverAll } from './grant-next.js';
 import { askedFor, currentToken, describeEnd, findRequest, finishedLease, liveLease } from './lookup.js';
+import { close, end, finishUngranted, leaveQueue } from './mutate.js';
 import { isForeign } from './reuse.js';
 import type { State } from './state.js';
 import type { Doing, FinishedRequest, Lease, Result, Waiter } from './types.js';

@@ -12,10 +12,8 @@ import { AssertionFailed } from '../base/assert.js';
 import { BigMap } from '../base/big-map.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
-import { addByLease, findByLease, removeByLease } from './by-lease.js';
-import type { ByLease } from './by-lease.js';
-import { at, createFifo, push, shift } from './fifo.js';
-import type { Fifo } from './fifo.js';
+import { addByLease, type ByLease, findByLease, removeByLease } from './by-lease.js';
+import { at, createFifo, type Fifo, push, shift } from './fifo.js';
 import type { FinishedRequest, Waiter } from './types.js';
 
 /** Changed only by the functions of this file. */

@@ -1,6 +1,6 @@
 /** Drives the forming machine over the peer port and the data directory. It goes on for as long as the node runs. */
-import type { MemberAddress } from '../raft/types.js';
 import type { Forming, FormingEffect, FormingEvent } from '../bootstrap/machine.js';
+import type { MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
 
 /** What the driver works with. */

@@ -1,9 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
-import { ConnectionPool } from '../base/connection-pool.js';
-import type { DropReason, PoolLimits } from '../base/connection-pool.js';
-import { connectionLimits, descriptorLimit } from './connection-limits.js';
-import type { PortName } from './connection-limits.js';
+import { ConnectionPool, type DropReason, type PoolLimits } from '../base/connection-pool.js';
+import { connectionLimits, descriptorLimit, type PortName } from './connection-limits.js';
 import type { Log } from './log.js';
 
 /** Each port and reason gets one log line in this many milliseconds, so that a leaking client cannot fill the log. */

@@ -23,10 +23,8 @@ import type { Replica } from '../replica/replica.js';
 import type { Event, Genesis } from '../replica/types.js';
 import { NO_HTTP, type NodeConfig } from './config/types.js';
 import type { Log } from './log.js';
-import { Node } from './node.js';
-import type { Ending } from './node.js';
-import { systemPorts } from './ports.js';
-import type { NodePorts } from './ports.js';
+import { type Ending, Node } from './node.js';
+import { type NodePorts, systemPorts } from './ports.js';
 
 /** What the node is given. */
 export interface LoneNodeOptions {

@@ -1,7 +1,6 @@
 /** The HTTP port, for supervisors, load balancers and Prometheus. Plain HTTP: nothing can be changed through it. */
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import { createServer, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { parseAddress } from '../base/address.js';
 import type { ConnectionPool } from '../base/connection-pool.js';

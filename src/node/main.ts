@@ -4,10 +4,8 @@ import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import { isDiskFull } from '../storage/database.js';
 import { DirectoryRefused, MAKE_ROOM } from '../storage/refused.js';
 import type { NodeConfig } from './config/types.js';
-import { createLog } from './log.js';
-import type { Log } from './log.js';
-import { Node } from './node.js';
-import type { Ending } from './node.js';
+import { createLog, type Log } from './log.js';
+import { type Ending, Node } from './node.js';
 import { onStopSignals } from './signals.js';
 import { notifyStarted } from './systemd.js';
 

@@ -2,9 +2,9 @@
 import { performance } from 'node:perf_hooks';
 import type { Replica } from '../replica/replica.js';
 import type { Event, Time } from '../replica/types.js';
-import { storeGenesis } from '../storage/initialize.js';
 import { inspectDirectory, prepareDirectory } from '../storage/directory.js';
 import { diskFree } from '../storage/free-space.js';
+import { storeGenesis } from '../storage/initialize.js';
 import { openStore } from '../storage/open.js';
 import { createTransport } from '../transport/transport.js';
 

@@ -2,8 +2,7 @@ import { assert } from '../base/assert.js';
 import { inForce } from './configuration.js';
 import { entriesIn, lastIndexOf, payloadBytes, termAt } from './log.js';
 import { quorumValue } from './quorum.js';
-import { emit } from './state.js';
-import type { Leading, Raft } from './state.js';
+import { emit, type Leading, type Raft } from './state.js';
 
 /** Raises the commit index, never lowers it, and releases the bytes that the leader charged. */
 export function raiseCommit(raft: Raft, index: number): void {

@@ -1,8 +1,6 @@
 import { assert } from '../base/assert.js';
-import { listMembers } from './member.js';
-import type { Listed } from './member.js';
-import { halvesOf } from './quorum.js';
-import type { Halves } from './quorum.js';
+import { type Listed, listMembers } from './member.js';
+import { type Halves, halvesOf } from './quorum.js';
 import type { Configuration, Entry, MemberKey, SnapshotMeta } from './types.js';
 
 /** A configuration with what is derived from it, made once when it comes into force. */

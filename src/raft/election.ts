@@ -3,13 +3,11 @@ import { nextInt } from '../base/random.js';
 import { configurationFor, inForce, isListed, isVoter, openConfigurations } from './configuration.js';
 import { becomeLeader } from './leader.js';
 import { isUpToDate, lastPosition } from './log.js';
-import { keyOf, sameMember } from './member.js';
-import type { Listed } from './member.js';
+import { keyOf, type Listed, sameMember } from './member.js';
 import { isInstalling, sendWhenDurable, sendWhenTermDurable, setHard } from './persist.js';
 import { countVotes } from './quorum.js';
 import { becomeFollower, isSticky, restartTimer } from './role.js';
-import { emit, send } from './state.js';
-import type { Raft } from './state.js';
+import { emit, type Raft, send } from './state.js';
 import type { Member, NotMember, PreVote, PreVoteReply, TimeoutNow, Vote, VoteReply } from './types.js';
 
 /** Early campaigns are at least so many greatest election time-outs apart (S1). */

@@ -1,8 +1,8 @@
 import { assert } from '../base/assert.js';
 import { settleMembership } from './membership.js';
 import { settleWrite } from './persist.js';
-import { settleAppends } from './replication.js';
 import { settleRounds } from './read-index.js';
+import { settleAppends } from './replication.js';
 import type { Raft } from './state.js';
 import { settleHandover } from './transfer.js';
 import type { Effect } from './types.js';

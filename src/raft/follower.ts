@@ -4,8 +4,7 @@ import { adopt } from './configuration.js';
 import { appendEntry, areConsecutive, firstUnknown, lastAtOrBelow, lastIndexOf, termAt } from './log.js';
 import { cutLog, installSnapshot, isInstalling, sendWhenDurable, sendWhenTermDurable } from './persist.js';
 import { hearLeader } from './role.js';
-import { emit } from './state.js';
-import type { Raft } from './state.js';
+import { emit, type Raft } from './state.js';
 import type { Append, AppendReply, Heartbeat, HeartbeatReply, InstallSnapshot, Position } from './types.js';
 
 /** Takes the entries if they fit, and answers with the last index that this message proved (paper 5.3, R1, R2). */

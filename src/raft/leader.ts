@@ -4,11 +4,10 @@ import { appendEntry, entriesIn, lastIndexOf, payloadBytes } from './log.js';
 import { sameMember } from './member.js';
 import { createPeer } from './progress.js';
 import { quorumValue } from './quorum.js';
-import { becomeFollower } from './role.js';
 import { sendHeartbeats } from './read-index.js';
+import { becomeFollower } from './role.js';
+import { emit, type Leading, type Raft } from './state.js';
 import { tickHandover } from './transfer.js';
-import { emit } from './state.js';
-import type { Leading, Raft } from './state.js';
 import type { Entry, Input } from './types.js';
 
 const EMPTY = new Uint8Array(0);

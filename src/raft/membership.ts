@@ -2,15 +2,13 @@
  * Changes of the members by joint consensus (paper 6, thesis 4.3). A joint configuration is in force when appended; the
  * leader leaves it by itself once it is committed, and a leader that no longer counts then hands over.
  */
-import { inForce, isVoter } from './configuration.js';
-import type { InForce } from './configuration.js';
+import { inForce, type InForce, isVoter } from './configuration.js';
 import { appendOwn } from './leader.js';
 import { lastIndexOf } from './log.js';
 import { keyOf } from './member.js';
 import { createPeer } from './progress.js';
 import { confirmRounds } from './read-index.js';
-import { emit } from './state.js';
-import type { Leading, Raft } from './state.js';
+import { emit, type Leading, type Raft } from './state.js';
 import { startHandover } from './transfer.js';
 import type { Configuration, Member, Rejection, Roster } from './types.js';
 

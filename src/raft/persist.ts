@@ -1,8 +1,7 @@
 import { assert } from '../base/assert.js';
-import { cutEntries, entriesIn, lastIndexOf, resetLog } from './log.js';
 import { revertConfigurations, startConfigurations } from './configuration.js';
-import { emit, send } from './state.js';
-import type { Persistence, Raft } from './state.js';
+import { cutEntries, entriesIn, lastIndexOf, resetLog } from './log.js';
+import { emit, type Persistence, type Raft, send } from './state.js';
 import type { HardState, Message, SnapshotMeta } from './types.js';
 
 /** Nothing under way and nothing waiting: everything that was restored is durable. */

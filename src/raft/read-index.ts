@@ -2,8 +2,7 @@ import { assert } from '../base/assert.js';
 import { inForce } from './configuration.js';
 import type { Peer } from './progress.js';
 import { quorumValue } from './quorum.js';
-import { emit, send } from './state.js';
-import type { Leading, Raft } from './state.js';
+import { emit, type Leading, type Raft, send } from './state.js';
 import type { HeartbeatReply } from './types.js';
 
 /**

@@ -2,11 +2,9 @@ import { assert } from '../base/assert.js';
 import { advanceCommit } from './commit.js';
 import { entriesWithin, entryAt, lastAtOrBelow, lastIndexOf, payloadBytes, termAt } from './log.js';
 import { keyOf } from './member.js';
-import { becomeProbe, becomeReplicate, becomeSnapshot, raiseMatch, windowLeft } from './progress.js';
-import type { Peer } from './progress.js';
+import { becomeProbe, becomeReplicate, becomeSnapshot, type Peer, raiseMatch, windowLeft } from './progress.js';
 import { countRound } from './read-index.js';
-import { emit, send } from './state.js';
-import type { Leading, Raft } from './state.js';
+import { emit, type Leading, type Raft, send } from './state.js';
 import type { AppendReply, HeartbeatReply, Member, Position } from './types.js';
 
 /** Sends every follower what it may have now. */

@@ -1,6 +1,5 @@
 import { assert } from '../base/assert.js';
-import { nextInt } from '../base/random.js';
-import type { Random } from '../base/random.js';
+import { nextInt, type Random } from '../base/random.js';
 import { sameMember } from './member.js';
 import { setHard } from './persist.js';
 import type { Raft } from './state.js';

@@ -7,11 +7,10 @@ import { compactLog } from './log.js';
 import { sameMember } from './member.js';
 import { reconfigure } from './membership.js';
 import { completeWrite } from './persist.js';
+import { requestRound } from './read-index.js';
 import { receive } from './receive.js';
 import { onSnapshotSent, onUnreachable } from './replication.js';
-import { requestRound } from './read-index.js';
-import { send } from './state.js';
-import type { Raft } from './state.js';
+import { type Raft, send } from './state.js';
 import { startHandover } from './transfer.js';
 import type { Effect, Input, SnapshotMeta } from './types.js';
 

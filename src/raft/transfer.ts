@@ -3,8 +3,7 @@ import { inForce } from './configuration.js';
 import { lastIndexOf } from './log.js';
 import { keyOf } from './member.js';
 import type { Peer } from './progress.js';
-import { emit, send } from './state.js';
-import type { Leading, Raft } from './state.js';
+import { emit, type Leading, type Raft, send } from './state.js';
 import type { Member } from './types.js';
 
 /** Begins to hand leadership to `to`, or to the voter furthest ahead. From here to its end proposals are refused (E9). */

@@ -6,19 +6,18 @@ import { requestFootprint } from '../lease/footprint.js';
 import type { Applied } from '../lease/types.js';
 import { entriesBetween, step } from '../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../raft/types.js';
-import { alarmRevisionAhead } from './health/alarms.js';
 import { audit } from './audit.js';
 import { deadlineOf, leaderTtl, startTiming, stopTiming } from './expiry/clock.js';
-import { entryApplied, resetCuts } from './snapshot/save.js';
 import { settleCoolDowns } from './expiry/cool-down.js';
+import { alarmRevisionAhead } from './health/alarms.js';
 import { becomeReady } from './leadership.js';
 import { tellOfLimits } from './limits.js';
-import { answerEntry } from './requests/dispatch.js';
-import { log } from './state.js';
-import type { Context, Leadership, PendingEntry } from './state.js';
 import { newLeaderApplied } from './membership/leader-transfer.js';
-import { countFreeing } from './waiters/skip.js';
+import { answerEntry } from './requests/dispatch.js';
+import { entryApplied, resetCuts } from './snapshot/save.js';
+import { type Context, type Leadership, log, type PendingEntry } from './state.js';
 import { settleWaits } from './waiters/queue.js';
+import { countFreeing } from './waiters/skip.js';
 import { changesLost, noteChanges } from './watch/delivery.js';
 
 /** Applies everything up to `index`, which is committed. */

@@ -2,11 +2,9 @@
  * The replicated limits as operators know them, against those that this member is configured with: the configuration begins
  * a history, then the state has them and the entry `limits` changes them.
  */
-import type { LimitsChange, PrefixQuota, SharedLimits } from '../base/shared-limits.js';
-import { LIMIT_NAMES } from '../base/shared-limits.js';
+import { LIMIT_NAMES, type LimitsChange, type PrefixQuota, type SharedLimits } from '../base/shared-limits.js';
 import type { ChangeableLimits } from '../lease/types.js';
-import { log } from './state.js';
-import type { Context } from './state.js';
+import { type Context, log } from './state.js';
 
 /** Under the names of the configuration. */
 export function sharedLimits({

@@ -9,24 +9,33 @@ import { createState } from '../lease/load.js';
 import { createRaft, settle, step } from '../raft/raft.js';
 import type { Effect as RaftEffect, RaftOptions } from '../raft/types.js';
 import { lastIndex, leaderOf } from '../raft/view.js';
-import { alarmRolledBack } from './health/alarms.js';
 import { applyUpTo, restore } from './apply.js';
-import { createCuts, cutIfDue, cutWritten, entryApplied } from './snapshot/save.js';
-import { takeDiskFree } from './health/disk-space.js';
-import { createDueList } from './timer-wheel.js';
-import { followRole, leaderTick } from './leadership.js';
-import { configurationInForce, listedMembers, showMembers } from './membership/current.js';
-import { createLocalReads, resumeHash } from './requests/local-reads.js';
-import { advanceMemberWork, takeIdentified } from './membership/change.js';
-import { checkMemory, updateMemoryLimits } from './health/memory.js';
-import type { Meter } from './metrics.js';
-import { createPacedQueue, resumePaced } from './requests/pacing.js';
-import { heardFrom, probeAgain, probed, streamEnded, takeHello } from './health/failure-detector.js';
-import type { EntryCodec } from './ports.js';
 import { proposeVoids, roundConfirmed } from './expiry/renewal.js';
-import { cancelCall, forwardLost, returnResults, routeAll, scanCalls, takeCall, takeForwardResult } from './requests/route.js';
-import { abandon, complete } from './requests/respond.js';
+import { alarmRolledBack } from './health/alarms.js';
+import { takeDiskFree } from './health/disk-space.js';
+import { heardFrom, probeAgain, probed, streamEnded, takeHello } from './health/failure-detector.js';
+import { checkMemory, updateMemoryLimits } from './health/memory.js';
+import { createWatchdog, watchDisk, watchLoop, writeAge, writeBegun, writeEnded } from './health/watchdog.js';
+import { followRole, leaderTick } from './leadership.js';
+import { advanceMemberWork, takeIdentified } from './membership/change.js';
+import { configurationInForce, listedMembers, showMembers } from './membership/current.js';
+import { scanTransfers, transferAborted, transferBeforeStop } from './membership/leader-transfer.js';
+import type { Meter } from './metrics.js';
+import type { EntryCodec } from './ports.js';
 import { serve, serveWaiting } from './requests/dispatch.js';
+import { createLocalReads, resumeHash } from './requests/local-reads.js';
+import { createPacedQueue, resumePaced } from './requests/pacing.js';
+import { abandon, complete } from './requests/respond.js';
+import {
+  cancelCall,
+  forwardLost,
+  returnResults,
+  routeAll,
+  scanCalls,
+  takeCall,
+  takeForwardResult,
+} from './requests/route.js';
+import { createCuts, cutIfDue, cutWritten, entryApplied } from './snapshot/save.js';
 import {
   chunkStaged,
   chunksEnded,
@@ -36,12 +45,10 @@ import {
   snapshotSent,
   takeChunk,
 } from './snapshot/transfer.js';
-import { log, originKey } from './state.js';
-import type { Context, Served } from './state.js';
-import { scanTransfers, transferAborted, transferBeforeStop } from './membership/leader-transfer.js';
+import { type Context, log, originKey, type Served } from './state.js';
+import { createDueList } from './timer-wheel.js';
 import type { Effect, Event, Loaded, ReplicaOptions, Time } from './types.js';
 import { deliverChanges } from './watch/delivery.js';
-import { createWatchdog, watchDisk, watchLoop, writeAge, writeBegun, writeEnded } from './health/watchdog.js';
 import { createWatching } from './watch/state.js';
 import { endWatchers, openWatch, scanWatchers, stoppingWatch, watchClosed, watchReady } from './watch/subscriptions.js';
 

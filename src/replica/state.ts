@@ -2,22 +2,22 @@
  * What one member holds in memory, shared by the files of this room. `replica.ts` alone creates it; each other file
  * owns the part that it names and reads the rest.
  */
+import type { ChangeMembersCall, ForwardableCall } from '../base/api.js';
 import type { BigMap } from '../base/big-map.js';
 import type { Failure } from '../base/errors.js';
-import type { ChangeMembersCall, ForwardableCall } from '../base/api.js';
 import type { BootId, DirectoryId, Domain, NodeId, RequestId } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
 import type { Command } from '../lease/commands.js';
 import type { Queue } from '../lease/queue.js';
-import type { CoolDown, StateRecord, StateSummary, Waiter } from '../lease/types.js';
 import type { State } from '../lease/state.js';
+import type { CoolDown, StateRecord, StateSummary, Waiter } from '../lease/types.js';
 import type { Raft } from '../raft/raft.js';
 import type { Configuration, Member, SnapshotMeta } from '../raft/types.js';
 import type { ExpiryClock, Timed } from './expiry/clock.js';
-import type { Due, DueList } from './timer-wheel.js';
 import type { Meter } from './metrics.js';
-import type { PacedQueue } from './requests/pacing.js';
 import type { EntryCodec } from './ports.js';
+import type { PacedQueue } from './requests/pacing.js';
+import type { Due, DueList } from './timer-wheel.js';
 import type {
   CallId,
   CallResult,

@@ -1,6 +1,5 @@
 import type { ServerHttp2Stream } from 'node:http2';
-import { failure } from '../base/errors.js';
-import type { Failure, Outcome } from '../base/errors.js';
+import { failure, type Failure, type Outcome } from '../base/errors.js';
 import type { Backlog, Direction, Holding } from './backlog.js';
 import { MessageFrames } from './message-frames.js';
 import { endOf } from './status.js';

@@ -1,9 +1,7 @@
 /** The client port. Listens by itself and hands the connections to gRPC, so that TLS can stand between the two. */
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
-import { ServerCredentials } from '@grpc/grpc-js';
-import type { Server } from '@grpc/grpc-js';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import { parseAddress } from '../base/address.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import type { CallAccounts } from './call-accounts.js';

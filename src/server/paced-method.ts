@@ -1,9 +1,9 @@
 /** Lets the requests of a unary method pass through the {@link Intake} before they are decoded. */
 import type { handleUnaryCall, ServerUnaryCall } from '@grpc/grpc-js';
 import { failure } from '../base/errors.js';
+import type { PublicMethod } from '../wire/public/methods.js';
 import type { PublicResponse } from '../wire/public/response-encode.js';
 import type { WireRequest } from '../wire/public/types.js';
-import type { PublicMethod } from '../wire/public/methods.js';
 import type { Intake } from './intake.js';
 import { endOf } from './status.js';
 

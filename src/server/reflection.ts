@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import type { Server, ServerDuplexStream } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
-import { PROTO_DIRECTORY } from '../wire/public/proto-path.js';
 import { elementsFault } from '../wire/public/elements.js';
+import { PROTO_DIRECTORY } from '../wire/public/proto-path.js';
 import type { CallAccounts } from './call-accounts.js';
 
 /** The descriptor set, made by `npm run fix:descriptor`; a test compares it with the sources. */

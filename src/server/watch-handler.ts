@@ -3,13 +3,10 @@
  * that it has left when HTTP/2's flow control let it go, so a client that does not read holds one message here and no more.
  */
 import type { ServerWritableStream } from '@grpc/grpc-js';
-import { failure } from '../base/errors.js';
-import type { Failure } from '../base/errors.js';
-import { parseWatch } from '../wire/public/watch.js';
-import type { UnreadWatch, WatchMessage } from '../wire/public/watch.js';
+import { failure, type Failure } from '../base/errors.js';
+import { parseWatch, type UnreadWatch, type WatchMessage } from '../wire/public/watch.js';
 import type { CallAccounts } from './call-accounts.js';
-import type { HandlerContext } from './handler.js';
-import { notFormed } from './handler.js';
+import { type HandlerContext, notFormed } from './handler.js';
 import { callerOf } from './principal.js';
 import { endOf } from './status.js';
 

@@ -1,7 +1,7 @@
 /** The database of a data directory, as the store uses it. A port: the real one is LevelDB (leveldb.ts). */
 import { CorruptBytes } from '../wire/codec/corrupt.js';
-import type { KeyRange } from './format/keys.js';
 import type { Files } from './files.js';
+import type { KeyRange } from './format/keys.js';
 import { DirectoryRefused, MAKE_ROOM, REPLACE_MEMBER } from './refused.js';
 
 /** One operation of a batch. */

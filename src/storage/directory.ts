@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import type { DirectoryId, NodeId } from '../base/ids.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
-import { decodeIdentity, encodeIdentity, type Identity } from './format/identity.js';
 import { nodeFiles, replaceFile, type Files } from './files.js';
+import { decodeIdentity, encodeIdentity, type Identity } from './format/identity.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { DirectoryRefused, REPLACE_MEMBER, WRONG_DIRECTORY } from './refused.js';
 

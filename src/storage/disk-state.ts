@@ -1,13 +1,13 @@
 /** An open data directory, and the one way in which batches are written to it. */
-import type { HardState, SnapshotMeta } from '../raft/types.js';
-import type { Genesis } from '../replica/types.js';
-import type { StateSummary } from '../lease/types.js';
 import { crc32c } from '../base/digest.js';
 import { encodeUtf8 } from '../base/utf8.js';
-import { HARD_KEY } from './format/keys.js';
-import { encodeHardState, type ChainPosition } from './format/records.js';
-import type { Mark } from './format/mark.js';
+import type { StateSummary } from '../lease/types.js';
+import type { HardState, SnapshotMeta } from '../raft/types.js';
+import type { Genesis } from '../replica/types.js';
 import type { Database, Operation } from './database.js';
+import { HARD_KEY } from './format/keys.js';
+import type { Mark } from './format/mark.js';
+import { encodeHardState, type ChainPosition } from './format/records.js';
 import type { LogIndex } from './log-index.js';
 import type { MarkFile } from './mark.js';
 import type { TableSum } from './table-sum.js';

@@ -2,18 +2,18 @@
  * Makes a prepared directory a member's: database with Genesis and an empty table, then MARK, then IDENTITY. Until the
  * last rename the directory is `new`, has promised nothing, and what is half built in it is thrown away (S2.3).
  */
+import { join } from 'node:path';
 import { ZERO_DIGEST } from '../base/digest.js';
 import { ZERO_REVISION } from '../base/revision.js';
 import type { Member } from '../raft/types.js';
 import type { Genesis } from '../replica/types.js';
-import { join } from 'node:path';
-import { GENESIS_KEY, HARD_KEY, metaKey, POINTER_KEY } from './format/keys.js';
-import { encodeIdentity } from './format/identity.js';
-import { encodeCutMeta, encodeHardState, encodePointer, sealGenesis } from './format/records.js';
 import type { Databases, Operation } from './database.js';
-import { chainStart } from './disk-state.js';
 import { DATABASE, IDENTITY_FILE, inspectDirectory, MARK_FILE } from './directory.js';
+import { chainStart } from './disk-state.js';
 import { replaceFile, type Files } from './files.js';
+import { encodeIdentity } from './format/identity.js';
+import { GENESIS_KEY, HARD_KEY, metaKey, POINTER_KEY } from './format/keys.js';
+import { encodeCutMeta, encodeHardState, encodePointer, sealGenesis } from './format/records.js';
 import { createMark } from './mark.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { DirectoryRefused } from './refused.js';

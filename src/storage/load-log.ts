@@ -1,10 +1,10 @@
 /** Reads the log at a start: every block from the anchor on, each behind the one before, without a hole (F9). */
 import type { Entry } from '../raft/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
+import { plainBytes, type Database } from './database.js';
 import { blockRange, firstOfBlockKey } from './format/keys.js';
 import { decodeBlock, type DecodedBlock } from './format/log-block.js';
 import type { ChainPosition } from './format/records.js';
-import { plainBytes, type Database } from './database.js';
 import { LogIndex } from './log-index.js';
 
 /** A log as it was found. */

@@ -2,10 +2,10 @@
 import { sameDigest } from '../base/digest.js';
 import type { StateRecord } from '../lease/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
-import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
-import { decodeCutMeta, decodePointer, type CutMeta } from './format/records.js';
 import { decodeStateRecord } from '../wire/record/state.js';
 import { plainBytes, type Database } from './database.js';
+import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
+import { decodeCutMeta, decodePointer, type CutMeta } from './format/records.js';
 import { TableSum } from './table-sum.js';
 
 /** A table as it was found. */

@@ -1,8 +1,8 @@
 /** The open MARK file: written after every synced write, synced once a second, lowered before a write that cuts. */
 import { join } from 'node:path';
-import { decodeMarkFile, encodeMarkSlot, MARK_SLOT_OFFSETS, type Mark, type NumberedMark } from './format/mark.js';
 import { MARK_FILE } from './directory.js';
 import { replaceFile, type Files, type OpenFile } from './files.js';
+import { decodeMarkFile, encodeMarkSlot, MARK_SLOT_OFFSETS, type Mark, type NumberedMark } from './format/mark.js';
 import type { StoragePorts } from './ports.js';
 
 /** A killed process leaves the mark exact; only power loss leaves it as old as this. */

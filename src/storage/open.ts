@@ -5,7 +5,11 @@
  */
 import { join } from 'node:path';
 import type { Store } from '../replica/ports.js';
+import type { Genesis } from '../replica/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
+import { plainBytes, refusing, type Database } from './database.js';
+import { DATABASE, inspectDirectory, MARK_FILE, type Expected, type MemberIdentity } from './directory.js';
+import type { DiskState } from './disk-state.js';
 import { allTables, blockRange, GENESIS_KEY, HARD_KEY, otherPrefixes, prefixOf } from './format/keys.js';
 import type { NumberedMark } from './format/mark.js';
 import {
@@ -15,10 +19,6 @@ import {
   type CutMeta,
   type NumberedHardState,
 } from './format/records.js';
-import type { Genesis } from '../replica/types.js';
-import { plainBytes, refusing, type Database } from './database.js';
-import { DATABASE, inspectDirectory, MARK_FILE, type Expected, type MemberIdentity } from './directory.js';
-import type { DiskState } from './disk-state.js';
 import { loadLog, type LoadedLog } from './load-log.js';
 import { loadTable, required, type LoadedTable } from './load-table.js';
 import { MarkFile, readMark } from './mark.js';

@@ -4,10 +4,10 @@ import type { StateRecord } from '../lease/types.js';
 import type { SnapshotReader } from '../replica/ports.js';
 import type { SnapshotChunk } from '../replica/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
-import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
-import { decodeCutMeta, decodePointer, type CutMeta } from './format/records.js';
 import { decodeStateRecord } from '../wire/record/state.js';
 import { plainBytes, type Database, type DatabaseIterator, type DatabaseView } from './database.js';
+import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
+import { decodeCutMeta, decodePointer, type CutMeta } from './format/records.js';
 import { recordDigest } from './table-sum.js';
 
 /** Records that one read asks LevelDB for. */

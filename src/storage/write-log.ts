@@ -2,11 +2,11 @@
 import { assert } from '../base/assert.js';
 import { digestText } from '../base/digest.js';
 import type { Entry, HardState, LogWrite, SnapshotMeta } from '../raft/types.js';
+import type { Operation } from './database.js';
+import { chainStart, commit, markAt, type DiskState, type Staging } from './disk-state.js';
 import { blockKey, metaKey, POINTER_KEY } from './format/keys.js';
 import { encodeBlock } from './format/log-block.js';
 import { encodeCutMeta, encodePointer } from './format/records.js';
-import { chainStart, commit, markAt, type DiskState, type Staging } from './disk-state.js';
-import type { Operation } from './database.js';
 
 /** Several log writes as one. */
 export interface MergedWrite {

@@ -3,11 +3,11 @@ import { assert } from '../base/assert.js';
 import type { StateSummary } from '../lease/types.js';
 import type { SnapshotMeta } from '../raft/types.js';
 import type { Cut, SnapshotChunk } from '../replica/types.js';
+import { encodeStateRecord, recordKey } from '../wire/record/state.js';
+import type { Operation } from './database.js';
+import { commit, type DiskState } from './disk-state.js';
 import { blockKey, metaKey, prefixRange, tableKeys } from './format/keys.js';
 import { encodeCutMeta } from './format/records.js';
-import { encodeStateRecord, recordKey } from '../wire/record/state.js';
-import { commit, type DiskState } from './disk-state.js';
-import type { Operation } from './database.js';
 import { TableSum } from './table-sum.js';
 
 /** Records that one step of a removal deletes; the log's writes come in between. */

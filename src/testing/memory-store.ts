@@ -2,6 +2,7 @@
  * The memory twin of the store: a disk that outlives crashes, writes that end when the test says so, and faults. One
  * suite holds it and the real one to the same behaviour.
  */
+import { digestText } from '../base/digest.js';
 import type { LogWrite } from '../raft/types.js';
 import type { SnapshotReader, Store, StoreListener } from '../replica/ports.js';
 import type { Cut, Genesis, Loaded, SnapshotChunk } from '../replica/types.js';
@@ -16,7 +17,6 @@ import {
   type MemoryImage,
   type WrittenBatch,
 } from './memory-image.js';
-import { digestText } from '../base/digest.js';
 
 /** How a write is made durable before it is reported. */
 export interface MemoryStoreOptions {

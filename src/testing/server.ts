@@ -1,9 +1,7 @@
 /** A Fencepost server for the tests of programs that use Fencepost. */
-import { connect } from '../client/index.js';
-import type { Client, Lease } from '../client/index.js';
 import type { Domain } from '../base/ids.js';
-import { startLoneNode } from '../node/embedded.js';
-import type { LoneNode } from '../node/embedded.js';
+import { type Client, connect, type Lease } from '../client/index.js';
+import { type LoneNode, startLoneNode } from '../node/embedded.js';
 import { createMemoryDisk, openMemoryStore } from './memory-store.js';
 
 /** The name of the cluster that a test server is, and so the issuer that guards keep beside their fences. */

@@ -1,6 +1,5 @@
 /** Peer addresses as the configuration writes them: `host:port`, or `[v6]:port`. */
-import { parseAddress } from '../base/address.js';
-import type { Address } from '../base/address.js';
+import { type Address, parseAddress } from '../base/address.js';
 
 /** The parts of a peer address; throws an Error that quotes it when it is none. Port 0 takes a free one. */
 export function placeOf(address: string): Address {

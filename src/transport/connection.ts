@@ -7,8 +7,7 @@ import type { Socket } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import type { MemberAddress } from '../raft/types.js';
 import { CLIENT_OPTIONS } from './channel.js';
-import type { PeerTls } from './peer-tls.js';
-import { secureDial } from './peer-tls.js';
+import { type PeerTls, secureDial } from './peer-tls.js';
 import { targetOf } from './resolver.js';
 
 type SecureConnector = grpc.experimental.SecureConnector;

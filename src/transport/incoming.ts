@@ -2,10 +2,9 @@
 import type { PeerCertificate } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import type { Hello } from '../replica/types.js';
-import { decodeHello } from '../wire/peer/hello.js';
 import { decodeFrame } from '../wire/peer/frames.js';
-import type { LaneKind, ServerStream } from './channel.js';
-import { asBuffer, CONNECT_TIMEOUT_MS, faultOf } from './channel.js';
+import { decodeHello } from '../wire/peer/hello.js';
+import { asBuffer, CONNECT_TIMEOUT_MS, faultOf, type LaneKind, type ServerStream } from './channel.js';
 
 /** The streams of the peer service: the lanes, and one for each snapshot under way. */
 export type IncomingKind = LaneKind | 'snapshot';

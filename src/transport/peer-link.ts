@@ -5,12 +5,19 @@
  */
 import * as grpc from '@grpc/grpc-js';
 import { HANDSHAKE_FAILED, handshakeFaultIn } from '../base/handshake.js';
-import type { ClientStream, LaneKind } from './channel.js';
-import { asBuffer, CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, identity, faultOf, PATHS } from './channel.js';
+import {
+  asBuffer,
+  type ClientStream,
+  CLOSE_GRACE_MS,
+  CONNECT_TIMEOUT_MS,
+  faultOf,
+  identity,
+  type LaneKind,
+  PATHS,
+} from './channel.js';
 import type { Connection } from './connection.js';
 import type { LinkFailure } from './outage-log.js';
-import type { OutboxLimits } from './send-queue.js';
-import { Outbox } from './send-queue.js';
+import { Outbox, type OutboxLimits } from './send-queue.js';
 
 /** Pause after the first failed dial, in milliseconds; doubles up to {@link BACKOFF_MAX_MS}. */
 const BACKOFF_MIN_MS = 50;

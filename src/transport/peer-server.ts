@@ -4,23 +4,28 @@
  * It listens by itself and hands the connections to gRPC: a session that gRPC has been told to end waits for the other
  * end, which may be gone without a word, so whoever stops must have the sockets in hand.
  */
-import type { AddressInfo, Socket } from 'node:net';
-import { createServer } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import type { PeerCertificate } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import type { BootId, NodeId } from '../base/ids.js';
 import type { FormRequest, FormResponse, Hello } from '../replica/types.js';
-import { decodeFormRequest, encodeFormResponse, encodeHello } from '../wire/peer/hello.js';
 import { helloFrame } from '../wire/peer/frames.js';
+import { decodeFormRequest, encodeFormResponse, encodeHello } from '../wire/peer/hello.js';
 import { placeOf } from './address.js';
-import type { Log, ServerStream } from './channel.js';
-import { asBuffer, CLOSE_GRACE_MS, identity, faultOf, PATHS, SERVER_OPTIONS } from './channel.js';
+import {
+  asBuffer,
+  CLOSE_GRACE_MS,
+  faultOf,
+  identity,
+  type Log,
+  PATHS,
+  SERVER_OPTIONS,
+  type ServerStream,
+} from './channel.js';
 import { helloFault, secondBootFault } from './handshake.js';
-import type { IncomingKind, IncomingOwner, StreamHandler } from './incoming.js';
-import { Incoming } from './incoming.js';
-import type { PeerTls } from './peer-tls.js';
-import { nameFault } from './peer-tls.js';
+import { Incoming, type IncomingKind, type IncomingOwner, type StreamHandler } from './incoming.js';
+import { nameFault, type PeerTls } from './peer-tls.js';
 
 /** How often, and how many times, the streams of an older process are looked at after they were asked for a sign of life. */
 const CHALLENGE_STEP_MS = 50;

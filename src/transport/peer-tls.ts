@@ -4,11 +4,9 @@
  * no member speaks for another. Host names are not compared: a member keeps its certificate when it moves.
  */
 import type { Socket } from 'node:net';
-import { connect } from 'node:tls';
-import type { PeerCertificate, SecureContext, TLSSocket } from 'node:tls';
+import { connect, type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls';
 import { handshakeError } from '../base/handshake.js';
-import { nodeUri } from '../base/ids.js';
-import type { NodeId } from '../base/ids.js';
+import { type NodeId, nodeUri } from '../base/ids.js';
 
 /** The certificates of the peer port, as they are at each moment. */
 export interface PeerTls {

@@ -1,23 +1,22 @@
 /** Everything that goes out to one peer: its three lanes, and what they report. */
-import { MAX_HELD_CALLS, MAX_INFLIGHT_BYTES } from '../base/limits.js';
 import { assert } from '../base/assert.js';
 import type { NodeId } from '../base/ids.js';
+import { MAX_HELD_CALLS, MAX_INFLIGHT_BYTES } from '../base/limits.js';
 import type { Message } from '../raft/types.js';
 import type { CallId, Effect, Event, Hello } from '../replica/types.js';
 import { decodeForwardedResult, encodeForwardedCall } from '../wire/peer/forward.js';
+import { decodeFrame, helloFrame, numberFrame, partFrame } from '../wire/peer/frames.js';
 import { decodeHello, encodeHello } from '../wire/peer/hello.js';
 import { encodeMessage } from '../wire/peer/message-encode.js';
-import { decodeFrame, helloFrame, numberFrame, partFrame } from '../wire/peer/frames.js';
 import type { LaneKind, Log } from './channel.js';
 import { Connection } from './connection.js';
 import { ForwardIds } from './forward-ids.js';
 import { helloFault } from './handshake.js';
 import { takeMessages } from './message-stream.js';
 import { OutageLog } from './outage-log.js';
-import type { OutboxLimits } from './send-queue.js';
-import type { LinkOwner } from './peer-link.js';
-import { PeerLink } from './peer-link.js';
+import { type LinkOwner, PeerLink } from './peer-link.js';
 import type { PeerTls } from './peer-tls.js';
+import type { OutboxLimits } from './send-queue.js';
 
 /** What may wait for each lane. Heartbeats are few and small; entries are bounded by the core's own windows. */
 const LIMITS: Readonly<Record<LaneKind, OutboxLimits>> = {

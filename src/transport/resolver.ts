@@ -3,8 +3,7 @@
  * name server keeps silent about a dead member, one look-up a dial would make a queue without end, in which the names of the
  * living wait too. Nothing is kept after the answer, so that a member that has moved is found at the next dial.
  */
-import dns from 'node:dns';
-import type { LookupAddress } from 'node:dns';
+import dns, { type LookupAddress } from 'node:dns';
 import { experimental, status } from '@grpc/grpc-js';
 import { placeOf } from './address.js';
 

@@ -5,13 +5,12 @@ import type { Member } from '../raft/types.js';
 import type { SnapshotReader } from '../replica/ports.js';
 import type { Hello } from '../replica/types.js';
 import { encodeChunk } from '../wire/peer/chunk.js';
-import { decodeHello, encodeHello } from '../wire/peer/hello.js';
 import { decodeDone, decodeFrame, helloFrame, partFrame } from '../wire/peer/frames.js';
-import type { ClientStream } from './channel.js';
-import { asBuffer, CONNECT_TIMEOUT_MS, identity, faultOf, PATHS } from './channel.js';
+import { decodeHello, encodeHello } from '../wire/peer/hello.js';
+import { asBuffer, type ClientStream, CONNECT_TIMEOUT_MS, faultOf, identity, PATHS } from './channel.js';
 import { Connection } from './connection.js';
-import type { PeerTls } from './peer-tls.js';
 import { helloFault } from './handshake.js';
+import type { PeerTls } from './peer-tls.js';
 import { paceAfter, PACED_CHUNK_BYTES } from './snapshot-pace.js';
 
 /** One transfer. */

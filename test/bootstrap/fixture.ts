@@ -1,7 +1,12 @@
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import { STATE_LIMITS } from '../../src/base/limits.js';
-import { createForming } from '../../src/bootstrap/machine.js';
-import type { Forming, FormingEffect, FormingEvent, FormingOptions } from '../../src/bootstrap/machine.js';
+import {
+  createForming,
+  type Forming,
+  type FormingEffect,
+  type FormingEvent,
+  type FormingOptions,
+} from '../../src/bootstrap/machine.js';
 import type { Member as RaftMember, MemberAddress } from '../../src/raft/types.js';
 import type { Genesis } from '../../src/replica/types.js';
 import { START_UNIX_MS } from '../support/memory-cluster.js';

@@ -2,8 +2,7 @@
 import { cp, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { nextInt } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
+import { nextInt, type Random } from '../../src/base/random.js';
 import { pick } from './fault.js';
 
 /** What was done, and how to undo it. */

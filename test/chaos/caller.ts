@@ -7,11 +7,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { AcquireCall, Answer, LeaseRef } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { nextInt } from '../../src/base/random.js';
-import { now } from './clock.js';
-import type { CallPorts } from './noted-calls.js';
-import { NotedCalls } from './noted-calls.js';
-import { epochAt } from './orders.js';
 import { PLAIN } from '../support/answers.js';
+import { now } from './clock.js';
+import { type CallPorts, NotedCalls } from './noted-calls.js';
+import { epochAt } from './orders.js';
 
 /** So many domains are fought for at a time. */
 const DOMAINS = 6;

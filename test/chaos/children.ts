@@ -1,6 +1,5 @@
 /** Processes of a chaos run that are not nodes: clients, and the resource. */
-import { fork } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { openSync } from 'node:fs';
 
 /** A program of this folder that runs in a process of its own; it says `ready` when it is. */

@@ -1,8 +1,7 @@
 /** What happens to clients, to their connections, and to the resource. */
 import { nextInt } from '../../src/base/random.js';
 import type { TcpProxy } from '../support/tcp-proxy.js';
-import { LONGEST_TTL_MS, pick, pickSome } from './fault.js';
-import type { Fault, FaultPorts } from './fault.js';
+import { type Fault, type FaultPorts, LONGEST_TTL_MS, pick, pickSome } from './fault.js';
 
 /** What happens to the processes. */
 export const CLIENT_FAULTS: readonly Fault[] = [

@@ -1,5 +1,4 @@
-import { nextInt } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
+import { nextInt, type Random } from '../../src/base/random.js';
 import type { Stage } from './stage.js';
 
 /** The longest TTL that clients ask for, in milliseconds. */

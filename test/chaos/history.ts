@@ -1,7 +1,6 @@
 /** The whole history of one domain, for the judges of `test/linearizability`. */
+import { judge, type Verdict } from '../linearizability/judge.js';
 import type { Operation, Outcome } from '../linearizability/operations.js';
-import { judge } from '../linearizability/judge.js';
-import type { Verdict } from '../linearizability/judge.js';
 import type { Began, Ended } from './events.js';
 
 /** Steps of one search. The proxies of the run stand still meanwhile, so it may not take long. */

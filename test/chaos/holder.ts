@@ -3,9 +3,8 @@
  * careless: it computes for longer than it may and writes without another look, or goes on after its lease was lost.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { nextInt, type Random } from '../../src/base/random.js';
 import type { Client, Lease } from '../../src/client/index.js';
-import { nextInt } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
 import { askResource } from './ask-resource.js';
 import { now } from './clock.js';
 import { codeOf } from './codes.js';

@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Answer, LeaseRef, LeaseView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Revision } from '../../src/base/revision.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
+import { domainAnswer, PLAIN } from '../support/answers.js';
 import type { Applied, ClientCall, ClientEvent, Observed } from './events.js';
 import { Judge } from './judge.js';
-import { domainAnswer, PLAIN } from '../support/answers.js';
 
 const DOMAIN = 'd' as Domain;
 const TTL_MS = 3_000;

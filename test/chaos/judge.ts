@@ -5,8 +5,7 @@
 import type { Answer } from '../../src/base/api.js';
 import { slotOf } from '../../src/base/domain.js';
 import type { Domain } from '../../src/base/ids.js';
-import { DomainFacts } from './domain-facts.js';
-import type { LeaseFacts } from './domain-facts.js';
+import { DomainFacts, type LeaseFacts } from './domain-facts.js';
 import type { Applied, Began, ClientCall, ClientEvent, Ended, Granted, Observed } from './events.js';
 import { DomainHistory } from './history.js';
 import { Observers } from './observers.js';

@@ -3,8 +3,7 @@ import { randomInt } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { now } from './clock.js';
-import { runChaos } from './run.js';
-import type { ChaosResult } from './run.js';
+import { type ChaosResult, runChaos } from './run.js';
 
 const { values } = parseArgs({
   options: {

@@ -1,9 +1,8 @@
-import { connect, createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../process/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 
 it('the end of a connection that came while the network was cut is delivered when it heals', async () => {
   const accepted: Socket[] = [];

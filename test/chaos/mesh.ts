@@ -1,6 +1,6 @@
 /** The network of a chaos run: a proxy for each way between two nodes, and from each client process to each node. */
-import { TcpProxy } from '../support/tcp-proxy.js';
 import type { ProcessNode } from '../process/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 
 /** Who connects, and to whom. */
 export interface Way {

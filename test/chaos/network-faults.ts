@@ -1,8 +1,7 @@
 /** What happens between nodes. Blocked bytes are delivered when the fault ends: late, as from a network that has healed. */
 import { nextInt } from '../../src/base/random.js';
 import type { TcpProxy } from '../support/tcp-proxy.js';
-import { pick, pickSome } from './fault.js';
-import type { Fault, FaultPorts } from './fault.js';
+import { type Fault, type FaultPorts, pick, pickSome } from './fault.js';
 
 /** The kinds of faults. */
 export const NETWORK_FAULTS: readonly Fault[] = [

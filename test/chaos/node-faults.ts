@@ -1,10 +1,8 @@
 /** What happens to node processes. One at a time, so that a majority is left wherever a fault spares one. */
 import { nextInt } from '../../src/base/random.js';
-import type { ProcessNode } from '../process/cluster.js';
-import { until } from '../process/cluster.js';
+import { type ProcessNode, until } from '../process/cluster.js';
 import { flipBytes } from './byte-flip.js';
-import { LONGEST_TTL_MS, pick, pickSome } from './fault.js';
-import type { Fault, FaultPorts } from './fault.js';
+import { type Fault, type FaultPorts, LONGEST_TTL_MS, pick, pickSome } from './fault.js';
 
 /** A node gets this long to end, to open its directory, to find a leader; in milliseconds. */
 const LIMIT_MS = 120_000;

@@ -1,8 +1,7 @@
 /** The nodes of a chaos run: what they are allowed to do, and what they did without leave. */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ProcessCluster, until } from '../process/cluster.js';
-import type { ProcessNode } from '../process/cluster.js';
+import { ProcessCluster, type ProcessNode, until } from '../process/cluster.js';
 import { now } from './clock.js';
 import type { Mesh } from './mesh.js';
 

@@ -1,10 +1,8 @@
 /** Stock gRPC calls of one client, each noted as it begins and as it ends. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Answer } from '../../src/base/api.js';
-import { nextInt } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Revision } from '../../src/base/revision.js';
+import { nextInt, type Random } from '../../src/base/random.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { now } from './clock.js';
 import type { ClientCall, ClientEvent } from './events.js';
 import type { Notebook } from './notebook.js';

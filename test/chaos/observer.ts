@@ -4,8 +4,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client, DomainChange, Observation } from '../../src/client/index.js';
-import { codeOf } from './codes.js';
 import { now } from './clock.js';
+import { codeOf } from './codes.js';
 import type { ClientEvent, SeenLease } from './events.js';
 import type { Notebook } from './notebook.js';
 

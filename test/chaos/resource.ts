@@ -7,13 +7,12 @@
  */
 import { createServer } from 'node:http';
 import { Level } from 'level';
-import type * as guard from '../../src/guard/leveldb.js';
 import type { FencedLease } from '../../src/guard/core/types.js';
+import type * as guard from '../../src/guard/leveldb.js';
 import { now } from './clock.js';
 import type { Applied } from './events.js';
 import { Notebook } from './notebook.js';
-import { orderOf } from './orders.js';
-import type { ResourceOrder } from './orders.js';
+import { orderOf, type ResourceOrder } from './orders.js';
 
 const order = orderOf() as ResourceOrder;
 const { levelFence } = (await import(`${order.package}/dist/guard/leveldb.js`)) as typeof guard;

@@ -2,21 +2,18 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
 import type { Domain, RequestId } from '../../src/base/ids.js';
-import { createRandom, nextInt, nextUint32 } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
+import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/random.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
 import { until } from '../process/cluster.js';
+import { PLAIN } from '../support/answers.js';
 import { CLIENT_FAULTS, CONNECTION_FAULTS } from './client-faults.js';
 import { now } from './clock.js';
 import type { Fault, FaultPorts } from './fault.js';
-import { Judge } from './judge.js';
-import type { Counts } from './judge.js';
+import { type Counts, Judge } from './judge.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { DISK_FAULTS, NODE_FAULTS } from './node-faults.js';
 import { FaultSchedule } from './schedule.js';
-import { Stage } from './stage.js';
-import type { StageSettings } from './stage.js';
-import { PLAIN } from '../support/answers.js';
+import { Stage, type StageSettings } from './stage.js';
 
 /**
  * After everything is healed the cluster gets this long to serve again, its clients to end what they do, and then its

@@ -1,12 +1,10 @@
 /** Calls as a stock gRPC client makes them, to each node through its proxy. Retries nothing. */
-import { Client, connectivityState, credentials, Metadata, status } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
+import { Client, connectivityState, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import type { Answer, Call } from '../../src/base/api.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Revision } from '../../src/base/revision.js';
-import type { PublicResponse } from '../../src/wire/public/response-encode.js';
-import { requestOf } from '../../src/wire/public/request-encode.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { METHOD_OF } from '../../src/wire/public/methods.js';
+import { requestOf } from '../../src/wire/public/request-encode.js';
+import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 
 /** How a call ended. */
 export type StockReply =

@@ -1,14 +1,13 @@
 /** A client process of a chaos run: some users of the library, some of stock gRPC. Ends when it is told to. */
-import type * as library from '../../src/client/index.js';
 import { createRandom, nextUint32 } from '../../src/base/random.js';
+import type * as library from '../../src/client/index.js';
 import { Caller } from './caller.js';
 import type { ClientEvent } from './events.js';
 import { hold } from './holder.js';
 import { Keeper } from './keeper.js';
 import { Notebook } from './notebook.js';
 import { observe } from './observer.js';
-import { orderOf } from './orders.js';
-import type { WorkerOrder } from './orders.js';
+import { orderOf, type WorkerOrder } from './orders.js';
 import { StockChannels } from './stock-channel.js';
 
 const order = orderOf() as WorkerOrder;

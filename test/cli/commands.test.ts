@@ -2,10 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { Answer, GetStatusAnswer } from '../../src/base/api.js';
 import type { NodeId, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import { errorWith } from '../../src/client/errors.js';
-import type { FencepostError } from '../../src/client/errors.js';
-import { ENDED, HEADER, LEASE, type Replies, REQUEST, type Run, run, TOKEN } from './kit.js';
+import { errorWith, type FencepostError } from '../../src/client/errors.js';
 import { domainAnswer, notGranted } from '../support/answers.js';
+import { ENDED, HEADER, LEASE, type Replies, REQUEST, type Run, run, TOKEN } from './kit.js';
 
 /** The request id that was sent: what is shown, whatever an answer says. */
 function askedId({ calls }: Run): string {

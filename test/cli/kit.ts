@@ -5,10 +5,9 @@ import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import type { Cluster } from '../../src/cli/cluster.js';
 import type { Io } from '../../src/cli/io.js';
 import { runProgram } from '../../src/cli/program.js';
-import { errorWith } from '../../src/client/errors.js';
-import type { FencepostError } from '../../src/client/errors.js';
-import type { Observation } from '../../src/client/watch/observe.js';
+import { errorWith, type FencepostError } from '../../src/client/errors.js';
 import type { AnswerTo } from '../../src/client/rpc/retry.js';
+import type { Observation } from '../../src/client/watch/observe.js';
 
 export const TOKEN = '1796000000000041';
 export const REQUEST = '01234567-89ab-cdef-0123-456789abcdef';

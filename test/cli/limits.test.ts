@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { GetStatusAnswer } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Revision } from '../../src/base/revision.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import type { SharedLimits } from '../../src/base/shared-limits.js';
 import { errorWith } from '../../src/client/errors.js';
 import { type Replies, run } from './kit.js';

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Answer, Call, ChangeMembersAnswer, MemberView } from '../../src/base/api.js';
 import type { DirectoryId, NodeId } from '../../src/base/ids.js';
-import { errorWith } from '../../src/client/errors.js';
-import type { FencepostError } from '../../src/client/errors.js';
+import { errorWith, type FencepostError } from '../../src/client/errors.js';
 import { run } from './kit.js';
 
 const MEMBER: MemberView = {

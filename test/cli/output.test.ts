@@ -2,16 +2,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { startTestServer } from 'fencepost/testing';
-import type { TestServer } from 'fencepost/testing';
+import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { examine } from '../../src/cli/fence/doctor.js';
 import { show } from '../../src/cli/fence/show.js';
-import type { FenceStore } from '../../src/guard/admin/store.js';
 import type { Io } from '../../src/cli/io.js';
+import type { FenceStore } from '../../src/guard/admin/store.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
-import { LEASE, NOTHING, run, TOKEN } from './kit.js';
-import type { Replies } from './kit.js';
+import { LEASE, NOTHING, type Replies, run, TOKEN } from './kit.js';
 
 const VIEW = { domain: LEASE.domain, lease: LEASE, leftMs: 1, queueLength: 0, coolDownLeftMs: 0 };
 

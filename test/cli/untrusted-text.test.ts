@@ -4,8 +4,7 @@ import type { Answer } from '../../src/base/api.js';
 import { table } from '../../src/cli/table.js';
 import { errorWith } from '../../src/client/errors.js';
 import { domainChange } from '../../src/client/views.js';
-import { ENDED, LEASE, run, TOKEN } from './kit.js';
-import type { Replies } from './kit.js';
+import { ENDED, LEASE, type Replies, run, TOKEN } from './kit.js';
 
 const HOSTILE = 'w\u001b[31m\u009b\u202e\r\ntoken  1';
 const ESCAPED = String.raw`w\u001b[31m\u009b\u202e\r\ntoken  1`;

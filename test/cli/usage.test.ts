@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
 import { COMMANDS } from '../../src/cli/program.js';
 import { errorWith } from '../../src/client/errors.js';
-import { NOTHING, run } from './kit.js';
 import { domainAnswer } from '../support/answers.js';
+import { NOTHING, run } from './kit.js';
 
 describe('usage', () => {
   it('reports every fault of a line in one message, and calls nobody', async () => {

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { CompactedError, errorWith } from '../../src/client/errors.js';
-import type { Observation } from '../../src/client/watch/observe.js';
 import type { DomainChange } from '../../src/client/views.js';
-import { NOTHING, run, TOKEN } from './kit.js';
-import type { Observed, Run } from './kit.js';
+import type { Observation } from '../../src/client/watch/observe.js';
+import { NOTHING, type Observed, run, type Run, TOKEN } from './kit.js';
 
 const LEASE = {
   domain: 'orders/eu',

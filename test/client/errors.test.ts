@@ -2,11 +2,16 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { ERRORS } from '../../src/base/errors.js';
-import type { Reason } from '../../src/base/errors.js';
+import { ERRORS, type Reason } from '../../src/base/errors.js';
 import { CLIENT_ERRORS } from '../../src/client/error-codes.js';
-import { CompactedError, errorWith, LeaseLostError, NotGrantedError, retold } from '../../src/client/errors.js';
-import type { FencepostError } from '../../src/client/errors.js';
+import {
+  CompactedError,
+  errorWith,
+  type FencepostError,
+  LeaseLostError,
+  NotGrantedError,
+  retold,
+} from '../../src/client/errors.js';
 import * as main from '../../src/client/index.js';
 import { markdownTable } from '../support/markdown.js';
 

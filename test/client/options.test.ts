@@ -1,8 +1,14 @@
 /** What a caller in plain JavaScript may get wrong: told before anything is sent, with every fault. */
 import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/client/index.js';
-import type { AcquireOptions, ConnectOptions, ObserveOptions } from '../../src/client/options.js';
-import { acquireSettings, clientSettings, observeSettings } from '../../src/client/options.js';
+import {
+  type AcquireOptions,
+  acquireSettings,
+  clientSettings,
+  type ConnectOptions,
+  type ObserveOptions,
+  observeSettings,
+} from '../../src/client/options.js';
 import { clientWorld, settle } from './world.js';
 
 const wrong = (message: string): object => ({ code: 'INVALID_OPTIONS', message });

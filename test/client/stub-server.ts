@@ -1,21 +1,25 @@
 /** A stub of the lease service over real sockets, for calls and for streams, and peers that behave badly. */
-import { createServer } from 'node:net';
-import type { AddressInfo, Server as TcpServer, Socket } from 'node:net';
-import { Metadata, Server, ServerCredentials } from '@grpc/grpc-js';
-import type { sendUnaryData, ServerDuplexStream, ServerUnaryCall } from '@grpc/grpc-js';
+import { type AddressInfo, createServer, type Server as TcpServer, type Socket } from 'node:net';
+import {
+  Metadata,
+  type sendUnaryData,
+  Server,
+  ServerCredentials,
+  type ServerDuplexStream,
+  type ServerUnaryCall,
+} from '@grpc/grpc-js';
 import type { AcquireCall, Call } from '../../src/base/api.js';
 import type { Failure } from '../../src/base/errors.js';
 import type { Domain, NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { Channel, OpenChannel, Reply } from '../../src/client/rpc/channel.js';
+import { LEASE_SERVICE } from '../../src/wire/public/methods.js';
+import { readOperations } from '../../src/wire/public/pipeline-decode.js';
+import type { PipelineAnswer } from '../../src/wire/public/pipeline-messages.js';
+import { type OperationOutcome, PIPELINE_METHOD, ResponseBatch } from '../../src/wire/public/pipeline.js';
 import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 import { failureToStatus } from '../../src/wire/public/status.js';
-import type { PipelineAnswer } from '../../src/wire/public/pipeline-messages.js';
-import { readOperations } from '../../src/wire/public/pipeline-decode.js';
-import { PIPELINE_METHOD, ResponseBatch } from '../../src/wire/public/pipeline.js';
-import type { OperationOutcome } from '../../src/wire/public/pipeline.js';
 import type { WireRequest } from '../../src/wire/public/types.js';
-import { LEASE_SERVICE } from '../../src/wire/public/methods.js';
 import { BASE, generous, header, requestId } from './world.js';
 
 /** What a test started, to be ended behind it: call {@link endAll} in `afterEach`. */

@@ -3,19 +3,16 @@
  * endpoints in memory that a test scripts. No test of the client waits for a real clock, but for those over sockets.
  */
 import type { Answer, Call, Header } from '../../src/base/api.js';
-import { failure } from '../../src/base/errors.js';
-import type { Reason } from '../../src/base/errors.js';
-import { parseRequestId } from '../../src/base/ids.js';
-import type { Domain, Incarnation, NodeId, RequestId } from '../../src/base/ids.js';
+import { failure, type Reason } from '../../src/base/errors.js';
+import { type Domain, type Incarnation, type NodeId, parseRequestId, type RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import type { Channel, Reply } from '../../src/client/rpc/channel.js';
+import { type Client, createClient } from '../../src/client/client.js';
 import type { Reading } from '../../src/client/clock.js';
-import { createClient } from '../../src/client/client.js';
-import type { Client } from '../../src/client/client.js';
 import type { ConnectOptions } from '../../src/client/options.js';
+import type { Channel, Reply } from '../../src/client/rpc/channel.js';
 import type { Surroundings } from '../../src/client/runtime.js';
-import { FakeWatches } from './watch/world.js';
 import { domainAnswer, notGranted } from '../support/answers.js';
+import { FakeWatches } from './watch/world.js';
 
 interface Timer {
   readonly atMs: number;

@@ -1,7 +1,6 @@
 /** A plain gRPC client, generated at run time from a build's public proto files. */
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import { loadSync } from '@grpc/proto-loader';
-import type { ServiceDefinition } from '@grpc/proto-loader';
+import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
 import type { Build } from './build.js';
 
 /** Only a broken run waits this long for one call, in milliseconds. */

@@ -2,8 +2,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { CURRENT, ROOT } from './build.js';
 import type { Fixture, StoredFence } from './manifest.js';
-import { leaseOf } from './stores/store.js';
-import type { Guard, StoreKind } from './stores/store.js';
+import { type Guard, leaseOf, type StoreKind } from './stores/store.js';
 
 /** `fencepost fence` loads its driver from the project in the current folder. */
 const DRIVERS = join(ROOT, 'test/servers');

@@ -5,8 +5,7 @@ import type { AcquireRequest } from './api-client.js';
 import { CURRENT } from './build.js';
 import { checkStore } from './check-fences.js';
 import { FixtureCluster, MEMBERS } from './fixture-cluster.js';
-import { readFixtures } from './manifest.js';
-import type { ClusterManifest } from './manifest.js';
+import { type ClusterManifest, readFixtures } from './manifest.js';
 import { leveldb } from './stores/leveldb.js';
 
 for (const fixture of readFixtures()) {

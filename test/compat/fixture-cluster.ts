@@ -3,13 +3,10 @@ import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { status as grpcStatus } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
-import { ProcessCluster, until } from '../process/cluster.js';
-import type { ProcessNode } from '../process/cluster.js';
+import { type ServiceError, status as grpcStatus } from '@grpc/grpc-js';
+import { ProcessCluster, type ProcessNode, until } from '../process/cluster.js';
 import { freePort } from '../support/ports.js';
-import { ApiClient } from './api-client.js';
-import type { AcquireRequest, AcquireResponse, Status } from './api-client.js';
+import { type AcquireRequest, type AcquireResponse, ApiClient, type Status } from './api-client.js';
 import type { Build } from './build.js';
 import type { NodeState } from './manifest.js';
 

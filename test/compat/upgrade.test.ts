@@ -1,9 +1,7 @@
 /** A cluster of the first release is upgraded to the current build, one node at a time, under load. */
 import { expect, test } from 'vitest';
-import { ProcessCluster, until } from '../process/cluster.js';
-import type { ProcessNode } from '../process/cluster.js';
-import { CURRENT } from './build.js';
-import type { Build } from './build.js';
+import { ProcessCluster, type ProcessNode, until } from '../process/cluster.js';
+import { type Build, CURRENT } from './build.js';
 import { buildCommit, findCommit } from './history.js';
 import { connectWith, Load } from './load.js';
 

@@ -9,8 +9,7 @@ import { environmentName, FIELD_NAMES } from '../../src/node/config/fields.js';
 import { loadConfig } from '../../src/node/config/load.js';
 import { createLog } from '../../src/node/log.js';
 import { loadTls } from '../../src/node/tls/node-tls.js';
-import { checkSchema, NO_SCHEMAS, readManifest } from '../servers/kubernetes.js';
-import type { Manifest } from '../servers/kubernetes.js';
+import { checkSchema, type Manifest, NO_SCHEMAS, readManifest } from '../servers/kubernetes.js';
 
 const PODS = ['fencepost-0', 'fencepost-1', 'fencepost-2'];
 

@@ -1,8 +1,8 @@
 /** The conformance suite checks stale outcomes, and the test file of each store checks its tenures and fences. */
 import { expect, it } from 'vitest';
+import { judge } from '../../src/guard/core/request-leases.js';
 import { fencingHeaders, fieldsOf } from '../../src/guard/http/headers.js';
 import { memoryFence } from '../../src/guard/memory.js';
-import { judge } from '../../src/guard/core/request-leases.js';
 import { viaJson } from './json.js';
 
 const LEASE = { domain: 'd', token: 2n ** 60n + 1n, cluster: 'prod', incarnation: 'a'.repeat(32) };

@@ -2,9 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import { levelFence } from '../../src/guard/leveldb.js';
-import type { LevelFence, LevelWork } from '../../src/guard/leveldb.js';
 import type { Between, GuardedStore, GuardSubject } from '../../src/guard/conformance/index.js';
+import { levelFence, type LevelFence, type LevelWork } from '../../src/guard/leveldb.js';
 import { builtModule, killedInside } from './killed.js';
 import { describeConformance } from './suite.js';
 

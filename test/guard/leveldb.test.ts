@@ -3,10 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { levelFence } from '../../src/guard/leveldb.js';
-import type { FencedLease, LevelFence } from '../../src/guard/leveldb.js';
-import { builtModule, killedInside } from './killed.js';
+import { type FencedLease, levelFence, type LevelFence } from '../../src/guard/leveldb.js';
 import { viaJson } from './json.js';
+import { builtModule, killedInside } from './killed.js';
 
 const PROD = { cluster: 'prod', incarnation: 'a'.repeat(32) };
 const RESTORED = { cluster: 'prod', incarnation: 'b'.repeat(32) };

@@ -1,6 +1,5 @@
-import { memoryFence } from '../../src/guard/memory.js';
-import type { FencedLease, MemoryWork } from '../../src/guard/memory.js';
 import type { GuardedStore, GuardSubject } from '../../src/guard/conformance/index.js';
+import { type FencedLease, memoryFence, type MemoryWork } from '../../src/guard/memory.js';
 import { describeConformance } from './suite.js';
 
 type Rows = Map<string, string>;

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { memoryFence } from '../../src/guard/memory.js';
-import type { FencedLease, MemoryFence } from '../../src/guard/memory.js';
+import { type FencedLease, memoryFence, type MemoryFence } from '../../src/guard/memory.js';
 
 const PROD = { cluster: 'prod', incarnation: 'a'.repeat(32) };
 const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({

@@ -3,11 +3,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
+import type { Between } from '../../src/guard/conformance/index.js';
+import type { Fence } from '../../src/guard/core/fence.js';
+import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
 import { levelFence } from '../../src/guard/leveldb.js';
 import { memoryFence } from '../../src/guard/memory.js';
-import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
-import type { Fence } from '../../src/guard/core/fence.js';
-import type { Between } from '../../src/guard/conformance/index.js';
 
 /** What a request asks for: `value` in this item of every lease's domain, or nothing in it. */
 export interface Change {

@@ -1,10 +1,9 @@
 /** A store for the kit behind a service that is reached over a network: every guarded operation is a call of its client. */
-import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
 import type { Between, GuardedStore } from '../../src/guard/conformance/index.js';
+import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
 import type { HttpService } from './http/frameworks.js';
 import { builtModule, killedInside } from './killed.js';
-import { discard, levelStore } from './served-store.js';
-import type { ServedStore } from './served-store.js';
+import { discard, levelStore, type ServedStore } from './served-store.js';
 
 /** A service that listens, and its client. Addresses are a path and a query. */
 export interface Reached extends AsyncDisposable {

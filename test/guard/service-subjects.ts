@@ -1,7 +1,6 @@
 import type { GuardSubject } from '../../src/guard/conformance/index.js';
 import { freshLevelStore, memoryStore } from './served-store.js';
-import { IN_PROCESS_SKIPS, ServiceStore } from './service-store.js';
-import type { Transport } from './service-store.js';
+import { IN_PROCESS_SKIPS, ServiceStore, type Transport } from './service-store.js';
 
 /** A race over a network is slow. service-races.test.ts runs the kit's full 1 000 rounds, from another seed. */
 export const SHORT_RACE = { rounds: 100, seed: 2 };

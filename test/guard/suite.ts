@@ -2,8 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { conformanceCases } from '../../src/guard/conformance/index.js';
-import type { ConformanceOptions, GuardSubject } from '../../src/guard/conformance/index.js';
+import { conformanceCases, type ConformanceOptions, type GuardSubject } from '../../src/guard/conformance/index.js';
 import { viaJson } from './json.js';
 
 /** Only a broken run takes so long. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { findRequest, leaseOf, liveCount, liveLeases } from '../../src/lease/lookup.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
+import { findRequest, leaseOf, liveCount, liveLeases } from '../../src/lease/lookup.js';
 import {
   NOTHING,
   acquire,

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { addByLease, findByLease, removeByLease } from '../../src/lease/by-lease.js';
-import type { ByLease } from '../../src/lease/by-lease.js';
 import type { Domain } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
+import { addByLease, type ByLease, findByLease, removeByLease } from '../../src/lease/by-lease.js';
 import type { FinishedRequest } from '../../src/lease/types.js';
 
 const TOKEN = 1_796_000_000_000_041 as Revision;

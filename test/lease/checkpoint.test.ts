@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { Command } from '../../src/lease/commands.js';
 import { leaseOf } from '../../src/lease/lookup.js';
 import type { State } from '../../src/lease/state.js';
-import type { Command } from '../../src/lease/commands.js';
 import type { Lease } from '../../src/lease/types.js';
 import { NOTHING, acquire, domain, emptyState, expire, granted, next, release, resultOf } from './kit.js';
 

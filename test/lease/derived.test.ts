@@ -1,13 +1,11 @@
 /** What the state maintains step by step must equal what a fresh load of its records computes. */
 import { expect, it } from 'vitest';
-import { createRandom, nextInt } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
+import { createRandom, nextInt, type Random } from '../../src/base/random.js';
 import type { Command } from '../../src/lease/commands.js';
 import { hashInSteps } from '../../src/lease/hash.js';
 import { createState } from '../../src/lease/load.js';
 import { allRecords } from '../../src/lease/records.js';
-import { summaryOf } from '../../src/lease/state.js';
-import type { State } from '../../src/lease/state.js';
+import { type State, summaryOf } from '../../src/lease/state.js';
 import { hashState } from '../support/hash-state.js';
 import { acquire, emptyState, endCoolDown, endWait, expire, HISTORY, next, release } from './kit.js';
 

@@ -1,9 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { hashState } from '../support/hash-state.js';
 import { createState } from '../../src/lease/load.js';
 import { allRecords } from '../../src/lease/records.js';
-import type { State } from '../../src/lease/state.js';
-import { summaryOf } from '../../src/lease/state.js';
+import { type State, summaryOf } from '../../src/lease/state.js';
 import type {
   CoolDown,
   CountingName,
@@ -13,6 +11,7 @@ import type {
   StateSummary,
   Waiter,
 } from '../../src/lease/types.js';
+import { hashState } from '../support/hash-state.js';
 import { ASKED, domain, emptyState, expire, granted, HISTORY, id, next, queued, release, rev } from './kit.js';
 
 /** One record of each kind. */

@@ -7,8 +7,7 @@
 import type { AcquireCall, Call } from '../../src/base/api.js';
 import type { DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../src/base/ids.js';
 import { STATE_LIMITS, WATCH_LIMITS } from '../../src/base/limits.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Revision } from '../../src/base/revision.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { createReplica } from '../../src/replica/replica.js';
 import type { CallResult, Event, Genesis } from '../../src/replica/types.js';
 import { entryCodec } from '../../src/wire/record/command.js';

@@ -1,14 +1,12 @@
 /** Short ways to drive a state machine in tests: revisions are counted, fields have defaults. */
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { STATE_LIMITS } from '../../src/base/limits.js';
-import type { History, Revision } from '../../src/base/revision.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
+import { type History, type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { apply } from '../../src/lease/apply.js';
 import type { Command, CommandOf, LeaseKey } from '../../src/lease/commands.js';
 import { createState } from '../../src/lease/load.js';
 import { takeChanges } from '../../src/lease/records.js';
-import { summaryOf } from '../../src/lease/state.js';
-import type { State } from '../../src/lease/state.js';
+import { type State, summaryOf } from '../../src/lease/state.js';
 import type {
   Applied,
   CoolDown,

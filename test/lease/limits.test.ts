@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { STATE_LIMITS } from '../../src/base/limits.js';
 import type { Command } from '../../src/lease/commands.js';
-import { hashState } from '../support/hash-state.js';
 import { leaseOf, queueOf } from '../../src/lease/lookup.js';
 import { changedBytes } from '../../src/lease/records.js';
 import type { ChangeableLimits } from '../../src/lease/types.js';
+import { hashState } from '../support/hash-state.js';
 import {
   acquire,
   createTable,

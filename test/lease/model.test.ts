@@ -1,15 +1,24 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';
-import { hashState } from '../support/hash-state.js';
 import { createState } from '../../src/lease/load.js';
 import { describeEnd, listNames, position, queueOf } from '../../src/lease/lookup.js';
 import { allRecords, changedBytes } from '../../src/lease/records.js';
-import { summaryOf } from '../../src/lease/state.js';
-import type { State } from '../../src/lease/state.js';
+import { type State, summaryOf } from '../../src/lease/state.js';
 import type { Applied, Lease } from '../../src/lease/types.js';
-import { contents, createTable, cut, emptyState, HISTORY, inOrder, load, next, summary } from './kit.js';
-import type { SummaryOptions } from './kit.js';
+import { hashState } from '../support/hash-state.js';
+import {
+  contents,
+  createTable,
+  cut,
+  emptyState,
+  HISTORY,
+  inOrder,
+  load,
+  next,
+  summary,
+  type SummaryOptions,
+} from './kit.js';
 import { Model } from './model.js';
 import { commandOf, operation, SMALL_LIMITS } from './operations.js';
 

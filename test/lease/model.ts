@@ -4,8 +4,7 @@
  */
 import type { EndedView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
-import type { Revision } from '../../src/base/revision.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import type { Command, CommandOf, LeaseKey, Passing } from '../../src/lease/commands.js';
 import type {
   Asked,

@@ -3,8 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
 import { listNames } from '../../src/lease/lookup.js';
-import { addName, namesFrom, removeName } from '../../src/lease/names.js';
-import type { Names } from '../../src/lease/names.js';
+import { addName, type Names, namesFrom, removeName } from '../../src/lease/names.js';
 import { domain, emptyState, endCoolDown, expire, granted, next, queued, release, withdraw } from './kit.js';
 
 function expected(all: Iterable<string>, prefix: string, after: string, limit: number): string[] {

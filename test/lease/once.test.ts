@@ -1,8 +1,8 @@
 /** Exactly once (contract 5, F6), with a table that remembers three requests, so that everything comes late. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { liveCount } from '../../src/lease/lookup.js';
 import type { Command } from '../../src/lease/commands.js';
+import { liveCount } from '../../src/lease/lookup.js';
 import type { Lease } from '../../src/lease/types.js';
 import { acquire, emptyState, expire, granted, next, others, release, resultOf, withdraw } from './kit.js';
 

@@ -1,7 +1,7 @@
 /** Quotas: leases and waiters of each principal, and below each prefix. */
 import { describe, expect, it } from 'vitest';
-import { findRequest, leaseOf, queueOf } from '../../src/lease/lookup.js';
 import { AssertionFailed } from '../../src/base/assert.js';
+import { findRequest, leaseOf, queueOf } from '../../src/lease/lookup.js';
 import { count } from '../../src/lease/quotas.js';
 import {
   acquire,

@@ -1,9 +1,9 @@
 /** The records of waiters, cool-downs and counting names: what a cut puts and removes, and what comes back. */
 import { describe, expect, it } from 'vitest';
-import { hashState } from '../support/hash-state.js';
 import { coolDownOf, position, queueOf, slotsOf } from '../../src/lease/lookup.js';
 import { changedBytes, takeChanges } from '../../src/lease/records.js';
 import type { State } from '../../src/lease/state.js';
+import { hashState } from '../support/hash-state.js';
 import {
   createTable,
   cut,

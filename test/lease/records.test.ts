@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Revision } from '../../src/base/revision.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
+import { CorruptState, createState } from '../../src/lease/load.js';
 import { findRequest, leaseOf, liveCount } from '../../src/lease/lookup.js';
 import { allRecords, changedBytes, takeChanges } from '../../src/lease/records.js';
-import { CorruptState, createState } from '../../src/lease/load.js';
 import { summaryOf } from '../../src/lease/state.js';
 import type { FinishedRequest, Lease, StateRecord } from '../../src/lease/types.js';
 import {

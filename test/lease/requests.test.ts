@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { at, createFifo, from, push, shift } from '../../src/lease/fifo.js';
 import { findRequest } from '../../src/lease/lookup.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Revision } from '../../src/base/revision.js';
 import { createRequests, hold, remember } from '../../src/lease/requests.js';
 import type { FinishedRequest } from '../../src/lease/types.js';
 import {

@@ -1,7 +1,6 @@
 /** The search alone, on registers: the textbook model. */
 import { describe, expect, it } from 'vitest';
-import { search } from './checker.js';
-import type { Model, Timed } from './checker.js';
+import { type Model, search, type Timed } from './checker.js';
 
 interface Access extends Timed {
   readonly type: 'read' | 'write' | 'swap';

@@ -1,11 +1,9 @@
 /** One thing made wrong in a history that holds: what a judge is for. */
 import type { AcquireAnswer, Answer, EndedView, LeaseState, LeaseView } from '../../src/base/api.js';
-import { nextInt } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
-import type { Revision } from '../../src/base/revision.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Operation } from './operations.js';
+import { nextInt, type Random } from '../../src/base/random.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { notGranted } from '../support/answers.js';
+import type { Operation } from './operations.js';
 
 type Change = (operation: Operation, all: readonly Operation[]) => Operation | undefined;
 

@@ -2,17 +2,12 @@
 import type { Domain } from '../../src/base/ids.js';
 import { search } from './checker.js';
 import { describe } from './describe.js';
-import { leaseModel } from './lease-model.js';
-import type { Look } from './lease-model.js';
-import { eachLease } from './operations.js';
-import type { LogFacts, Operation } from './operations.js';
+import { leaseModel, type Look } from './lease-model.js';
+import { eachLease, type LogFacts, type Operation } from './operations.js';
 import { checkAcross, checkLine, checkRealTime, checkWithdrawals, isLinearizable } from './revisions.js';
-import { spansOf } from './spans.js';
-import type { Span } from './spans.js';
-import { gather } from './tenures.js';
-import type { DomainFacts } from './tenures.js';
-import { domainOf, toldBy } from './told.js';
-import type { Told } from './told.js';
+import { type Span, spansOf } from './spans.js';
+import { type DomainFacts, gather } from './tenures.js';
+import { domainOf, type Told, toldBy } from './told.js';
 
 /** What is to be said of a history. `faults` begin with a code: ANSWER, LEASE, ONCE, ORDER, PHANTOM, STALE or LINEAR. */
 export type Verdict =

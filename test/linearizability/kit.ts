@@ -1,10 +1,9 @@
 /** Short ways to write operations by hand: one domain, one holder for each request, times in milliseconds. */
 import type { AcquireAnswer, Answer, EndedView, EndReason, LeaseState, LeaseView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
-import type { Revision } from '../../src/base/revision.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { JudgedCall, Operation } from './operations.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { domainAnswer, notGranted, PLAIN } from '../support/answers.js';
+import type { JudgedCall, Operation } from './operations.js';
 
 /** The TTL of every lease. */
 export const TTL_MS = 1_000;

@@ -1,11 +1,9 @@
 /** Random histories: those that hold are accepted, one wrong answer is found. */
 import { describe, expect, it } from 'vitest';
 import { createRandom } from '../../src/base/random.js';
-import { corrupt, CORRUPTIONS } from './corrupt-history.js';
-import type { Corruption } from './corrupt-history.js';
+import { corrupt, type Corruption, CORRUPTIONS } from './corrupt-history.js';
 import { judge } from './judge.js';
-import { randomHistory } from './random-history.js';
-import type { Shape } from './random-history.js';
+import { randomHistory, type Shape } from './random-history.js';
 
 const SHAPE: Shape = {
   operations: 150,

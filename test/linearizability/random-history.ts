@@ -4,20 +4,18 @@
  */
 import type { Answer, LeaseRef } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
-import { createRandom, nextInt } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
-import type { History, Revision } from '../../src/base/revision.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
+import { STATE_LIMITS } from '../../src/base/limits.js';
+import { createRandom, nextInt, type Random } from '../../src/base/random.js';
+import { type History, type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { apply } from '../../src/lease/apply.js';
-import { leaseOf } from '../../src/lease/lookup.js';
-import { createState } from '../../src/lease/load.js';
-import type { State } from '../../src/lease/state.js';
 import type { Command } from '../../src/lease/commands.js';
+import { createState } from '../../src/lease/load.js';
+import { leaseOf } from '../../src/lease/lookup.js';
+import type { State } from '../../src/lease/state.js';
 import type { Result } from '../../src/lease/types.js';
 import { leaseState, leaseView } from '../../src/replica/requests/views.js';
-import type { JudgedCall, Operation, Outcome } from './operations.js';
-import { STATE_LIMITS } from '../../src/base/limits.js';
 import { domainAnswer, notGranted, PLAIN } from '../support/answers.js';
+import type { JudgedCall, Operation, Outcome } from './operations.js';
 
 const BASE = 1_000_000 as Revision;
 const HISTORY: History = { base: BASE, start: 0 };

@@ -8,8 +8,7 @@
 import type { RequestId } from '../../src/base/ids.js';
 import { describe } from './describe.js';
 import type { LogFacts, Operation } from './operations.js';
-import { revisionOf } from './spans.js';
-import type { Span } from './spans.js';
+import { revisionOf, type Span } from './spans.js';
 import type { DomainFacts } from './tenures.js';
 import type { Told } from './told.js';
 

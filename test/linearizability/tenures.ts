@@ -11,8 +11,7 @@ import type { Revision } from '../../src/base/revision.js';
 import { safeDeadline } from '../scenario/harness/lease-oracle.js';
 import { describe } from './describe.js';
 import type { LogFacts } from './operations.js';
-import { tokenOf } from './told.js';
-import type { End, Told } from './told.js';
+import { type End, tokenOf, type Told } from './told.js';
 
 /** What is known of one request id. */
 export interface Request {

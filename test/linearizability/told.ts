@@ -1,8 +1,7 @@
 /** What one answer says of its domain, in one form for all calls. */
 import type { AcquireAnswer, Answer, EndedView, EndReason, LeaseState, LeaseView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Revision } from '../../src/base/revision.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import type { JudgedCall, Operation } from './operations.js';
 
 /** How a lease ended, as far as it was said. */

@@ -2,10 +2,8 @@
  * The model passes whole, fails for each removal by the claim that the rule protects, and reaches what it is about.
  * FENCEPOST_MODEL=full takes the greater bounds (README.md).
  */
-import { describe, expect, it } from 'vitest';
-import type { TestContext } from 'vitest';
-import { missingTool, search } from './spin.js';
-import type { Defines } from './spin.js';
+import { describe, expect, it, type TestContext } from 'vitest';
+import { type Defines, missingTool, search } from './spin.js';
 
 const missing = await missingTool();
 const FULL = process.env['FENCEPOST_MODEL'] === 'full';

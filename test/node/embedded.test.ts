@@ -1,10 +1,9 @@
 /** The node of `fencepost/testing` when its store fails: nothing may go on as if nothing had happened. */
 import { createConnection } from 'node:net';
-import { connect } from '../../src/client/index.js';
 import { describe, expect, it } from 'vitest';
+import { connect } from '../../src/client/index.js';
 import { startLoneNode } from '../../src/node/embedded.js';
-import { createMemoryDisk, openMemoryStore } from '../../src/testing/memory-store.js';
-import type { MemoryStore } from '../../src/testing/memory-store.js';
+import { createMemoryDisk, type MemoryStore, openMemoryStore } from '../../src/testing/memory-store.js';
 
 function listens(port: number): Promise<boolean> {
   return new Promise((resolve) => {

@@ -11,8 +11,8 @@ import { Node } from '../../src/node/node.js';
 import { systemPorts } from '../../src/node/ports.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { Event } from '../../src/replica/types.js';
-import { until } from '../transport/harness.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../transport/harness.js';
 import { configOf } from './config/kit.js';
 
 const cleanUp: (() => Promise<unknown>)[] = [];

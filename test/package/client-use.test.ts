@@ -2,10 +2,8 @@
 import dns from 'node:dns';
 import { getEventListeners, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'fencepost';
-import type { Client, ConnectOptions } from 'fencepost';
-import { startTestServer } from 'fencepost/testing';
-import type { TestServer } from 'fencepost/testing';
+import { type Client, connect, type ConnectOptions } from 'fencepost';
+import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { until } from '../process/cluster.js';
 import { TcpProxy } from '../support/tcp-proxy.js';

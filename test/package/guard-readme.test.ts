@@ -2,19 +2,17 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
-import { startTestServer } from 'fencepost/testing';
-import type { TestServer } from 'fencepost/testing';
+import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../support/ports.js';
 import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../servers/dynamodb.js';
 import { MARIADB, MariadbServer } from '../servers/mariadb.js';
 import { POSTGRES, PostgresServer } from '../servers/postgres.js';
 import { REDIS_MISSING, RedisServer } from '../servers/redis.js';
 import { S3Fake } from '../servers/s3-fake.js';
 import { SQLITE } from '../servers/sqlite.js';
-import { STAGES } from '../support/guard-readme-stages.js';
-import type { Need, Stage } from '../support/guard-readme-stages.js';
+import { type Need, type Stage, STAGES } from '../support/guard-readme-stages.js';
 import { MailServer } from '../support/mail-server.js';
+import { freePorts } from '../support/ports.js';
 import { snippetsIn, UserProject } from '../support/snippets.js';
 
 const TEXT = readFileSync('src/guard/README.md', 'utf8');

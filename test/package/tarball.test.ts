@@ -6,11 +6,10 @@ import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { startTestServer } from 'fencepost/testing';
-import type { TestServer } from 'fencepost/testing';
+import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { snippetsIn, TARBALL, UserProject } from '../support/snippets.js';
 import { ProcessCluster } from '../process/cluster.js';
+import { snippetsIn, TARBALL, UserProject } from '../support/snippets.js';
 
 /** The addresses of `npm start`. */
 const ADDRESSES = /\['127\.0\.0\.1:7101', [^\]]*\]/g;

@@ -3,11 +3,9 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect, LeaseLostError, NotGrantedError } from 'fencepost';
-import type { Client } from 'fencepost';
+import { type Client, connect, LeaseLostError, NotGrantedError } from 'fencepost';
 import { levelFence } from 'fencepost/guard/leveldb';
-import { startTestServer } from 'fencepost/testing';
-import type { TestServer } from 'fencepost/testing';
+import { startTestServer, type TestServer } from 'fencepost/testing';
 import { Level } from 'level';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 

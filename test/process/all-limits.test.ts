@@ -1,19 +1,16 @@
 /** Every size limit at its maximum at once, on real nodes with a small heap. No node may exit and no stream may break. */
 import type { ServiceError } from '@grpc/grpc-js';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { SHOWN_WAITERS } from '../../src/base/api.js';
-import type { Call } from '../../src/base/api.js';
+import { type Call, SHOWN_WAITERS } from '../../src/base/api.js';
 import { MAX_DOMAIN_BYTES } from '../../src/base/domain.js';
 import type { NodeId } from '../../src/base/ids.js';
 import * as limits from '../../src/base/limits.js';
-import { connect } from '../../src/client/index.js';
-import type { Client, ConnectOptions } from '../../src/client/index.js';
+import { type Client, connect, type ConnectOptions } from '../../src/client/index.js';
 import { openPipelineChannel } from '../../src/client/rpc/pipeline-channel.js';
 import { acquireOf } from '../replica/helpers.js';
 import { MANY_PAIRS, ONE_PAIR } from '../support/largest.js';
 import { freePort } from '../support/ports.js';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const HEAP = { NODE_OPTIONS: '--max-old-space-size=256' };
 /** Large messages on a busy machine must not cause elections, which would mix up leader and follower. */

@@ -10,10 +10,9 @@ import { describe, expect, it } from 'vitest';
 import type { AcquireCall, Call } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import { ProcessCluster, until } from './cluster.js';
-import { freePorts } from '../support/ports.js';
-import type { ProcessNode } from './cluster.js';
 import { PLAIN } from '../support/answers.js';
+import { freePorts } from '../support/ports.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const run = promisify(execFile);
 const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');

@@ -3,9 +3,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AcquireCall } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
 import { PLAIN } from '../support/answers.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 function acquireOf(domain: string, ttlMs = 60_000): AcquireCall {
   const requestId = randomUUID() as RequestId;

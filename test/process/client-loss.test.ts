@@ -3,12 +3,10 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Reading } from '../../src/client/clock.js';
+import { type Client, connect, type Lease, LeaseLostError } from '../../src/client/index.js';
 import { safeMs } from '../../src/client/lease/deadline.js';
-import { connect, LeaseLostError } from '../../src/client/index.js';
-import type { Client, Lease } from '../../src/client/index.js';
 import { ProcessCluster, until } from './cluster.js';
-import { HolderStage } from './holder-process.js';
-import type { Written } from './holder-process.js';
+import { HolderStage, type Written } from './holder-process.js';
 import { WatchedClient } from './watched-client.js';
 
 const TTL_MS = 3_000;

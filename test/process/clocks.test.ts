@@ -4,11 +4,9 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connect } from '../../src/client/index.js';
-import type { Client, Lease } from '../../src/client/index.js';
+import { type Client, connect, type Lease } from '../../src/client/index.js';
 import { ProcessCluster, until } from './cluster.js';
-import { HolderStage } from './holder-process.js';
-import type { HolderProcess } from './holder-process.js';
+import { type HolderProcess, HolderStage } from './holder-process.js';
 import { WatchedClient } from './watched-client.js';
 
 const HOUR_MS = 3_600_000;

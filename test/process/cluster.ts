@@ -1,13 +1,11 @@
 /** Real node processes of the built package, on free ports of 127.0.0.1, with data in a temporary folder. */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
+import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { Answer, Call, GetStatusAnswer, Header } from '../../src/base/api.js';
 import { METHOD_OF } from '../../src/wire/public/methods.js';
 import { requestOf } from '../../src/wire/public/request-encode.js';

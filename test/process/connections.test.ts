@@ -1,5 +1,4 @@
-import { connect } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect as connectClient } from '../../src/client/index.js';
 import { acquireOf } from '../replica/helpers.js';

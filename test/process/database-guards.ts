@@ -3,8 +3,7 @@
  * stopped for longer than its TTL, once between its read and its write and once inside an open transaction. With the guard the
  * data is right; without it the same shows the damage.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';

@@ -1,6 +1,5 @@
 /** What a probe or a scraper sees of a node. */
-import { until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { type ProcessNode, until } from './cluster.js';
 
 /** Status and body of a page, as `503 quorum: …`; the error when nobody answers. */
 export async function probe({ httpAddress }: Pick<ProcessNode, 'httpAddress'>, path: string): Promise<string> {

@@ -1,6 +1,5 @@
 /** Kills the leader of a real cluster under load, and checks after each kill that nothing acknowledged is lost. */
-import { until } from './cluster.js';
-import type { ProcessCluster } from './cluster.js';
+import { type ProcessCluster, until } from './cluster.js';
 import { LeaseLoad } from './lease-load.js';
 
 /** Grants before each kill, so that the kill meets a cluster at work. */

@@ -8,11 +8,9 @@ import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
 import { ELECTION_MAX_MS, TICK_MS } from '../../src/base/limits.js';
 import type { Revision } from '../../src/base/revision.js';
-import { connect } from '../../src/client/index.js';
-import type { Lease } from '../../src/client/index.js';
+import { connect, type Lease } from '../../src/client/index.js';
 import { now } from '../chaos/clock.js';
-import { patchedPackage, ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { patchedPackage, ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 /**
  * A disk that can be made to hang: while the file in HANG exists, a log write does not end. It notes when the first such

@@ -7,10 +7,9 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AcquireAnswer, AcquireCall, LeaseRef } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Revision } from '../../src/base/revision.js';
-import type { ProcessCluster, ProcessNode } from './cluster.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { PLAIN } from '../support/answers.js';
+import type { ProcessCluster, ProcessNode } from './cluster.js';
 
 /** Long: whatever is lost in a minute was lost by us, not by time. */
 const TTL_MS = 600_000;

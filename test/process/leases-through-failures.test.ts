@@ -3,10 +3,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { LeaseRef } from '../../src/base/api.js';
 import type { Domain } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import { connect } from '../../src/client/index.js';
-import type { Client, Lease } from '../../src/client/index.js';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { type Client, connect, type Lease } from '../../src/client/index.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 import { WatchedClient } from './watched-client.js';
 
 /** Long enough for any fail-over, short enough that each round has its renewals. */

@@ -3,10 +3,8 @@ import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { connect } from '../../src/client/index.js';
-import type { Client, Lease } from '../../src/client/index.js';
-import { until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { type Client, connect, type Lease } from '../../src/client/index.js';
+import { type ProcessNode, until } from './cluster.js';
 
 const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');
 const run = promisify(execFile);

@@ -6,8 +6,7 @@
 import { spawn } from 'node:child_process';
 import { expect, it } from 'vitest';
 import type { MemberView } from '../../src/base/api.js';
-import { patchedPackage, ProcessCluster, SLOW_DISK, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { patchedPackage, ProcessCluster, type ProcessNode, SLOW_DISK, until } from './cluster.js';
 import { member, memberCommand, Work } from './member-work.js';
 
 /** What shows of a change: the members as one of the other nodes lists them, or what the command says. */

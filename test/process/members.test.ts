@@ -1,7 +1,6 @@
 /** Members change on real processes, by the command an operator types, while clients hold leases and ask for more. */
 import { expect, it } from 'vitest';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 import { member, Work } from './member-work.js';
 
 it('each disk of three is lost and replaced in turn, that of the leader first', async () => {

@@ -6,8 +6,7 @@ import { MAX_TTL_MS, MIN_MEMORY_QUOTA_BYTES } from '../../src/base/limits.js';
 import { acquireOf } from '../replica/helpers.js';
 import { MANY_PAIRS } from '../support/largest.js';
 import { samplesOf } from '../support/samples.js';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const COLLECTOR = resolve(import.meta.dirname, '../support/collect-garbage.mjs');
 /** Large messages on a busy machine must not cause elections. */

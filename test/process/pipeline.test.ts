@@ -3,13 +3,11 @@ import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { AcquireCall, AcquireAnswer, Answer, Call } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
-import type { Revision } from '../../src/base/revision.js';
-import { ZERO_REVISION } from '../../src/base/revision.js';
+import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import type { Channel, Reply } from '../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../src/client/rpc/pipeline-channel.js';
 import { PLAIN } from '../support/answers.js';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const WORKERS = 100;
 

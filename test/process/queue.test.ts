@@ -4,16 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AcquireCall, LeaseRef } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
-import { createRandom, nextInt } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
-import { connect } from '../../src/client/index.js';
+import { createRandom, nextInt, type Random } from '../../src/base/random.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Client } from '../../src/client/index.js';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { type Client, connect } from '../../src/client/index.js';
+import { PLAIN } from '../support/answers.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 import { HolderStage } from './holder-process.js';
 import { WatchedClient } from './watched-client.js';
-import { PLAIN } from '../support/answers.js';
 
 const WAIT_MS = 120_000;
 /** Nothing here ends by time that is not meant to. */

@@ -5,11 +5,11 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { LeaseView } from '../../src/base/api.js';
+import type { Domain, RequestId } from '../../src/base/ids.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 import { freePorts } from '../support/ports.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');
 /** Notices a loss after a third of it at the latest; the node allows three times its election time-out. */

@@ -1,7 +1,6 @@
 /** Names with several holders, and domains that stay closed after an expiry, on a real cluster whose leader dies. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { NotGrantedError, connect } from '../../src/client/index.js';
-import type { AcquireOptions, Client, Lease } from '../../src/client/index.js';
+import { type AcquireOptions, type Client, connect, type Lease, NotGrantedError } from '../../src/client/index.js';
 import { now } from '../chaos/clock.js';
 import { ProcessCluster, until } from './cluster.js';
 import { WatchedClient } from './watched-client.js';

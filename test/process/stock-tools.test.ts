@@ -2,8 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clientOf, endAll, watchHealth } from '../server/kit.js';
 import { curl, curlCall } from '../server/stock-client.js';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const REQUEST_ID = '123e4567-e89b-42d3-a456-426614174000';
 

@@ -7,8 +7,7 @@ import { resolve } from 'node:path';
 import type { ServiceError } from '@grpc/grpc-js';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { acquireOf } from '../replica/helpers.js';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 import { probe, untilReadyz } from './http.js';
 import { Work } from './member-work.js';
 

@@ -1,6 +1,5 @@
 /** Programs of this folder in processes of their own, which talk with their test. */
-import { fork } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { build } from 'vite';
 import { until } from './cluster.js';

@@ -8,16 +8,14 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import type { Call } from '../../src/base/api.js';
 import type { RequestId } from '../../src/base/ids.js';
 import { connect as connectCli } from '../../src/cli/connect.js';
+import { type Client, connect, type ConnectOptions, type TlsOptions } from '../../src/client/index.js';
 import type { Reply } from '../../src/client/rpc/channel.js';
-import { openGrpcChannel } from '../../src/client/rpc/unary-channel.js';
-import { connect } from '../../src/client/index.js';
-import type { Client, ConnectOptions, TlsOptions } from '../../src/client/index.js';
 import { openPipelineChannel } from '../../src/client/rpc/pipeline-channel.js';
 import { securityOf } from '../../src/client/rpc/tls.js';
+import { openGrpcChannel } from '../../src/client/rpc/unary-channel.js';
 import { run } from '../cli/kit.js';
 import { acquireOf } from '../replica/helpers.js';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');
 const EVERYBODY = '--node n1=127.0.0.1 --node n2=127.0.0.1 --node n3=127.0.0.1 --client alice --client bob';

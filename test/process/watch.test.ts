@@ -2,16 +2,19 @@
 import { spawn } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { credentials, loadPackageDefinition } from '@grpc/grpc-js';
-import type { ClientReadableStream, ServiceClientConstructor, ServiceError } from '@grpc/grpc-js';
+import {
+  type ClientReadableStream,
+  credentials,
+  loadPackageDefinition,
+  type ServiceClientConstructor,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { describe, expect, it } from 'vitest';
-import { connect } from '../../src/client/index.js';
-import type { Client, DomainChange, Observation } from '../../src/client/index.js';
+import { type Client, connect, type DomainChange, type Observation } from '../../src/client/index.js';
 import { seenIn } from '../chaos/observer.js';
 import { Observers } from '../chaos/observers.js';
-import { ProcessCluster, until } from './cluster.js';
-import type { ProcessNode } from './cluster.js';
+import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 

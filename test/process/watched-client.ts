@@ -3,15 +3,14 @@
  * of its clocks on record. What a test says about time it says in these readings, so a busy machine changes nothing.
  */
 import type { Call, LeaseRef } from '../../src/base/api.js';
-import type { Reply } from '../../src/client/rpc/channel.js';
-import { createClient } from '../../src/client/client.js';
-import type { Client } from '../../src/client/client.js';
+import { type Client, createClient } from '../../src/client/client.js';
 import type { Reading } from '../../src/client/clock.js';
-import { safeMs } from '../../src/client/lease/deadline.js';
-import { openGrpcChannel } from '../../src/client/rpc/unary-channel.js';
-import { grpcWatches } from '../../src/client/watch/grpc.js';
 import type { Lease } from '../../src/client/index.js';
+import { safeMs } from '../../src/client/lease/deadline.js';
+import type { Reply } from '../../src/client/rpc/channel.js';
+import { openGrpcChannel } from '../../src/client/rpc/unary-channel.js';
 import { systemSurroundings } from '../../src/client/runtime.js';
+import { grpcWatches } from '../../src/client/watch/grpc.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import type { ProcessNode } from './cluster.js';
 

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Cluster } from './cluster.js';
-import type { Coverage, Extras } from './cluster.js';
+import { Cluster, type Coverage, type Extras } from './cluster.js';
 
 /** Runs a seed; whatever goes wrong names it. */
 function run(size: number, seed: number, extras: Extras = {}): Cluster {

@@ -3,9 +3,8 @@
  * what was not synced, logs are compacted, snapshots sent, leadership handed over. Every step checks what must hold.
  */
 import { createRandom, nextInt } from '../../src/base/random.js';
-import { createRaft, hashState, settle, step } from '../../src/raft/raft.js';
-import type { Raft } from '../../src/raft/raft.js';
 import { keyOf, sameMember } from '../../src/raft/member.js';
+import { createRaft, hashState, type Raft, settle, step } from '../../src/raft/raft.js';
 import type {
   Effect,
   Input,
@@ -18,8 +17,7 @@ import type {
 } from '../../src/raft/types.js';
 import { configurationAt, isInstalling, lastIndex, stableIndex, termOf } from '../../src/raft/view.js';
 import { configurationOf, fresh, member, optionsFor } from './kit.js';
-import { afterWrite, check, checkLogs, Rules, Violation } from './rules.js';
-import type { Watched } from './rules.js';
+import { afterWrite, check, checkLogs, Rules, Violation, type Watched } from './rules.js';
 
 interface Node extends Watched {
   raft: Raft | undefined;

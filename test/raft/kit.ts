@@ -1,8 +1,7 @@
 /** Short ways to make a core, to feed it and to read what it did. */
 import type { DirectoryId, NodeId } from '../../src/base/ids.js';
 import { encodeUtf8 } from '../../src/base/utf8.js';
-import { createRaft, settle, step } from '../../src/raft/raft.js';
-import type { Raft } from '../../src/raft/raft.js';
+import { createRaft, type Raft, settle, step } from '../../src/raft/raft.js';
 import type {
   Configuration,
   Effect,

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { AssertionFailed } from '../../src/base/assert.js';
 import { cutEntries, entriesWithin, isUpToDate, payloadBytes } from '../../src/raft/log.js';
-import type { Entry, Position } from '../../src/raft/types.js';
 import { entriesBetween } from '../../src/raft/raft.js';
+import type { Entry, Position } from '../../src/raft/types.js';
 import { A, B, C, configurationOf, Core, entries, entry, fresh, only } from './kit.js';
 
 const VOTERS = configurationOf([A, B, C]);

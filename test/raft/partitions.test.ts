@@ -5,8 +5,7 @@
  * alone reaches a majority may have the older log.
  */
 import { describe, expect, it } from 'vitest';
-import { createRaft, settle, step } from '../../src/raft/raft.js';
-import type { Raft } from '../../src/raft/raft.js';
+import { createRaft, type Raft, settle, step } from '../../src/raft/raft.js';
 import type { Effect, Input, Message } from '../../src/raft/types.js';
 import { isLeader } from '../../src/raft/view.js';
 import { configurationOf, fresh, member, optionsFor } from './kit.js';

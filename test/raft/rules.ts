@@ -1,7 +1,6 @@
 /** What must hold in every run: the properties of the Raft paper, and that nothing is said that the disk does not hold. */
 import { keyOf, listMembers, sameMember } from '../../src/raft/member.js';
-import { entriesBetween } from '../../src/raft/raft.js';
-import type { Raft } from '../../src/raft/raft.js';
+import { entriesBetween, type Raft } from '../../src/raft/raft.js';
 import type { Entry, LogWrite, Member, Message, Position, Restored } from '../../src/raft/types.js';
 import { configurationAt, lastIndex, termOf } from '../../src/raft/view.js';
 

@@ -1,8 +1,8 @@
 /** Rules that hold in one step of one member: what the test hands it is all that happens. */
 import { describe, expect, it } from 'vitest';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { Effect, Event } from '../../src/replica/types.js';
 import { lastIndex } from '../../src/raft/view.js';
+import type { Effect, Event } from '../../src/replica/types.js';
 import { MemoryCluster } from '../support/memory-cluster.js';
 import { acquireOf, granted, others, refOf } from './helpers.js';
 

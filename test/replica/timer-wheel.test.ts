@@ -1,8 +1,7 @@
 /** The list of what is due, against a list that is searched as a whole. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createDueList, dropDue, setDue, takeDue } from '../../src/replica/timer-wheel.js';
-import type { Due } from '../../src/replica/timer-wheel.js';
+import { createDueList, dropDue, type Due, setDue, takeDue } from '../../src/replica/timer-wheel.js';
 
 interface Item extends Due {
   readonly name: number;

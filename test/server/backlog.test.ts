@@ -1,19 +1,17 @@
 /** Clients that leak connections, do not read responses or do not finish requests, beside one that behaves. */
 import { once } from 'node:events';
-import { connect } from 'node:http2';
-import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, type IncomingHttpHeaders } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Answer } from '../../src/base/api.js';
 import { issue } from '../../src/cli/cert/authority.js';
-import { BACKLOG_LIMITS } from '../../src/server/backlog.js';
-import type { BacklogLimits } from '../../src/server/backlog.js';
+import { BACKLOG_LIMITS, type BacklogLimits } from '../../src/server/backlog.js';
 import { MessageFrames } from '../../src/server/message-frames.js';
 import { pathOf } from '../../src/wire/public/messages.js';
+import { encodeCall } from '../../src/wire/public/methods.js';
 import { readResults } from '../../src/wire/public/pipeline-decode.js';
 import { PIPELINE_METHOD, RequestBatch } from '../../src/wire/public/pipeline.js';
 import { WATCH_METHOD } from '../../src/wire/public/watch.js';
-import { encodeCall } from '../../src/wire/public/methods.js';
 import { AUTHORITY, SERVER, tlsOf, written } from '../support/certificates.js';
 import { poolOf } from '../support/pools.js';
 import {
@@ -27,13 +25,14 @@ import {
   ENDED,
   HEADER,
   LEASE,
+  type Script,
   sendCall,
   serve,
+  type Served,
   SILENT,
   TOKEN,
   until,
 } from './kit.js';
-import type { Script, Served } from './kit.js';
 import { renewOf } from './pipeline/kit.js';
 
 afterEach(endAll);

@@ -3,8 +3,8 @@ import { connect as connectTcp } from 'node:net';
 import { connect as connectHttp2 } from 'node:http2';
 import { afterEach, describe, expect, it } from 'vitest';
 import { CallTable } from '../../src/server/call-table.js';
-import { createClientServer } from '../../src/server/client-server.js';
-import type { ClientServer } from '../../src/server/client-server.js';
+import { type ClientServer, createClientServer } from '../../src/server/client-server.js';
+import { domainAnswer } from '../support/answers.js';
 import { poolOf } from '../support/pools.js';
 import {
   ANSWERING,
@@ -21,7 +21,6 @@ import {
   watchHealth,
 } from './kit.js';
 import { openReflection } from './reflection-client.js';
-import { domainAnswer } from '../support/answers.js';
 
 afterEach(endAll);
 

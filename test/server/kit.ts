@@ -1,7 +1,15 @@
 /** The client server over a scripted replica, and a stock gRPC client that retries nothing. */
 import { createServer } from 'node:net';
-import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import type { CallOptions, ClientReadableStream, ClientUnaryCall, MethodDefinition, ServiceError } from '@grpc/grpc-js';
+import {
+  type CallOptions,
+  Client,
+  type ClientReadableStream,
+  type ClientUnaryCall,
+  credentials,
+  Metadata,
+  type MethodDefinition,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { service as HEALTH } from 'grpc-health-check';
 import type { Answer, Call, EndedView, Header, LeaseView, MemberView } from '../../src/base/api.js';
 import type { ConnectionPool } from '../../src/base/connection-pool.js';
@@ -11,15 +19,14 @@ import type { SharedLimits } from '../../src/base/shared-limits.js';
 import type { Event } from '../../src/replica/types.js';
 import type { BacklogLimits } from '../../src/server/backlog.js';
 import { CallTable } from '../../src/server/call-table.js';
-import { WatchTable } from '../../src/server/watch-table.js';
-import { createClientServer } from '../../src/server/client-server.js';
-import type { ClientServer, ClientTls } from '../../src/server/client-server.js';
+import { type ClientServer, type ClientTls, createClientServer } from '../../src/server/client-server.js';
 import type { HandlerContext } from '../../src/server/handler.js';
-import type { PublicResponse } from '../../src/wire/public/response-encode.js';
+import { WatchTable } from '../../src/server/watch-table.js';
 import { pathOf } from '../../src/wire/public/messages.js';
-import { requestOf } from '../../src/wire/public/request-encode.js';
-import type { CallType } from '../../src/wire/public/types.js';
 import { METHOD_OF } from '../../src/wire/public/methods.js';
+import { requestOf } from '../../src/wire/public/request-encode.js';
+import type { PublicResponse } from '../../src/wire/public/response-encode.js';
+import type { CallType } from '../../src/wire/public/types.js';
 import { domainAnswer, notGranted } from '../support/answers.js';
 import { poolOf } from '../support/pools.js';
 

@@ -4,8 +4,19 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { ServiceError } from '@grpc/grpc-js';
 import { encodeRequest, pathOf } from '../../src/wire/public/messages.js';
 import type { CallType, RequestMessages } from '../../src/wire/public/types.js';
-import { ANSWERING, atEnd, CALLS, clientOf, DOMAIN, endAll, sendBytes, sendCall, serve, takenPort } from './kit.js';
-import type { Served } from './kit.js';
+import {
+  ANSWERING,
+  atEnd,
+  CALLS,
+  clientOf,
+  DOMAIN,
+  endAll,
+  sendBytes,
+  sendCall,
+  serve,
+  type Served,
+  takenPort,
+} from './kit.js';
 
 afterEach(endAll);
 

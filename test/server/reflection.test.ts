@@ -7,8 +7,7 @@ import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { addReflection } from '../../src/server/reflection.js';
 import { ANSWERING, clientOf, endAll, serve, until } from './kit.js';
-import { openReflection } from './reflection-client.js';
-import type { Reflection, Reply } from './reflection-client.js';
+import { openReflection, type Reflection, type Reply } from './reflection-client.js';
 
 afterEach(endAll);
 

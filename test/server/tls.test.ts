@@ -2,20 +2,15 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync } from 'node:fs';
-import { connect as connectTcp, createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import { type AddressInfo, connect as connectTcp, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
-import type { ConnectionOptions } from 'node:tls';
+import { connect as connectTls, type ConnectionOptions, createServer as createTlsServer } from 'node:tls';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { issue } from '../../src/cli/cert/authority.js';
-import type { Pair } from '../../src/cli/cert/authority.js';
+import { issue, type Pair } from '../../src/cli/cert/authority.js';
+import { connect, type TlsOptions } from '../../src/client/index.js';
 import type { Reply } from '../../src/client/rpc/channel.js';
+import { type Security, securityOf } from '../../src/client/rpc/tls.js';
 import { openGrpcChannel } from '../../src/client/rpc/unary-channel.js';
-import { connect } from '../../src/client/index.js';
-import type { TlsOptions } from '../../src/client/index.js';
-import { securityOf } from '../../src/client/rpc/tls.js';
-import type { Security } from '../../src/client/rpc/tls.js';
 import { wellFormed } from '../../src/wire/codec/fields.js';
 import {
   asClient,

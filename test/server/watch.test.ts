@@ -1,30 +1,28 @@
 /** Watches over a scripted replica, read by a stock client: in order, as fast as it reads, ended as they should be. */
-import { Metadata } from '@grpc/grpc-js';
-import type { Client, ClientReadableStream, StatusObject } from '@grpc/grpc-js';
+import { type Client, type ClientReadableStream, Metadata, type StatusObject } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
 import { failure } from '../../src/base/errors.js';
 import type { Domain } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { WatchCall, WatchNews } from '../../src/base/watch.js';
 import type { Event } from '../../src/replica/types.js';
-import type { ReadWatchMessage } from '../../src/wire/public/watch.js';
-import { WATCH_METHOD } from '../../src/wire/public/watch.js';
+import { type ReadWatchMessage, WATCH_METHOD } from '../../src/wire/public/watch.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import {
   ANSWERING,
   atEnd,
   CALLS,
   clientOf,
-  ENDED,
   endAll,
+  ENDED,
   HEADER,
   LEASE,
   sendBytes,
   sendCall,
   serve,
+  type Served,
   until,
 } from './kit.js';
-import type { Served } from './kit.js';
 
 afterEach(endAll);
 

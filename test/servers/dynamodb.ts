@@ -2,8 +2,7 @@
  * DynamoDB Local for tests: the program that `npm ci --prefix test/servers` brings, on a port of its own, run by Debian's Java
  * (`apt-get install default-jre-headless`), and the real client.
  */
-import { spawn, spawnSync } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';

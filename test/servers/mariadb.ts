@@ -2,8 +2,7 @@
  * A real MariaDB server for tests: Debian's (`apt-get install mariadb-server`), on a folder and a port of its own. It does not
  * run as root, so under root it runs as `nobody`.
  */
-import { spawn, spawnSync } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { chown, mkdtemp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';

@@ -3,8 +3,7 @@
  * `FENCEPOST_POSTGRES_BIN`, each on a folder and a port of its own.
  * Neither runs as root, so under root they run as `nobody`.
  */
-import { spawn, spawnSync } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { chown, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -1,6 +1,5 @@
 /** Redis servers for tests, of Debian's package `redis-server`, each on a folder and a port of its own, and the drivers. */
-import { spawn, spawnSync } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';

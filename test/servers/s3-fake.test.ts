@@ -1,8 +1,7 @@
 /** The fake does what S3's documentation says of objects and of conditional writes, seen through the real client. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { S3Fake } from './s3-fake.js';
-import { fakePlace, openS3 } from './s3.js';
-import type { S3 } from './s3.js';
+import { fakePlace, openS3, type S3 } from './s3.js';
 
 describe.skipIf(openS3 === undefined)('the fake of S3 (npm ci --prefix test/servers)', () => {
   let fake: S3Fake;

@@ -3,8 +3,7 @@
  * errors that S3's documentation has for them; answers can be lost and conflicts made. It checks no signature.
  */
 import { createHash } from 'node:crypto';
-import { createServer } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 /** A request, as {@link S3Fake.onRequest} sees it. */

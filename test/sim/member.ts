@@ -5,24 +5,21 @@
  */
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import { nextUint32 } from '../../src/base/random.js';
+import { createForming } from '../../src/bootstrap/machine.js';
 import { createExecutor } from '../../src/node/executor.js';
 import type { Member, MemberAddress } from '../../src/raft/types.js';
-import { createForming } from '../../src/bootstrap/machine.js';
 import type { EntryCodec, Store } from '../../src/replica/ports.js';
-import { createReplica } from '../../src/replica/replica.js';
-import type { Replica } from '../../src/replica/replica.js';
+import { createReplica, type Replica } from '../../src/replica/replica.js';
 import type { Event, Genesis, Time } from '../../src/replica/types.js';
-import { between, chance, hexId } from './random.js';
-import { SimForming } from './bootstrap-driver.js';
-import type { FormingPorts } from './bootstrap-driver.js';
-import { CLUSTER } from './process.js';
-import type { Ending, Life } from './process.js';
+import { type FormingPorts, SimForming } from './bootstrap-driver.js';
 import { Listener } from './listener.js';
 import type { Machine } from './machine.js';
 import type { Ending as NetworkEnding, SimNetwork } from './network/network.js';
 import type { Observer, Process } from './observation.js';
 import type { Parameters } from './parameters.js';
 import type { CrashHow, Disk, Server, Surroundings } from './ports.js';
+import { CLUSTER, type Ending, type Life } from './process.js';
+import { between, chance, hexId } from './random.js';
 
 /** What a member needs of its world. */
 export interface MemberPorts extends Surroundings {

@@ -3,15 +3,13 @@
  * rare paths common. There is one distribution, for clean runs and for the detection gate alike.
  */
 import type { Domain } from '../../src/base/ids.js';
-import type { Random } from '../../src/base/random.js';
 import { MAX_PAGE_BYTES, STATE_LIMITS, STEP_BUDGET, WATCH_LIMITS } from '../../src/base/limits.js';
-import { nextInt } from '../../src/base/random.js';
+import { nextInt, type Random } from '../../src/base/random.js';
 import type { StateLimits } from '../../src/lease/types.js';
 import type { ReplicaOptions } from '../../src/replica/types.js';
-import { between, chance, skewed, skewedInt, stream, weighted } from './random.js';
-import { FAULT_WEIGHTS } from './faults/kinds.js';
-import type { FaultKind } from './faults/kinds.js';
+import { FAULT_WEIGHTS, type FaultKind } from './faults/kinds.js';
 import type { NetworkParameters } from './network/parameters.js';
+import { between, chance, skewed, skewedInt, stream, weighted } from './random.js';
 
 /** What a replica is run with but for who it is. */
 export type ReplicaParameters = Omit<ReplicaOptions, 'self' | 'addresses' | 'seed' | 'limits'>;

@@ -1,12 +1,12 @@
 /** The parts of a simulated world as they see each other. */
 import type { Call, Header } from '../../src/base/api.js';
-import type { WatchCall } from '../../src/base/watch.js';
-import type { WatchSink } from '../../src/server/watch-table.js';
 import type { BootId, DirectoryId, NodeId } from '../../src/base/ids.js';
 import type { Random } from '../../src/base/random.js';
+import type { WatchCall } from '../../src/base/watch.js';
 import type { Member } from '../../src/raft/types.js';
 import type { SnapshotReader, Store } from '../../src/replica/ports.js';
 import type { CallResult, Event, FormRequest, FormResponse, Genesis, Principal } from '../../src/replica/types.js';
+import type { WatchSink } from '../../src/server/watch-table.js';
 import type { Coverage } from './coverage.js';
 import type { Scheduler } from './scheduler.js';
 

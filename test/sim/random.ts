@@ -1,6 +1,5 @@
 /** Draws from a seeded stream. */
-import { createRandom, nextInt, nextUint32 } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
+import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/random.js';
 
 /** A stream of its own for one part of a run: what another part draws does not change it. */
 export function stream(seed: number, part: string): Random {

@@ -3,14 +3,14 @@
  * healed, and the cluster must converge and serve within a bound; then the clients stop, and nothing may be left over.
  */
 import { ERRORS } from '../../src/base/errors.js';
-import { between, stream } from './random.js';
-import { planFaults } from './faults/plan.js';
+import { isIdle } from './checkers/safety/forgotten.js';
 import { Inflictor } from './faults/inject.js';
+import { planFaults } from './faults/plan.js';
 import type { SimMember } from './member.js';
 import { describeMembers, isListed, isSettled, maySpare } from './membership.js';
 import { parametersOf } from './profiles/draw.js';
+import { between, stream } from './random.js';
 import type { RunOptions, RunResult } from './result.js';
-import { isIdle } from './checkers/safety/forgotten.js';
 import { World } from './world.js';
 
 /** Service within so many election time-outs after everything was healed, and as many TTLs. */

@@ -1,10 +1,9 @@
 /** The bytes on disk, frozen: a directory written by one version is read by the next. */
 import { describe, expect, it } from 'vitest';
-import type { Incarnation } from '../../src/base/ids.js';
-import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import { crc32c } from '../../src/base/digest.js';
-import { blockKey, firstOfBlockKey, metaKey, tableKey } from '../../src/storage/format/keys.js';
+import type { Incarnation } from '../../src/base/ids.js';
 import { decodeIdentity, encodeIdentity } from '../../src/storage/format/identity.js';
+import { blockKey, firstOfBlockKey, metaKey, tableKey } from '../../src/storage/format/keys.js';
 import { decodeBlock, encodeBlock } from '../../src/storage/format/log-block.js';
 import { decodeMarkFile, encodeMarkSlot } from '../../src/storage/format/mark.js';
 import {
@@ -17,6 +16,7 @@ import {
   sealGenesis,
   unsealGenesis,
 } from '../../src/storage/format/records.js';
+import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import { A, B, C, configurationEntry, CONFIGURATION, entries, EXPECTED, GENESIS, meta, SUMMARY } from './fixtures.js';
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');

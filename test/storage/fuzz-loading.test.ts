@@ -4,19 +4,17 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createRandom, nextInt } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
+import { createRandom, nextInt, type Random } from '../../src/base/random.js';
 import type { StateRecord } from '../../src/lease/types.js';
 import type { Entry } from '../../src/raft/types.js';
 import type { Database } from '../../src/storage/database.js';
+import { blockKey, firstOfBlockKey, metaKey, POINTER_KEY, tableKey } from '../../src/storage/format/keys.js';
+import { encodeBlock } from '../../src/storage/format/log-block.js';
+import { type ChainPosition, type CutMeta, encodeCutMeta, encodePointer } from '../../src/storage/format/records.js';
 import { loadLog } from '../../src/storage/load-log.js';
 import { loadTable } from '../../src/storage/load-table.js';
 import { TableSum } from '../../src/storage/table-sum.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
-import { blockKey, firstOfBlockKey, metaKey, POINTER_KEY, tableKey } from '../../src/storage/format/keys.js';
-import { encodeBlock } from '../../src/storage/format/log-block.js';
-import { encodeCutMeta, encodePointer } from '../../src/storage/format/records.js';
-import type { ChainPosition, CutMeta } from '../../src/storage/format/records.js';
 import { encodeStateRecord } from '../../src/wire/record/state.js';
 import * as any from '../wire/arbitraries.js';
 import { blindly } from '../wire/mutations.js';

@@ -8,12 +8,15 @@ import { describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
 import { createRandom, nextInt } from '../../src/base/random.js';
 import type { Entry } from '../../src/raft/types.js';
-import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
-import { decodeIdentity, encodeIdentity } from '../../src/storage/format/identity.js';
-import type { Identity } from '../../src/storage/format/identity.js';
+import { decodeIdentity, encodeIdentity, type Identity } from '../../src/storage/format/identity.js';
 import { decodeBlock, encodeBlock } from '../../src/storage/format/log-block.js';
-import { decodeMarkFile, encodeMarkSlot, MARK_SLOT_BYTES, MARK_SLOT_OFFSETS } from '../../src/storage/format/mark.js';
-import type { NumberedMark } from '../../src/storage/format/mark.js';
+import {
+  decodeMarkFile,
+  encodeMarkSlot,
+  MARK_SLOT_BYTES,
+  MARK_SLOT_OFFSETS,
+  type NumberedMark,
+} from '../../src/storage/format/mark.js';
 import {
   decodeCutMeta,
   decodeHardState,
@@ -24,6 +27,7 @@ import {
   sealGenesis,
   unsealGenesis,
 } from '../../src/storage/format/records.js';
+import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import * as any from '../wire/arbitraries.js';
 import { blindly } from '../wire/mutations.js';
 import { expectSane } from '../wire/sane.js';

@@ -1,9 +1,9 @@
 /** A process that ends between any two file operations of its first start (S2.3). */
 import { cp, rm } from 'node:fs/promises';
 import { afterAll, describe, expect, it } from 'vitest';
-import { storeGenesis } from '../../src/storage/initialize.js';
 import { inspectDirectory, prepareDirectory } from '../../src/storage/directory.js';
 import { nodeFiles, type Files } from '../../src/storage/files.js';
+import { storeGenesis } from '../../src/storage/initialize.js';
 import { openStore } from '../../src/storage/open.js';
 import { nodeStorage } from '../../src/storage/ports.js';
 import {

@@ -2,9 +2,9 @@ import { cp, rm } from 'node:fs/promises';
 import { ClassicLevel } from 'classic-level';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import type { Store } from '../../src/replica/ports.js';
-import { storeGenesis } from '../../src/storage/initialize.js';
 import { prepareDirectory } from '../../src/storage/directory.js';
 import { nodeFiles, type Files } from '../../src/storage/files.js';
+import { storeGenesis } from '../../src/storage/initialize.js';
 import { openStore } from '../../src/storage/open.js';
 import { nodeStorage } from '../../src/storage/ports.js';
 import {

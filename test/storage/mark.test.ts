@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nodeFiles, type OpenFile } from '../../src/storage/files.js';
-import { MarkFile } from '../../src/storage/mark.js';
 import { decodeMarkFile, MARK_SLOT_BYTES, MARK_SLOT_OFFSETS, type Mark } from '../../src/storage/format/mark.js';
+import { MarkFile } from '../../src/storage/mark.js';
 
 const markAt = (write: number, index: number): Mark => ({
   write,

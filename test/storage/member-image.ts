@@ -2,9 +2,9 @@
 import type { Domain } from '../../src/base/ids.js';
 import type { Entry, HardState } from '../../src/raft/types.js';
 import type { Loaded } from '../../src/replica/types.js';
-import { storeGenesis } from '../../src/storage/initialize.js';
 import { prepareDirectory } from '../../src/storage/directory.js';
 import { nodeFiles, type Files } from '../../src/storage/files.js';
+import { storeGenesis } from '../../src/storage/initialize.js';
 import { openStore } from '../../src/storage/open.js';
 import { nodeStorage } from '../../src/storage/ports.js';
 import {

@@ -2,10 +2,19 @@
 import { expect, it } from 'vitest';
 import type { Store } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
-import { B, cutAt, domainRecord, entries, hard, logWrite, meta, readChunks, SUMMARY } from './fixtures.js';
-import type { Reports } from './fixtures.js';
-import { Runs } from './runs.js';
-import type { Directory } from './runs.js';
+import {
+  B,
+  cutAt,
+  domainRecord,
+  entries,
+  hard,
+  logWrite,
+  meta,
+  readChunks,
+  type Reports,
+  SUMMARY,
+} from './fixtures.js';
+import { type Directory, Runs } from './runs.js';
 
 export function snapshotSuite(make: () => Promise<Directory>): void {
   const runs = new Runs();

@@ -1,8 +1,8 @@
 /** What every store must do; run over the one on disk and over its memory twin. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Revision } from '../../src/base/revision.js';
 import type { Domain } from '../../src/base/ids.js';
+import type { Revision } from '../../src/base/revision.js';
 import type { RecordKey } from '../../src/lease/types.js';
 import type { Entry } from '../../src/raft/types.js';
 import {
@@ -22,8 +22,7 @@ import {
   queueRecords,
   SUMMARY,
 } from './fixtures.js';
-import { Runs } from './runs.js';
-import type { Directory } from './runs.js';
+import { type Directory, Runs } from './runs.js';
 import { snapshotSuite } from './snapshot.suite.js';
 import { Model, stepArbitrary } from './store.model.js';
 

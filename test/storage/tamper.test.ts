@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Loaded } from '../../src/replica/types.js';
-import { openStore } from '../../src/storage/open.js';
 import { blockKey, HARD_KEY, metaKey, POINTER_KEY, tableKey } from '../../src/storage/format/keys.js';
 import { decodeBlock, encodeBlock } from '../../src/storage/format/log-block.js';
 import {
@@ -16,6 +15,7 @@ import {
   encodeHardState,
   encodePointer,
 } from '../../src/storage/format/records.js';
+import { openStore } from '../../src/storage/open.js';
 import { encodeStateRecord } from '../../src/wire/record/state.js';
 import { B, C, domainRecord, entries, EXPECTED, removePaths } from './fixtures.js';
 import { ImageDirectory, removeImages } from './images.js';

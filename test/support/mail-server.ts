@@ -1,6 +1,5 @@
 /** A mail server for tests: no SMTP, takes each id once, and can keep a sender waiting for its answer. */
-import { createServer } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 /** A request that arrived, whether its mail was new or not. */

@@ -5,15 +5,12 @@
 import type { Call } from '../../src/base/api.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import { STATE_LIMITS, TICK_MS } from '../../src/base/limits.js';
-import { createRandom, nextInt, nextUint32 } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
+import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/random.js';
 import type { Revision } from '../../src/base/revision.js';
-import { createExecutor } from '../../src/node/executor.js';
-import type { Executor } from '../../src/node/executor.js';
+import { createExecutor, type Executor } from '../../src/node/executor.js';
 import type { Member } from '../../src/raft/types.js';
 import type { PeerEffect } from '../../src/replica/ports.js';
-import { createReplica } from '../../src/replica/replica.js';
-import type { Replica } from '../../src/replica/replica.js';
+import { createReplica, type Replica } from '../../src/replica/replica.js';
 import type { CallResult, Event, Genesis } from '../../src/replica/types.js';
 import { createMemoryDisk, openMemoryStore } from '../../src/testing/memory-store.js';
 import { entryCodec } from '../../src/wire/record/command.js';

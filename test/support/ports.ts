@@ -5,8 +5,7 @@
  * outgoing connection. These ports lie below the kernel's ephemeral range, in blocks that one process reserves until it
  * exits by listening on the block's first port.
  */
-import { createServer } from 'node:net';
-import type { Server } from 'node:net';
+import { createServer, type Server } from 'node:net';
 
 const FIRST_PORT = 20_000;
 /** Ephemeral ports start at 32 768 on Linux, and higher on macOS and Windows. */

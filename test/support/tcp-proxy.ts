@@ -1,6 +1,5 @@
 /** A TCP proxy that stands for a bad network between two processes on one machine. Its faults never close a socket by themselves. */
-import type { AddressInfo, Server, Socket, TcpNetConnectOpts } from 'node:net';
-import { connect, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer, type Server, type Socket, type TcpNetConnectOpts } from 'node:net';
 
 /** The way of the bytes: from who connected to the target, or back. */
 export type Direction = 'toTarget' | 'toClient';

@@ -1,7 +1,7 @@
 /** Member n2 of the kill test: sends heartbeats to n1 until it is killed. */
-import type { MemberAddress } from '../../src/raft/types.js';
 import { randomBytes } from 'node:crypto';
 import type { BootId } from '../../src/base/ids.js';
+import type { MemberAddress } from '../../src/raft/types.js';
 import { createTransport } from '../../src/transport/transport.js';
 import { poolOf } from '../support/pools.js';
 import { addressOf, INCARNATION, member } from './harness.js';

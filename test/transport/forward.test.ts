@@ -5,8 +5,8 @@ import type { Domain, NodeId, RequestId } from '../../src/base/ids.js';
 import { MAX_HELD_CALLS } from '../../src/base/limits.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { CallResult } from '../../src/replica/types.js';
-import { closeAll, cluster, TestNode, until } from './harness.js';
 import { notGranted } from '../support/answers.js';
+import { closeAll, cluster, TestNode, until } from './harness.js';
 
 afterEach(closeAll);
 

@@ -5,8 +5,7 @@ import type { Heartbeat, Member, MemberAddress, Message } from '../../src/raft/t
 import type { SnapshotReader } from '../../src/replica/ports.js';
 import type { Event, FormRequest, FormResponse, Hello } from '../../src/replica/types.js';
 import type { PeerTls } from '../../src/transport/peer-tls.js';
-import type { Transport } from '../../src/transport/transport.js';
-import { createTransport } from '../../src/transport/transport.js';
+import { createTransport, type Transport } from '../../src/transport/transport.js';
 import { poolOf } from '../support/pools.js';
 import { freePort } from '../support/ports.js';
 

@@ -2,8 +2,8 @@ import * as grpc from '@grpc/grpc-js';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { BootId, Incarnation, NodeId } from '../../src/base/ids.js';
 import type { Hello } from '../../src/replica/types.js';
-import { encodeMessage } from '../../src/wire/peer/message-encode.js';
 import { partFrame } from '../../src/wire/peer/frames.js';
+import { encodeMessage } from '../../src/wire/peer/message-encode.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import {
   addresses,

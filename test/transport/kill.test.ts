@@ -1,11 +1,10 @@
 /** What the other members see when a process is killed: the base of `peerDown` (design 5, S1). */
-import type { MemberAddress } from '../../src/raft/types.js';
-import { fork } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import { build } from 'vite';
+import type { MemberAddress } from '../../src/raft/types.js';
 import { addresses, addressOf, closeAll, closeLater, member, TestNode, track, until } from './harness.js';
 
 const here = dirname(fileURLToPath(import.meta.url));

@@ -2,8 +2,7 @@ import * as grpc from '@grpc/grpc-js';
 import { recognizedOptions } from '@grpc/grpc-js/build/src/channel-options.js';
 import { afterEach, describe, expect, test } from 'vitest';
 import { CLIENT_OPTIONS, PATHS, SERVER_OPTIONS } from '../../src/transport/channel.js';
-import type { LinkPhase, LinkSignal } from '../../src/transport/peer-link.js';
-import { backoffMs, transition } from '../../src/transport/peer-link.js';
+import { backoffMs, type LinkPhase, type LinkSignal, transition } from '../../src/transport/peer-link.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import {
   addresses,

@@ -1,9 +1,9 @@
 /** A stream opened by hand, to say what no member says. */
 import * as grpc from '@grpc/grpc-js';
 import type { Hello } from '../../src/replica/types.js';
-import { encodeHello } from '../../src/wire/peer/hello.js';
-import { helloFrame } from '../../src/wire/peer/frames.js';
 import { PATHS } from '../../src/transport/channel.js';
+import { helloFrame } from '../../src/wire/peer/frames.js';
+import { encodeHello } from '../../src/wire/peer/hello.js';
 
 const same = (bytes: Buffer): Buffer => bytes;
 

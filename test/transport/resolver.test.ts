@@ -1,9 +1,7 @@
 /** Names of peers, with a name server that answers when the test says so. */
-import dns from 'node:dns';
-import type { LookupAddress } from 'node:dns';
+import dns, { type LookupAddress } from 'node:dns';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createServer } from 'node:net';
 import { connectivityState } from '@grpc/grpc-js';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { NodeId } from '../../src/base/ids.js';

@@ -1,10 +1,12 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Domain, RequestId } from '../../src/base/ids.js';
+import { SNAPSHOT_CHUNK_BYTES, STATE_LIMITS } from '../../src/base/limits.js';
 import type { Revision } from '../../src/base/revision.js';
+import { issue } from '../../src/cli/cert/authority.js';
 import type { SnapshotMeta } from '../../src/raft/types.js';
 import type { SnapshotReader } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
-import { issue } from '../../src/cli/cert/authority.js';
+import { PACED_CHUNK_BYTES } from '../../src/transport/snapshot-pace.js';
 import { asMember, AUTHORITY, tlsOf, written } from '../support/certificates.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import {
@@ -20,8 +22,6 @@ import {
   track,
   until,
 } from './harness.js';
-import { SNAPSHOT_CHUNK_BYTES, STATE_LIMITS } from '../../src/base/limits.js';
-import { PACED_CHUNK_BYTES } from '../../src/transport/snapshot-pace.js';
 
 afterEach(closeAll);
 

@@ -2,13 +2,11 @@
 import { createSecureContext } from 'node:tls';
 import { afterEach, expect, test } from 'vitest';
 import { nodeUri } from '../../src/base/ids.js';
-import { issue } from '../../src/cli/cert/authority.js';
-import type { Pair } from '../../src/cli/cert/authority.js';
+import { issue, type Pair } from '../../src/cli/cert/authority.js';
 import { identityRequest } from '../../src/transport/bootstrap.js';
 import type { PeerTls } from '../../src/transport/peer-tls.js';
 import { asClient, asMember, AUTHORITY, FOREIGN, issuedIn, tlsOf, written } from '../support/certificates.js';
-import { closeAll, cluster, until } from './harness.js';
-import type { TestNode } from './harness.js';
+import { closeAll, cluster, type TestNode, until } from './harness.js';
 
 afterEach(closeAll);
 

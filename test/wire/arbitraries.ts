@@ -17,8 +17,8 @@ import type {
 } from '../../src/lease/types.js';
 import type { Configuration, Entry, Member, Message, Position, SnapshotMeta } from '../../src/raft/types.js';
 import type { FormRequest, FormResponse, Genesis, Hello, SnapshotChunk } from '../../src/replica/types.js';
-import { encodeConfiguration } from '../../src/wire/record/configuration.js';
 import type { CutMeta } from '../../src/storage/format/records.js';
+import { encodeConfiguration } from '../../src/wire/record/configuration.js';
 
 /** 0 to 2^53 − 1, both ends often. */
 export const count = fc.oneof(

@@ -11,9 +11,8 @@ import type {
   MemberView,
 } from '../../src/base/api.js';
 import { MAX_SLOTS } from '../../src/base/domain.js';
+import { ERRORS, type Failure, type Reason } from '../../src/base/errors.js';
 import type { Domain } from '../../src/base/ids.js';
-import { ERRORS } from '../../src/base/errors.js';
-import type { Failure, Reason } from '../../src/base/errors.js';
 import { MAX_COOL_DOWN_MS, MAX_PAGE_SIZE, MAX_QUOTA, MAX_WAIT_MS } from '../../src/base/limits.js';
 import type { SharedLimits } from '../../src/base/shared-limits.js';
 import { utf8Length } from '../../src/base/utf8.js';

@@ -7,17 +7,24 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
 import { createRandom, nextInt } from '../../src/base/random.js';
-import { decodeChunk, encodeChunk } from '../../src/wire/peer/chunk.js';
-import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
-import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
+import { encodeFields, messageType } from '../../src/wire/codec/schema.js';
+import { decodeChunk, encodeChunk } from '../../src/wire/peer/chunk.js';
 import {
   decodeForwardedCall,
   decodeForwardedResult,
   encodeForwardedCall,
   encodeForwardedResult,
 } from '../../src/wire/peer/forward.js';
-import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
+import {
+  decodeDone,
+  decodeFrame,
+  doneFrame,
+  type Frame,
+  helloFrame,
+  numberFrame,
+  partFrame,
+} from '../../src/wire/peer/frames.js';
 import {
   decodeFormRequest,
   decodeFormResponse,
@@ -28,20 +35,20 @@ import {
 } from '../../src/wire/peer/hello.js';
 import { decodeMessage } from '../../src/wire/peer/message-decode.js';
 import { encodeMessage } from '../../src/wire/peer/message-encode.js';
-import { decodeDone, decodeFrame, doneFrame, helloFrame, numberFrame, partFrame } from '../../src/wire/peer/frames.js';
-import type { Frame } from '../../src/wire/peer/frames.js';
-import { encodeFields, messageType } from '../../src/wire/codec/schema.js';
-import { failureFromTrailers } from '../../src/wire/public/status.js';
+import { encodeCall, METHOD_OF } from '../../src/wire/public/methods.js';
 import { parseRequest } from '../../src/wire/public/request-parse.js';
+import { failureFromTrailers } from '../../src/wire/public/status.js';
 import { UnexpectedResponse } from '../../src/wire/public/unexpected-response.js';
 import { WATCH_METHOD } from '../../src/wire/public/watch.js';
-import { encodeCall, METHOD_OF } from '../../src/wire/public/methods.js';
+import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
+import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
+import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
 import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
 import { decodeSummary, encodeSummary } from '../../src/wire/record/summary.js';
 import * as any from './arbitraries.js';
 import { answer, call, header, LIMITS } from './arbitrary-answers.js';
-import { watchMessage } from './arbitrary-watches.js';
 import { forwardedCall, forwardedResult } from './arbitrary-forwards.js';
+import { watchMessage } from './arbitrary-watches.js';
 import { blindly, deep, structurally } from './mutations.js';
 import { expectSane } from './sane.js';
 

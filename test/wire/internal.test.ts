@@ -1,10 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeChunk, encodeChunk } from '../../src/wire/peer/chunk.js';
-import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
-import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
-import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
+import { decodeChunk, encodeChunk } from '../../src/wire/peer/chunk.js';
 import {
   decodeFormRequest,
   decodeFormResponse,
@@ -15,6 +12,9 @@ import {
 } from '../../src/wire/peer/hello.js';
 import { decodeMessage } from '../../src/wire/peer/message-decode.js';
 import { encodeMessage } from '../../src/wire/peer/message-encode.js';
+import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
+import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
+import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
 import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
 import { decodeSummary, encodeSummary } from '../../src/wire/record/summary.js';
 import * as any from './arbitraries.js';

@@ -3,8 +3,7 @@
  * newer, older or foreign implementation would. All chance is from the `Random` given, so a failing seed says it all.
  */
 import protobuf from 'protobufjs';
-import { nextInt, nextUint32 } from '../../src/base/random.js';
-import type { Random } from '../../src/base/random.js';
+import { nextInt, nextUint32, type Random } from '../../src/base/random.js';
 
 const VARINT = 0;
 const FIXED_64 = 1;

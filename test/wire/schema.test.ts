@@ -2,14 +2,14 @@
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
+import { enumNumbers } from '../../src/wire/codec/schema.js';
 import { ENTRY_KINDS } from '../../src/wire/peer/entry.js';
 import { FAILURE_OUTCOMES, FORWARDED_METHODS } from '../../src/wire/peer/forward.js';
-import { enumNumbers } from '../../src/wire/codec/schema.js';
-import { END_REASONS, NOT_GRANTED_REASONS, ROLES } from '../../src/wire/public/response-encode.js';
+import { METHOD_OF } from '../../src/wire/public/methods.js';
 import { PROTO_DIRECTORY } from '../../src/wire/public/proto-path.js';
+import { END_REASONS, NOT_GRANTED_REASONS, ROLES } from '../../src/wire/public/response-encode.js';
 import type * as wire from '../../src/wire/public/types.js';
 import { WATCH_METHOD } from '../../src/wire/public/watch.js';
-import { METHOD_OF } from '../../src/wire/public/methods.js';
 import { FINISH_REASONS } from '../../src/wire/record/state-bytes.js';
 
 const root = new protobuf.Root();

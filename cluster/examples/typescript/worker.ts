@@ -1,9 +1,7 @@
 /** Takes the lease of DOMAIN and writes STEPS rows to the ledger under it, one a second. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, FencepostError } from 'fencepost';
-import type { Lease } from 'fencepost';
-import { postgresFence } from 'fencepost/guard/postgres';
-import type { Outcome } from 'fencepost/guard/postgres';
+import { connect, FencepostError, type Lease } from 'fencepost';
+import { type Outcome, postgresFence } from 'fencepost/guard/postgres';
 import pg from 'pg';
 
 const ENDPOINTS = (process.env['FENCEPOST_ENDPOINTS'] ?? '127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103').split(',');

@@ -5,8 +5,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { nodeUri } from '../../base/ids.js';
-import { createAuthority, issue } from './authority.js';
-import type { Order, Pair } from './authority.js';
+import { createAuthority, issue, type Order, type Pair } from './authority.js';
 
 /** The folder of the authorities. */
 export const AUTHORITIES = 'ca';

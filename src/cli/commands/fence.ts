@@ -1,4 +1,5 @@
 import { MAX_NOTE_BYTES } from '../../base/limits.js';
+import type { ResetRequest } from '../../guard/admin/store.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints } from '../endpoints.js';
 import { examine } from '../fence/doctor.js';
@@ -6,7 +7,6 @@ import { migrate, printMigration } from '../fence/migrate.js';
 import { reset } from '../fence/reset.js';
 import { ADDRESS_FORMS, readResource, withResource } from '../fence/resources.js';
 import { show } from '../fence/show.js';
-import type { ResetRequest } from '../../guard/admin/store.js';
 import type { Input } from '../input.js';
 
 const ACTIONS = ['migrate', 'show', 'reset', 'doctor'] as const;

@@ -1,5 +1,11 @@
-import type { LimitsChange, PrefixQuota, SharedLimits } from '../../base/shared-limits.js';
-import { LIMIT_NAMES, LIMIT_RANGES, quotaFaults } from '../../base/shared-limits.js';
+import {
+  LIMIT_NAMES,
+  LIMIT_RANGES,
+  type LimitsChange,
+  type PrefixQuota,
+  quotaFaults,
+  type SharedLimits,
+} from '../../base/shared-limits.js';
 import { errorWith } from '../../client/errors.js';
 import { FIELDS, flagName, readText } from '../../node/config/fields.js';
 import type { Cluster } from '../cluster.js';

@@ -1,8 +1,8 @@
-import type { NodeConfig } from '../../node/config/types.js';
 import { FIELD_NAMES, FIELDS, environmentName, flagName } from '../../node/config/fields.js';
 import { loadConfig } from '../../node/config/load.js';
-import { runNode } from '../../node/main.js';
+import type { NodeConfig } from '../../node/config/types.js';
 import { unknownVariables } from '../../node/config/unknown-variables.js';
+import { runNode } from '../../node/main.js';
 import type { CommandSpec } from '../command.js';
 
 const VALUES = {

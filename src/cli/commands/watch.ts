@@ -1,7 +1,7 @@
 import { MAX_DOMAIN_BYTES } from '../../base/domain.js';
 import { CompactedError, FencepostError } from '../../client/errors.js';
-import type { Observation } from '../../client/watch/observe.js';
 import type { DomainChange } from '../../client/views.js';
+import type { Observation } from '../../client/watch/observe.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
 import { printFailure } from '../failure.js';

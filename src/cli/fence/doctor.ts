@@ -1,10 +1,10 @@
 import { UnexpectedAnswerError } from '../../client/errors.js';
+import type { FenceStore, Finding, StoredFence } from '../../guard/admin/store.js';
 import { type Where, withCluster } from '../endpoints.js';
 import { EXIT, type Io } from '../io.js';
 import { printable, printableJson } from '../printable.js';
 import { type Cell, pairs, toned } from '../table.js';
 import { aboveCluster, type ComparedCluster, type Floor, floorsOf, greatestFloor, poisoned } from './floor.js';
-import type { FenceStore, Finding, StoredFence } from '../../guard/admin/store.js';
 import { dateOf, tokenText } from './views.js';
 
 interface Report {

@@ -1,9 +1,9 @@
+import type { FenceStore, ResetRequest } from '../../guard/admin/store.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../print.js';
 import { printableJson } from '../printable.js';
 import { toned } from '../table.js';
 import { noFence } from './show.js';
-import type { FenceStore, ResetRequest } from '../../guard/admin/store.js';
 import { fenceJson, tokenText } from './views.js';
 
 /** `fence reset <domain> <token> --note TEXT`. */

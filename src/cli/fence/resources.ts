@@ -1,10 +1,10 @@
-import type { Input } from '../input.js';
-import { mysql } from '../../guard/mysql/admin/store.js';
 import { openFailure } from '../../guard/admin/open-failure.js';
+import type { FenceStore, ResourceKind, Surroundings } from '../../guard/admin/store.js';
+import { mysql } from '../../guard/mysql/admin/store.js';
 import { postgres } from '../../guard/postgres/admin/store.js';
 import { redis } from '../../guard/redis/admin/store.js';
 import { sqlite } from '../../guard/sqlite/admin.js';
-import type { FenceStore, ResourceKind, Surroundings } from '../../guard/admin/store.js';
+import type { Input } from '../input.js';
 
 /** A kind more is a file more, and a word here. */
 const KINDS: readonly ResourceKind[] = [postgres, sqlite, redis, mysql];

@@ -1,8 +1,8 @@
+import type { FenceStore, Observation, StoredFence } from '../../guard/admin/store.js';
 import { EXIT, type Io } from '../io.js';
 import { printLines } from '../print.js';
 import { printableJson } from '../printable.js';
 import { type Cell, table, tableLines } from '../table.js';
-import type { FenceStore, Observation, StoredFence } from '../../guard/admin/store.js';
 import { dateOf, fenceJson, orDash } from './views.js';
 
 /** `fence show [domain]`. */

@@ -1,6 +1,6 @@
 /** Fences as people and programs read them. */
-import type { Cell } from '../table.js';
 import type { StoredFence } from '../../guard/admin/store.js';
+import type { Cell } from '../table.js';
 
 /** Tokens before this are no count of microseconds since 1970: a test's, or of another coordinator. 2000-01-01. */
 const FIRST_DATE_US = 946_684_800_000_000n;

@@ -5,18 +5,22 @@
 import type { AcquireCall, EndReason, Header, LeaseView, NotGranted } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
-import { ZERO_REVISION } from '../../base/revision.js';
-import type { Revision } from '../../base/revision.js';
-import { elapsedMs } from '../clock.js';
-import type { Moment, Timeline } from '../clock.js';
-import { leftMs } from './deadline.js';
-import { AbortedError, ClosedError, ClusterError, retold, UnexpectedAnswerError } from '../errors.js';
-import type { FencepostError } from '../errors.js';
-import type { FirstHeader } from './first-header.js';
+import { type Revision, ZERO_REVISION } from '../../base/revision.js';
+import { elapsedMs, type Moment, type Timeline } from '../clock.js';
+import {
+  AbortedError,
+  ClosedError,
+  ClusterError,
+  type FencepostError,
+  retold,
+  UnexpectedAnswerError,
+} from '../errors.js';
 import type { AcquireSettings } from '../options.js';
 import { pause } from '../pause.js';
-import type { Surroundings } from '../runtime.js';
 import type { CallOutcome, OpenCall, Transport } from '../rpc/retry.js';
+import type { Surroundings } from '../runtime.js';
+import { leftMs } from './deadline.js';
+import type { FirstHeader } from './first-header.js';
 
 /** A lease that was granted, confirmed by a call sent at `sentAt`. */
 export interface Granted {

@@ -3,8 +3,7 @@
  * at TTL + 1 % + 100 ms after the call arrived; the client stops TTL − 1 % − max(50 ms, 2 %) after it *sent* that call.
  */
 import { CLOCK_DRIFT } from '../../base/limits.js';
-import { elapsedMs } from '../clock.js';
-import type { Moment } from '../clock.js';
+import { elapsedMs, type Moment } from '../clock.js';
 
 /** The least margin, in milliseconds: what the holder's own code needs between its look at the clocks and its act. */
 const MIN_MARGIN_MS = 50;

@@ -2,10 +2,10 @@
 import { MAX_WAIT_MS } from '../../base/limits.js';
 import { follow } from '../abort.js';
 import { FencepostError } from '../errors.js';
-import type { Lease } from './lease.js';
 import type { AcquireOptions } from '../options.js';
 import { pause } from '../pause.js';
 import type { Surroundings } from '../runtime.js';
+import type { Lease } from './lease.js';
 
 /** For `elect`. There is no `waitMs`: a candidate waits for as long as it takes. */
 export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal'> {

@@ -1,20 +1,15 @@
 import type { LeaseRef, NotGranted } from '../../base/api.js';
 import { follow } from '../abort.js';
-import { abortedError, acquire } from './acquire.js';
-import type { AcquirePorts, Granted } from './acquire.js';
 import type { Timeline } from '../clock.js';
-import { ClosedError, NotGrantedError } from '../errors.js';
-import type { FencepostError } from '../errors.js';
-import { FirstHeader } from './first-header.js';
-import { holdLease } from './lease.js';
-import type { Lease } from './lease.js';
-import { acquireSettings } from '../options.js';
-import type { AcquireOptions, ClientSettings } from '../options.js';
-import { Renewer } from './renewer.js';
-import type { Kept, RenewReply } from './renewer.js';
-import type { Surroundings } from '../runtime.js';
+import { ClosedError, type FencepostError, NotGrantedError } from '../errors.js';
+import { type AcquireOptions, acquireSettings, type ClientSettings } from '../options.js';
 import type { Transport } from '../rpc/retry.js';
+import type { Surroundings } from '../runtime.js';
 import { leaseInfo } from '../views.js';
+import { abortedError, acquire, type AcquirePorts, type Granted } from './acquire.js';
+import { FirstHeader } from './first-header.js';
+import { holdLease, type Lease } from './lease.js';
+import { type Kept, Renewer, type RenewReply } from './renewer.js';
 
 interface Held {
   readonly type: 'held';

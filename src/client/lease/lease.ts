@@ -1,12 +1,11 @@
 /** A lease as its holder sees it. */
 import type { EndedView } from '../../base/api.js';
 import { serializable } from '../../base/json.js';
-import type { Granted } from './acquire.js';
 import { LeaseLostError } from '../errors.js';
-import type { LossCause } from './state.js';
+import { endInfo, leaseInfo, type LeaseInfo } from '../views.js';
+import type { Granted } from './acquire.js';
 import type { Kept, Renewer } from './renewer.js';
-import { endInfo, leaseInfo } from '../views.js';
-import type { LeaseInfo } from '../views.js';
+import type { LossCause } from './state.js';
 
 /**
  * A lease that this process holds, or held. Renewed in the background until it is released or lost; a lost lease stays

@@ -3,13 +3,12 @@
  * promise: clocks, timers and the way to the cluster are ports, so the simulator runs this very file.
  */
 import type { LeaseRef, LeaseState } from '../../base/api.js';
-import { MAX_RENEW_LEASES } from '../../base/limits.js';
 import { assert } from '../../base/assert.js';
+import { MAX_RENEW_LEASES } from '../../base/limits.js';
 import type { Moment, Timeline } from '../clock.js';
-import { leftMs } from './deadline.js';
-import { nextState } from './state.js';
-import type { HandleInput, HandleState, LossCause } from './state.js';
 import type { Timers } from '../runtime.js';
+import { leftMs } from './deadline.js';
+import { type HandleInput, type HandleState, type LossCause, nextState } from './state.js';
 
 /** How one attempt to renew ended. */
 export type RenewReply =

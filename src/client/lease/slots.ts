@@ -1,6 +1,6 @@
 /** Names with several slots: at most so many holders at once. */
-import type { Lease } from './lease.js';
 import type { AcquireOptions } from '../options.js';
+import type { Lease } from './lease.js';
 
 /** For the leases of {@link Slots}: the number of slots is fixed already. */
 export type SlotOptions = Omit<AcquireOptions, 'slots'>;

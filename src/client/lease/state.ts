@@ -4,8 +4,7 @@
  * replaced by a new one behind the holder's back.
  */
 import type { EndedView } from '../../base/api.js';
-import { disagreementMs } from '../clock.js';
-import type { Moment } from '../clock.js';
+import { disagreementMs, type Moment } from '../clock.js';
 import { leftMs } from './deadline.js';
 
 /** Why a lease was lost. */

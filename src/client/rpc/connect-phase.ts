@@ -1,6 +1,5 @@
 /** Tracks how far a connection attempt has come. grpc-js reports all of it as CONNECTING. */
-import { ChannelCredentials } from '@grpc/grpc-js';
-import type { experimental } from '@grpc/grpc-js';
+import { ChannelCredentials, type experimental } from '@grpc/grpc-js';
 
 /** In the order in which they happen. */
 const PHASES = ['DNS lookup', 'TCP connect', 'TLS handshake', 'HTTP/2 handshake'] as const;

@@ -5,8 +5,7 @@
  */
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { timeoutReason } from './channel.js';
-import { furthest } from './connect-phase.js';
-import type { Phase } from './connect-phase.js';
+import { furthest, type Phase } from './connect-phase.js';
 import { GrpcLink } from './link.js';
 import type { Security } from './tls.js';
 

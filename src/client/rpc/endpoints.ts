@@ -5,10 +5,9 @@
 import type { Header } from '../../base/api.js';
 import type { Reason } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
-import { ZERO_REVISION } from '../../base/revision.js';
-import type { Revision } from '../../base/revision.js';
-import type { Channel } from './channel.js';
+import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { OldClusterError } from '../errors.js';
+import type { Channel } from './channel.js';
 
 /** One configured endpoint. Only {@link Endpoints} writes to it. */
 export interface Endpoint {

@@ -1,7 +1,5 @@
-import { Client, connectivityState } from '@grpc/grpc-js';
-import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
-import { PhaseTracker } from './connect-phase.js';
-import type { Phase } from './connect-phase.js';
+import { type ChannelCredentials, type ChannelOptions, Client, connectivityState } from '@grpc/grpc-js';
+import { type Phase, PhaseTracker } from './connect-phase.js';
 
 /** One grpc-js client and the state of its connection. grpc-js connects it for the first call, and again after a break. */
 export class GrpcLink {

@@ -2,20 +2,16 @@
  * The {@link Channel} with streams that carry many calls: those of one turn of the event loop leave as one message. Calls that
  * a pipeline does not carry go as plain calls over the same connection, and all of them when the node knows no pipeline.
  */
-import { status } from '@grpc/grpc-js';
-import type { StatusObject } from '@grpc/grpc-js';
+import { status, type StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
-import { PIPELINE_CALLS } from '../../wire/public/pipeline-messages.js';
-import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
+import { PIPELINE_CALLS, type PipelineCall } from '../../wire/public/pipeline-messages.js';
+import { ReleaseOrder } from '../lease/release-order.js';
 import type { Channel, Reply } from './channel.js';
 import type { Phase } from './connect-phase.js';
-import { replyFor, sendUnary } from './unary-channel.js';
 import { GrpcConnection } from './connection.js';
-import { PipelineStream } from './pipeline-stream.js';
-import type { OpenOperation } from './pipeline-stream.js';
-import { ReleaseOrder } from '../lease/release-order.js';
-import { PLAIN } from './tls.js';
-import type { Security } from './tls.js';
+import { type OpenOperation, PipelineStream } from './pipeline-stream.js';
+import { PLAIN, type Security } from './tls.js';
+import { replyFor, sendUnary } from './unary-channel.js';
 
 /** A node that knows no pipeline is asked again for one after this, in milliseconds: it may have been replaced. */
 const UNARY_MS = 60_000;

@@ -3,11 +3,10 @@
  * moment: an open stream keeps the process alive, an idle connection does not.
  */
 import type { Client, ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
-import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import { readResults } from '../../wire/public/pipeline-decode.js';
+import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import { PIPELINE_METHOD, RequestBatch } from '../../wire/public/pipeline.js';
-import { timeoutReason } from './channel.js';
-import type { Reply, Send } from './channel.js';
+import { type Reply, type Send, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
 
 /** A stream without calls ends after this, in milliseconds. */

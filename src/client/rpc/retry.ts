@@ -4,16 +4,19 @@
  */
 import type { Answer, Call, Header } from '../../base/api.js';
 import { ERRORS } from '../../base/errors.js';
-import { ZERO_REVISION } from '../../base/revision.js';
-import type { Revision } from '../../base/revision.js';
-import { timeoutReason } from './channel.js';
-import type { OpenChannel, Reply } from './channel.js';
+import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
-import { Endpoints } from './endpoints.js';
-import type { Endpoint } from './endpoints.js';
-import { ClosedError, errorOf, retold, UnexpectedAnswerError, UnreachableError } from '../errors.js';
-import type { FencepostError } from '../errors.js';
+import {
+  ClosedError,
+  errorOf,
+  type FencepostError,
+  retold,
+  UnexpectedAnswerError,
+  UnreachableError,
+} from '../errors.js';
 import type { Timers } from '../runtime.js';
+import { type OpenChannel, type Reply, timeoutReason } from './channel.js';
+import { type Endpoint, Endpoints } from './endpoints.js';
 
 /** The answer that belongs to a call. */
 export type AnswerTo<C extends Call> = Extract<Answer, { readonly type: C['type'] }>;

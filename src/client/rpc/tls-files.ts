@@ -1,8 +1,7 @@
 /** The certificate files of a client, read and checked. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { createSecureContext } from 'node:tls';
-import type { SecureContext } from 'node:tls';
+import { createSecureContext, type SecureContext } from 'node:tls';
 
 /**
  * Paths of PEM files. They are read again for each new connection, so they may be replaced while the program runs; while

@@ -1,14 +1,10 @@
 /** TLS of a client's connections. Its files are read for each new one, so a program outlives its certificates. */
-import { isIP } from 'node:net';
-import type { Socket } from 'node:net';
-import { connect } from 'node:tls';
-import type { SecureContext } from 'node:tls';
-import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js';
-import type { experimental } from '@grpc/grpc-js';
+import { isIP, type Socket } from 'node:net';
+import { connect, type SecureContext } from 'node:tls';
+import { CallCredentials, ChannelCredentials, type experimental } from '@grpc/grpc-js';
 import { parseAddress } from '../../base/address.js';
 import { handshakeError } from '../../base/handshake.js';
-import { loadContext } from './tls-files.js';
-import type { TlsOptions } from './tls-files.js';
+import { loadContext, type TlsOptions } from './tls-files.js';
 
 /** How the connections to an endpoint, `host:port`, are secured. */
 export type Security = (endpoint: string) => ChannelCredentials;

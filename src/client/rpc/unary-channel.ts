@@ -1,12 +1,10 @@
 /** The {@link Channel} with a gRPC call for each send. */
-import { Metadata, status } from '@grpc/grpc-js';
-import type { ServiceError, StatusObject } from '@grpc/grpc-js';
+import { Metadata, type ServiceError, status, type StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
 import { HANDSHAKE_FAILED, handshakeFaultIn } from '../../base/handshake.js';
-import { failureFromTrailers } from '../../wire/public/status.js';
 import { METHOD_OF, encodeCall } from '../../wire/public/methods.js';
-import { timeoutReason } from './channel.js';
-import type { Channel, Reply } from './channel.js';
+import { failureFromTrailers } from '../../wire/public/status.js';
+import { type Channel, type Reply, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
 import { GrpcConnection } from './connection.js';
 import { PLAIN } from './tls.js';

@@ -3,9 +3,9 @@ import type { ChannelOptions, ServiceError } from '@grpc/grpc-js';
 import type { WatchCall } from '../../base/watch.js';
 import { WATCH_METHOD } from '../../wire/public/watch.js';
 import { onAbort } from '../abort.js';
-import { replyFor } from '../rpc/unary-channel.js';
 import { GrpcConnection } from '../rpc/connection.js';
 import { PLAIN } from '../rpc/tls.js';
+import { replyFor } from '../rpc/unary-channel.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from './channel.js';
 
 /**

@@ -12,11 +12,9 @@ import { ClosedError, CompactedError, OldClusterError, UnexpectedAnswerError } f
 import type { ObserveSettings } from '../options.js';
 import { pause } from '../pause.js';
 import type { Surroundings } from '../runtime.js';
-import { domainChange } from '../views.js';
-import type { DomainChange } from '../views.js';
+import { domainChange, type DomainChange } from '../views.js';
 import type { OpenWatch } from './channel.js';
-import { WatchReader } from './reader.js';
-import type { Ending } from './reader.js';
+import { type Ending, WatchReader } from './reader.js';
 
 /** What {@link observe} tells: everything that happened up to `revision`. */
 export interface Observation {

@@ -6,8 +6,7 @@ import type { Revision } from '../../base/revision.js';
 import type { WatchCall } from '../../base/watch.js';
 import type { ReadWatchMessage } from '../../wire/public/watch.js';
 import { onAbort } from '../abort.js';
-import { errorOf, UnexpectedAnswerError, UnreachableError } from '../errors.js';
-import type { FencepostError } from '../errors.js';
+import { errorOf, type FencepostError, UnexpectedAnswerError, UnreachableError } from '../errors.js';
 import type { Surroundings } from '../runtime.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from './channel.js';
 

@@ -8,8 +8,7 @@ import * as identity from './identity.js';
 import * as interrupted from './interrupted.js';
 import * as order from './order.js';
 import { race } from './race.js';
-import { CASE_NAMES } from './subject.js';
-import type { CaseName, GuardedStore, GuardSubject } from './subject.js';
+import { CASE_NAMES, type CaseName, type GuardedStore, type GuardSubject } from './subject.js';
 
 export { CASE_NAMES } from './subject.js';
 export type { Between, CaseName, GuardedStore, GuardSubject, SubjectTenure } from './subject.js';

@@ -1,6 +1,6 @@
 /** Cases of the order of tokens, one operation after another. */
-import type { GuardedStore } from './subject.js';
 import { applied, Actor, check, DOMAIN, ITEM, leaseOf, must, OTHER_DOMAIN, outcomeOf, show, stale } from './check.js';
+import type { GuardedStore } from './subject.js';
 
 export async function firstWrite(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);

@@ -1,6 +1,5 @@
 /** Two holders of one domain that race, round after round, with pauses that follow from a seed. */
-import { createRandom, nextInt } from '../../base/random.js';
-import type { Random } from '../../base/random.js';
+import { createRandom, nextInt, type Random } from '../../base/random.js';
 import type { Outcome } from '../core/types.js';
 import { Actor, applied, check, ITEM, leaseOf, outcomeOf, show, sleep } from './check.js';
 import type { Between, GuardedStore } from './subject.js';

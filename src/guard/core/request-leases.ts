@@ -1,8 +1,7 @@
 /** The leases that a request over a network presents: whether they can be read, and whether they are those that it needs. */
 import { leasedDomainFault } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
-import { admitAll, issuerOf, isToken, leasesOf } from './fence.js';
-import type { Fence } from './fence.js';
+import { admitAll, type Fence, issuerOf, isToken, leasesOf } from './fence.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
 /** The facts of a lease, each in a field of its own. */

@@ -1,6 +1,5 @@
 /** What is the same for every database whose guard keeps the fence in the row that it guards. */
-import { admit, issuerOf } from './fence.js';
-import type { Admitted } from './fence.js';
+import { admit, type Admitted, issuerOf } from './fence.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
 /** The table of a guard over rows. */

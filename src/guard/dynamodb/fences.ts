@@ -1,7 +1,6 @@
 /** The fences of the DynamoDB guard as items of a table, and the actions of a transaction that compare and raise them. */
 import { serializable } from '../../base/json.js';
-import { fenceOf, isToken } from '../core/fence.js';
-import type { Fence } from '../core/fence.js';
+import { type Fence, fenceOf, isToken } from '../core/fence.js';
 import type { FencedLease } from '../core/types.js';
 
 /** The part of a client that the guard uses. `DynamoDB` of `@aws-sdk/client-dynamodb` 3 fits; `W` is its `TransactWriteItem`. */

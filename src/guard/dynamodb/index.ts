@@ -12,13 +12,10 @@
  */
 import { randomUUID } from 'node:crypto';
 import { serializable } from '../../base/json.js';
-import { repeated } from '../core/retry.js';
-import type { Attempt } from '../core/retry.js';
-import { fenceIn, reasonsOf, standing, storing } from './fences.js';
-import type { DynamoClient, DynamoWrite } from './fences.js';
-import { admitAll, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
-import type { Fence } from '../core/fence.js';
+import { admitAll, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { type Attempt, repeated } from '../core/retry.js';
 import type { FencedLease, Outcome } from '../core/types.js';
+import { type DynamoClient, type DynamoWrite, fenceIn, reasonsOf, standing, storing } from './fences.js';
 
 export type { DynamoAction, DynamoClient, DynamoWrite } from './fences.js';
 export type { Fence } from '../core/fence.js';

@@ -1,9 +1,8 @@
 /** The client's side: calls under a lease, and their ends as outcomes. */
-import { InterceptingCall } from '@grpc/grpc-js';
-import type { Interceptor, Metadata, ServiceError, StatusObject } from '@grpc/grpc-js';
+import { InterceptingCall, type Interceptor, type Metadata, type ServiceError, type StatusObject } from '@grpc/grpc-js';
+import type { FencedLease, Outcome } from '../core/types.js';
 import { EARLIER_KEY, fencingMetadata, OUTCOME_KEY, setFencing } from './metadata.js';
 import { outcomeFrom } from './status.js';
-import type { FencedLease, Outcome } from '../core/types.js';
 
 /** An interceptor that presents these leases with every call, of any kind. Throws as {@link fencingMetadata} does. */
 export function fencingInterceptor(leases: FencedLease | readonly FencedLease[]): Interceptor {

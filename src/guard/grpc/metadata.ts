@@ -1,8 +1,7 @@
 /** Leases as metadata of a gRPC call: plain text, one value of each key for each lease. */
 import { Metadata } from '@grpc/grpc-js';
 import { leasesOf } from '../core/fence.js';
-import { FACTS } from '../core/request-leases.js';
-import type { Fact, Field } from '../core/request-leases.js';
+import { type Fact, FACTS, type Field } from '../core/request-leases.js';
 import type { FencedLease } from '../core/types.js';
 
 /** Metadata of the service's answer to what a guard has applied, in its trailers. */

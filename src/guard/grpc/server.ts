@@ -1,11 +1,9 @@
 /** The service's side: what a call presents goes to a guard, and the guard's outcome to the client. */
 import { Metadata } from '@grpc/grpc-js';
-import { EARLIER_KEY, fieldsOf, OUTCOME_KEY } from './metadata.js';
-import type { IncomingMetadata } from './metadata.js';
-import { refusalError } from './status.js';
-import { judge } from '../core/request-leases.js';
-import type { FenceReader } from '../core/request-leases.js';
+import { type FenceReader, judge } from '../core/request-leases.js';
 import type { FencedLease, Outcome } from '../core/types.js';
+import { EARLIER_KEY, fieldsOf, type IncomingMetadata, OUTCOME_KEY } from './metadata.js';
+import { refusalError } from './status.js';
 
 /** What is needed of a call: those of grpc-js fit, of whatever kind. */
 export interface GrpcCall {

@@ -2,9 +2,9 @@
 import { Metadata, status } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import { serializable } from '../../base/json.js';
-import type { IncomingMetadata } from './metadata.js';
 import type { LeaseMalformed, LeaseRequired } from '../core/request-leases.js';
 import type { FencedLease, Missing, Rejected, Retry, Stale } from '../core/types.js';
+import type { IncomingMetadata } from './metadata.js';
 
 /** Whatever a service may end a call with instead of carrying it out. */
 export type GrpcRefusal = Stale | Rejected | Missing | Retry | LeaseRequired | LeaseMalformed;

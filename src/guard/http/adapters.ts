@@ -1,8 +1,7 @@
 /** Thin adapters: Node's `http`, Express 5, Fastify 5. */
-import type { IncomingFields } from './headers.js';
-import { fencingOver } from './server.js';
-import type { Adapter, HttpFencing, HttpFencingOptions } from './server.js';
 import type { FencedLease } from '../core/types.js';
+import type { IncomingFields } from './headers.js';
+import { type Adapter, fencingOver, type HttpFencing, type HttpFencingOptions } from './server.js';
 
 /** What is needed of a request: Node's `IncomingMessage`, hence Express's too, and Fastify's fit. */
 export interface HttpRequest {

@@ -1,8 +1,7 @@
 /** The client's side: requests under a lease, and their answers as outcomes. */
-import { fencingHeaders, stringsOf } from './headers.js';
-import { isProblem, refusalFrom } from './problem.js';
-import type { ReceivedRefusal } from './problem.js';
 import type { FencedLease, Outcome } from '../core/types.js';
+import { fencingHeaders, stringsOf } from './headers.js';
+import { isProblem, type ReceivedRefusal, refusalFrom } from './problem.js';
 
 /** How a fenced request ends. What says nothing about the fence is thrown. */
 export type HttpOutcome = Outcome<Response>;

@@ -1,7 +1,6 @@
 /** Leases as header fields: lists of structured-field strings (RFC 9651), one member for each lease. */
 import { leasesOf } from '../core/fence.js';
-import { FACTS } from '../core/request-leases.js';
-import type { Fact, Field } from '../core/request-leases.js';
+import { type Fact, FACTS, type Field } from '../core/request-leases.js';
 import type { FencedLease } from '../core/types.js';
 
 /** The request fields; names of fields know no case. */

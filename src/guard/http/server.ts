@@ -1,12 +1,9 @@
 /** The service's side, whatever its framework: what a request presents goes to a guard, and the guard's outcome to the client. */
-import { EARLIER_FIELD, OUTCOME_FIELD } from './client.js';
-import { fieldsOf, fieldString } from './headers.js';
-import type { IncomingFields } from './headers.js';
-import { problemOf } from './problem.js';
-import type { HttpProblem } from './problem.js';
-import { judge } from '../core/request-leases.js';
-import type { FenceReader } from '../core/request-leases.js';
+import { type FenceReader, judge } from '../core/request-leases.js';
 import type { Applied, FencedLease, Outcome } from '../core/types.js';
+import { EARLIER_FIELD, OUTCOME_FIELD } from './client.js';
+import { fieldsOf, fieldString, type IncomingFields } from './headers.js';
+import { type HttpProblem, problemOf } from './problem.js';
 
 /** For each of the three adapters. */
 export interface HttpFencingOptions<Q> {

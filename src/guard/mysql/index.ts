@@ -11,10 +11,10 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { repeated } from '../core/retry.js';
-import type { Attempt } from '../core/retry.js';
-import { admit, checkLease, copyOf, issuerOf, leasesOf } from '../core/fence.js';
-import type { Fence } from '../core/fence.js';
+import { admit, checkLease, copyOf, type Fence, issuerOf, leasesOf } from '../core/fence.js';
+import { type Attempt, repeated } from '../core/retry.js';
+import { inTime } from '../core/timeout.js';
+import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   DOES_NOT_EXIST,
   errnoOf,
@@ -22,13 +22,12 @@ import {
   literal,
   mayRunAgain,
   MetNoRow,
+  type MysqlPool,
+  type MysqlWork,
   rowsOf,
   textOf,
   TransactionHandle,
 } from './transaction.js';
-import type { MysqlPool, MysqlWork } from './transaction.js';
-import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
-import { inTime } from '../core/timeout.js';
 
 export type { Fence } from '../core/fence.js';
 export type {

@@ -1,13 +1,10 @@
 /** The guard of MariaDB that keeps the fence in the row that it guards. */
 import { serializable } from '../../base/json.js';
-import { repeated } from '../core/retry.js';
-import type { Attempt } from '../core/retry.js';
 import { MAX_JUMP, checkLease, copyOf, issuerOf } from '../core/fence.js';
-import { literal, mayRunAgain, rowsOf, textOf } from './transaction.js';
-import type { MysqlPool, Row } from './transaction.js';
-import { admitToRow } from '../core/row-fence.js';
-import type { RowTable } from '../core/row-fence.js';
+import { type Attempt, repeated } from '../core/retry.js';
+import { admitToRow, type RowTable } from '../core/row-fence.js';
 import type { FencedLease, Outcome } from '../core/types.js';
+import { literal, mayRunAgain, type MysqlPool, type Row, rowsOf, textOf } from './transaction.js';
 
 export type { RowTable } from '../core/row-fence.js';
 

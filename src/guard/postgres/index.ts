@@ -10,22 +10,22 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { repeated } from '../core/retry.js';
-import type { Attempt } from '../core/retry.js';
-import { checkLease, copyOf, issuerOf, leasesOf } from '../core/fence.js';
-import type { Fence } from '../core/fence.js';
+import { checkLease, copyOf, type Fence, issuerOf, leasesOf } from '../core/fence.js';
+import { type Attempt, repeated } from '../core/retry.js';
+import { inTime } from '../core/timeout.js';
+import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   codeOf,
   explained,
   literal,
   mayRunAgain,
   MetNoRow,
+  type PostgresPool,
+  type PostgresResult,
+  type PostgresWork,
   SeveralStatements,
   TransactionHandle,
 } from './transaction.js';
-import type { PostgresPool, PostgresResult, PostgresWork } from './transaction.js';
-import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
-import { inTime } from '../core/timeout.js';
 
 export type { Fence } from '../core/fence.js';
 export type {

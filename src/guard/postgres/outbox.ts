@@ -15,12 +15,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { domainFault } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
-import { postgresFence } from './index.js';
-import { explained } from './transaction.js';
-import type { FencedTransaction, PostgresPool } from './transaction.js';
+import { inTime, type WorkTimeOptions, workTimeoutOf } from '../core/timeout.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
-import { inTime, workTimeoutOf } from '../core/timeout.js';
-import type { WorkTimeOptions } from '../core/timeout.js';
+import { postgresFence } from './index.js';
+import { explained, type FencedTransaction, type PostgresPool } from './transaction.js';
 
 export type { FencedTransaction, PostgresConnection, PostgresPool, PostgresResult } from './transaction.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';

@@ -1,13 +1,10 @@
 /** The guard of PostgreSQL that keeps the fence in the row that it guards. */
 import { serializable } from '../../base/json.js';
-import { repeated } from '../core/retry.js';
-import type { Attempt } from '../core/retry.js';
 import { MAX_JUMP, checkLease, copyOf, issuerOf } from '../core/fence.js';
-import { mayRunAgain } from './transaction.js';
-import type { PostgresPool } from './transaction.js';
-import { admitToRow } from '../core/row-fence.js';
-import type { RowTable } from '../core/row-fence.js';
+import { type Attempt, repeated } from '../core/retry.js';
+import { admitToRow, type RowTable } from '../core/row-fence.js';
 import type { FencedLease, Outcome } from '../core/types.js';
+import { mayRunAgain, type PostgresPool } from './transaction.js';
 
 /** A row, by the names of its columns, as the driver gives it. */
 export type Row = Readonly<Record<string, unknown>>;

@@ -13,13 +13,20 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { admit, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
-import type { Fence } from '../core/fence.js';
-import { evaluatorOf } from './client.js';
-import type { RedisArgument, RedisClient, Script } from './client.js';
-import { ALLOW, fenceKey, preparedCall, preparedCommands, READ, RESET } from './script.js';
-import type { Prepared, RedisCommand, ScriptCall } from './script.js';
+import { admit, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
 import type { Applied, FencedLease, Rejected, Stale } from '../core/types.js';
+import { evaluatorOf, type RedisArgument, type RedisClient, type Script } from './client.js';
+import {
+  ALLOW,
+  fenceKey,
+  type Prepared,
+  preparedCall,
+  preparedCommands,
+  READ,
+  type RedisCommand,
+  RESET,
+  type ScriptCall,
+} from './script.js';
 
 export type { Fence } from '../core/fence.js';
 export type { IoredisClient, NodeRedisClient, RedisArgument, RedisClient } from './client.js';

@@ -1,7 +1,6 @@
 /** What the server runs: the check of the fences, their raise, and the caller's work, in one script. */
 import { MAX_JUMP, MAX_TOKEN } from '../core/fence.js';
-import { scriptOf } from './client.js';
-import type { RedisArgument, Script } from './client.js';
+import { type RedisArgument, type Script, scriptOf } from './client.js';
 
 /** Of the keys that the fences lie under: a hash each, `fencepost:fence:{domain}`. */
 export const PREFIX = 'fencepost:fence:';

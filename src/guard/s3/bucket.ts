@@ -1,8 +1,7 @@
 /** What the S3 guard asks of a client and of its bucket: objects, and the conditional replacement of one. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { decodeManifest, encodeManifest, folderOf, KEPT_WRITES } from './manifest.js';
-import type { Manifest } from './manifest.js';
+import { decodeManifest, encodeManifest, folderOf, KEPT_WRITES, type Manifest } from './manifest.js';
 
 /** The part of a client that the guard uses. `S3` of `@aws-sdk/client-s3` 3 fits. */
 export interface S3Client {

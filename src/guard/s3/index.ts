@@ -12,15 +12,11 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { repeated } from '../core/retry.js';
-import type { Attempt } from '../core/retry.js';
-import { admit, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
-import type { Fence } from '../core/fence.js';
-import { Bucket } from './bucket.js';
-import type { NextManifest, S3Client, Version } from './bucket.js';
-import { LostObject, Objects } from './objects.js';
-import type { FencedObjects } from './objects.js';
+import { admit, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { type Attempt, repeated } from '../core/retry.js';
 import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
+import { Bucket, type NextManifest, type S3Client, type Version } from './bucket.js';
+import { type FencedObjects, LostObject, Objects } from './objects.js';
 
 export type { Fence } from '../core/fence.js';
 export type { S3Client, S3ObjectName, S3PutInput } from './bucket.js';

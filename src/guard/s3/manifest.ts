@@ -1,8 +1,7 @@
 /** What the S3 guard keeps of a domain in one object: its fence, and where its data lie. */
 import { leasedDomainFault } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
-import { isToken } from '../core/fence.js';
-import type { Fence } from '../core/fence.js';
+import { type Fence, isToken } from '../core/fence.js';
 
 /** The one object of a domain that is ever replaced. */
 export interface Manifest {

@@ -1,10 +1,18 @@
 /** `fencepost fence` for the fences of a SQLite file, through the user's own `better-sqlite3`. */
 import { existsSync } from 'node:fs';
-import { FENCE_TABLE } from './file.js';
 import { loadDriver, unusable } from '../admin/driver.js';
 import { fault, note } from '../admin/findings.js';
 import { codeOf, ResourceError, textOf } from '../admin/resource-error.js';
-import type { Diagnosis, FenceStore, Finding, ResetRequest, SchemaKind, StoredFence, Surroundings } from '../admin/store.js';
+import type {
+  Diagnosis,
+  FenceStore,
+  Finding,
+  ResetRequest,
+  SchemaKind,
+  StoredFence,
+  Surroundings,
+} from '../admin/store.js';
+import { FENCE_TABLE } from './file.js';
 
 const DRIVER = 'better-sqlite3';
 /** There is one shape of the table so far; the guard makes it too. */

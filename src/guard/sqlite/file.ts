@@ -1,7 +1,6 @@
 /** What the SQLite guard asks of a driver, and of how its file is kept; and its fences as rows. */
 import { serializable } from '../../base/json.js';
-import { isToken } from '../core/fence.js';
-import type { Fence } from '../core/fence.js';
+import { type Fence, isToken } from '../core/fence.js';
 
 /** A prepared statement. */
 export interface SqliteStatement {

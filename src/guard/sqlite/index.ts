@@ -10,11 +10,9 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { admitAll, checkLease, copyOf, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
-import type { Fence } from '../core/fence.js';
-import { FENCE_TABLE, fenceIn, isBusy, keepDurable } from './file.js';
-import type { SqliteDatabase } from './file.js';
+import { admitAll, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
 import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
+import { FENCE_TABLE, fenceIn, isBusy, keepDurable, type SqliteDatabase } from './file.js';
 
 export type { Fence } from '../core/fence.js';
 export type { SqliteDatabase, SqliteStatement } from './file.js';

@@ -1,5 +1,6 @@
 /** Each setting of a node: what it may be, what it is when nobody says, and its names in the file, environment and flags. */
 import { z } from 'zod';
+import { parseAddress } from '../../base/address.js';
 import { prefixFault } from '../../base/domain.js';
 import { isNodeId, type NodeId } from '../../base/ids.js';
 import {
@@ -19,7 +20,6 @@ import {
 } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { LIMIT_RANGES, PREFIX_COUNT_RULE, PREFIX_RULE } from '../../base/shared-limits.js';
-import { parseAddress } from '../../base/address.js';
 import { NO_HTTP, type NodeConfig } from './types.js';
 
 /** How a text from the environment or a flag becomes a value. */

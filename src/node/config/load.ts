@@ -6,9 +6,9 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isLoopback, parseAddress } from '../../base/address.js';
 import { repeatedPrefixes } from '../../base/shared-limits.js';
+import { UsageFaults } from '../usage-error.js';
 import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName, readText } from './fields.js';
 import type { NodeConfig } from './types.js';
-import { UsageFaults } from '../usage-error.js';
 
 /** Where a configuration comes from. */
 export interface ConfigSources {

@@ -21,8 +21,8 @@ import {
 } from '../../base/limits.js';
 import type { StateLimits } from '../../lease/types.js';
 import type { ReplicaOptions } from '../../replica/types.js';
-import type { NodeConfig } from './types.js';
 import { memoryQuota } from '../heap.js';
+import type { NodeConfig } from './types.js';
 
 /** The options of the replica that runs on `directory`, with a new seed. */
 export function replicaOptions(config: NodeConfig, directory: DirectoryId): ReplicaOptions {

@@ -1,7 +1,6 @@
 /** Gauges of the certificates in force, which need not be those in the files. */
 import type { X509Certificate } from 'node:crypto';
-import { Gauge } from 'prom-client';
-import type { Registry } from 'prom-client';
+import { Gauge, type Registry } from 'prom-client';
 import type { Certificates } from '../tls/certificates.js';
 
 /** Puts the gauges of the ports that have TLS into `registry`; a node without TLS shows none. */

@@ -1,5 +1,4 @@
-import { Counter, Gauge } from 'prom-client';
-import type { Registry } from 'prom-client';
+import { Counter, Gauge, type Registry } from 'prom-client';
 import type { BacklogBytes } from '../../server/backlog.js';
 import { PORT_NAMES } from '../connection-limits.js';
 import type { Connections } from '../connections.js';

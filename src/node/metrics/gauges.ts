@@ -1,7 +1,6 @@
 /** Gauges of a replica's state. Each is read when it is scraped and costs nothing in between. */
 import { getHeapStatistics } from 'node:v8';
-import { Gauge } from 'prom-client';
-import type { Registry } from 'prom-client';
+import { Gauge, type Registry } from 'prom-client';
 import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
 import { revisionHeadroomUs } from '../../replica/leadership.js';
 import type { Context } from '../../replica/state.js';

@@ -3,8 +3,7 @@
  * begin anew at each scrape: of two scrapers only one would see a stall.
  */
 import { performance } from 'node:perf_hooks';
-import { Histogram } from 'prom-client';
-import type { Registry } from 'prom-client';
+import { Histogram, type Registry } from 'prom-client';
 import { SECONDS } from './buckets.js';
 
 const EVERY_MS = 20;

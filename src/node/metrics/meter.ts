@@ -1,6 +1,5 @@
 /** Counters and histograms of what a replica does. No label comes from a client, so the number of series is fixed. */
-import { Counter, Histogram } from 'prom-client';
-import type { Registry } from 'prom-client';
+import { Counter, Histogram, type Registry } from 'prom-client';
 import type { Meter } from '../../replica/metrics.js';
 import { SECONDS } from './buckets.js';
 

@@ -1,10 +1,8 @@
 /** The listening side of TLS, in front of gRPC: grpc-js would not say whose handshake failed, nor why. */
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { createServer } from 'node:tls';
-import type { PeerCertificate, TLSSocket } from 'node:tls';
-import { handshakeReason } from '../../base/handshake.js';
-import type { TlsError } from '../../base/handshake.js';
+import { createServer, type PeerCertificate, type TLSSocket } from 'node:tls';
+import { handshakeReason, type TlsError } from '../../base/handshake.js';
 import type { Log } from '../log.js';
 import type { Certificates, Port } from './certificates.js';
 

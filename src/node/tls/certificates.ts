@@ -9,8 +9,7 @@ import type { NodeId } from '../../base/ids.js';
 import { messageOf } from '../../transport/channel.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
-import { checkMaterial } from './material.js';
-import type { Found, Material, PortFiles } from './material.js';
+import { checkMaterial, type Found, type Material, type PortFiles } from './material.js';
 
 /** The ports that can have TLS, as the names of their settings begin. */
 export type Port = 'client' | 'peer';

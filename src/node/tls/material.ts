@@ -1,9 +1,7 @@
 /** Certificate, key and authorities of one port: whether they can be used, by the same rules at the start and at a reload. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
-import type { SecureContext, SecureContextOptions } from 'node:tls';
-import { nodeUri } from '../../base/ids.js';
-import type { NodeId } from '../../base/ids.js';
+import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { type NodeId, nodeUri } from '../../base/ids.js';
 import { messageOf } from '../../transport/channel.js';
 import { nodesNamed } from '../../transport/peer-tls.js';
 

@@ -5,8 +5,8 @@
  */
 import { assert } from '../../base/assert.js';
 import { BigMap } from '../../base/big-map.js';
-import { CLOCK_DRIFT, EXPIRY_MARGIN_MS } from '../../base/limits.js';
 import type { Domain } from '../../base/ids.js';
+import { CLOCK_DRIFT, EXPIRY_MARGIN_MS } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
 import type { Lease } from '../../lease/types.js';
 

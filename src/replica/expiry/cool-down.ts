@@ -7,10 +7,10 @@ import type { Domain } from '../../base/ids.js';
 import { coolDownOf, coolDowns, slotsOf } from '../../lease/lookup.js';
 import { freePlace, slotDomain } from '../../lease/slots.js';
 import type { Applied, CoolDown } from '../../lease/types.js';
-import { setDue, takeDue } from '../timer-wheel.js';
-import { freeingBatches } from '../waiters/skip.js';
 import { proposeInternal } from '../requests/propose.js';
 import type { Context, Cooling, Leadership } from '../state.js';
+import { setDue, takeDue } from '../timer-wheel.js';
+import { freeingBatches } from '../waiters/skip.js';
 
 /** What could not be proposed, because leadership is being handed over, is tried again after this, in milliseconds. */
 const RETRY_MS = 50;

@@ -4,16 +4,15 @@
  *  - for a flagged lease after a Void appended after the call arrived is applied in this leader's term,
  *  - while an Expire of the lease is open, not before its outcome.
  */
-import { assert } from '../../base/assert.js';
 import type { LeaseRef } from '../../base/api.js';
+import { assert } from '../../base/assert.js';
 import { leaseOf, liveLease } from '../../lease/lookup.js';
 import type { Lease } from '../../lease/types.js';
 import { step } from '../../raft/raft.js';
-import { renewTimed, timedOf } from './clock.js';
 import { batches } from '../batches.js';
 import { proposeInternal } from '../requests/propose.js';
-import type { Timed } from './clock.js';
 import type { Context, Leadership } from '../state.js';
+import { renewTimed, type Timed, timedOf } from './clock.js';
 
 /**
  * True while a Checkpoint of the lease was decided by this leader and is not applied, and while one is applied and not

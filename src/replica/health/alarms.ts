@@ -1,9 +1,8 @@
 /** Alarms about lost history. Each starts at an event and lasts until its cause is gone. */
-import type { Member } from '../../raft/types.js';
 import { sameMember } from '../../raft/member.js';
+import type { Member } from '../../raft/types.js';
 import { listedMembers } from '../membership/current.js';
-import { log } from '../state.js';
-import type { Context } from '../state.js';
+import { type Context, log } from '../state.js';
 
 /** A client keeps sending the highest revision it has seen, so the alarm lasts while such a client is active. */
 export const REVISION_ALARM_MS = 600_000;

@@ -1,8 +1,7 @@
 /** The disk floor (design 6): three nodes hold the same data and fill up together, so the leader looks at all. */
 import { step } from '../../raft/raft.js';
 import { followers } from '../../raft/view.js';
-import { log } from '../state.js';
-import type { Context } from '../state.js';
+import { type Context, log } from '../state.js';
 
 /** True when acquires with unknown ids are refused: the leader, or so many voters that no majority is left, have too little. */
 export function diskIsLow(context: Context): boolean {

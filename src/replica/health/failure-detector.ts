@@ -9,8 +9,7 @@ import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
 import { leaderOf } from '../../raft/view.js';
 import { listedMembers } from '../membership/current.js';
-import { log } from '../state.js';
-import type { Context, PeerView } from '../state.js';
+import { type Context, log, type PeerView } from '../state.js';
 import type { Event } from '../types.js';
 
 /** A dying process may still have its listener when its streams are gone: look again a few times. */

@@ -5,13 +5,11 @@
  */
 import type { Call } from '../../base/api.js';
 import { ACQUIRE_SHARE, MIN_MEMORY_QUOTA_BYTES } from '../../base/limits.js';
-import { metadataFootprint, requestFootprint } from '../../lease/footprint.js';
-import type { Requested } from '../../lease/footprint.js';
+import { metadataFootprint, type Requested, requestFootprint } from '../../lease/footprint.js';
 import { findRequest } from '../../lease/lookup.js';
 import { listedMembers } from '../membership/current.js';
 import { bulkOf } from '../requests/pacing.js';
-import { log } from '../state.js';
-import type { Context, EntryCall, Leadership, MemoryQuota } from '../state.js';
+import { type Context, type EntryCall, type Leadership, log, type MemoryQuota } from '../state.js';
 
 /** The alarm starts above the first share of the quota and ends below the second, so that it does not flap. */
 const ALARM_SHARE = 0.8;

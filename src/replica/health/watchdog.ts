@@ -4,8 +4,7 @@
  */
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
-import { log } from '../state.js';
-import type { Context, WatchdogState } from '../state.js';
+import { type Context, log, type WatchdogState } from '../state.js';
 
 /** Nothing under way. */
 export function createWatchdog(): WatchdogState {

@@ -8,13 +8,12 @@ import { keyOf } from '../../raft/member.js';
 import { step } from '../../raft/raft.js';
 import type { MemberAddress } from '../../raft/types.js';
 import { followers, lastIndex, membershipOf } from '../../raft/view.js';
-import { answer, refuse } from '../requests/respond.js';
-import { listedMembers } from './current.js';
 import { memberViews } from '../requests/local-responses.js';
-import { nextStep } from './plan.js';
-import type { MemberFacts, MemberStep } from './plan.js';
+import { answer, refuse } from '../requests/respond.js';
 import type { Context, Leadership, MemberWork, Served } from '../state.js';
 import type { Event } from '../types.js';
+import { listedMembers } from './current.js';
+import { type MemberFacts, type MemberStep, nextStep } from './plan.js';
 
 /** Takes a call, after a round has confirmed that this node leads. */
 export function changeMembers(leadership: Leadership, served: Served, call: ChangeMembersCall): void {

@@ -1,14 +1,13 @@
 /** Leadership hand-over that an operator asked for, or that a stopping leader begins. */
 import { assert } from '../../base/assert.js';
-import type { NodeId } from '../../base/ids.js';
 import { failure } from '../../base/errors.js';
+import type { NodeId } from '../../base/ids.js';
 import { revisionAt } from '../../base/revision.js';
 import { step } from '../../raft/raft.js';
-import { leaderOf } from '../../raft/view.js';
 import type { Member } from '../../raft/types.js';
+import { leaderOf } from '../../raft/view.js';
+import { type Context, failed, log, originKey, type Served, type TransferWaiter } from '../state.js';
 import { configurationInForce } from './current.js';
-import { failed, log, originKey } from '../state.js';
-import type { Context, Served, TransferWaiter } from '../state.js';
 
 /** Begins a hand-over; answered when the new leader has applied its first entry (`newLeaderApplied`). */
 export function transferTo(context: Context, served: Served, to: NodeId | undefined): void {

@@ -12,23 +12,21 @@ import type { Command, Passing, Stamped } from '../../lease/commands.js';
 import { findRequest } from '../../lease/lookup.js';
 import type { Applied } from '../../lease/types.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
-import { isOthers, leaseState, renewedState } from './views.js';
-import { answer, answerGranted, answerResult, refuse, refuseReuse } from './respond.js';
 import { timedOf } from '../expiry/clock.js';
-import { diskIsLow } from '../health/disk-space.js';
-import { stateChange } from '../limits.js';
-import { domainAnswer, listAnswer } from './local-responses.js';
-import { changeMembers } from '../membership/change.js';
-import { overMemoryQuota } from '../health/memory.js';
-import { bulkOf, callCost, pace, readCost } from './pacing.js';
-import type { PacedQueue } from './pacing.js';
-import { passedOver } from '../waiters/skip.js';
-import { acquireBytes, acquireCommand, ownerOf, tryPropose } from './propose.js';
 import { afterRound, renewNow } from '../expiry/renewal.js';
-import { originKey } from '../state.js';
-import type { Context, Leadership, PendingEntry, Served } from '../state.js';
+import { diskIsLow } from '../health/disk-space.js';
+import { overMemoryQuota } from '../health/memory.js';
+import { stateChange } from '../limits.js';
+import { changeMembers } from '../membership/change.js';
 import { transferTo } from '../membership/leader-transfer.js';
+import { type Context, type Leadership, originKey, type PendingEntry, type Served } from '../state.js';
 import { holdCall } from '../waiters/queue.js';
+import { passedOver } from '../waiters/skip.js';
+import { domainAnswer, listAnswer } from './local-responses.js';
+import { bulkOf, callCost, pace, type PacedQueue, readCost } from './pacing.js';
+import { acquireBytes, acquireCommand, ownerOf, tryPropose } from './propose.js';
+import { answer, answerGranted, answerResult, refuse, refuseReuse } from './respond.js';
+import { isOthers, leaseState, renewedState } from './views.js';
 
 /** Takes a call to serve. It is answered exactly once through `context.completed`, unless it is cancelled. */
 export function serve(context: Context, leadership: Leadership, served: Served): void {

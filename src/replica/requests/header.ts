@@ -1,7 +1,6 @@
 /** The header of an answer: where it was taken and at which revision (design 8). */
 import type { Header } from '../../base/api.js';
-import { revisionAt } from '../../base/revision.js';
-import type { Revision } from '../../base/revision.js';
+import { type Revision, revisionAt } from '../../base/revision.js';
 import { leaderOf } from '../../raft/view.js';
 import type { Context } from '../state.js';
 import type { CallResult } from '../types.js';

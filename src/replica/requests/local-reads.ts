@@ -2,12 +2,12 @@
 import type { Answer, Call, GetAnswer, ListAnswer } from '../../base/api.js';
 import type { Revision } from '../../base/revision.js';
 import { hashInSteps } from '../../lease/hash.js';
-import { headerOf } from './header.js';
-import { domainAnswer, listAnswer } from './local-responses.js';
-import { pace, readCost } from './pacing.js';
 import type { Context, LocalReads } from '../state.js';
 import type { CallId, CallResult } from '../types.js';
 import { appliedRevision } from '../watch/subscriptions.js';
+import { headerOf } from './header.js';
+import { domainAnswer, listAnswer } from './local-responses.js';
+import { pace, readCost } from './pacing.js';
 
 /** No read is open. */
 export function createLocalReads(hashBudget: number): LocalReads {

@@ -1,28 +1,28 @@
 /** Calls that need no leader: what this node knows, stamped with what it has applied. */
-import { SHOWN_WAITERS } from '../../base/api.js';
-import type {
-  Answer,
-  Call,
-  DomainView,
-  GetAnswer,
-  GetStatusAnswer,
-  ListAnswer,
-  ListCall,
-  MemberView,
+import {
+  type Answer,
+  type Call,
+  type DomainView,
+  type GetAnswer,
+  type GetStatusAnswer,
+  type ListAnswer,
+  type ListCall,
+  type MemberView,
+  SHOWN_WAITERS,
 } from '../../base/api.js';
 import type { Domain } from '../../base/ids.js';
 import { revisionAt } from '../../base/revision.js';
 import { leaseOf, listNames, queueOf } from '../../lease/lookup.js';
 import { sameMember } from '../../raft/member.js';
 import { commitIndex, followers, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
-import { historyAlarms } from '../health/alarms.js';
-import type { Context } from '../state.js';
-import type { CallResult } from '../types.js';
 import { deadlineOf } from '../expiry/clock.js';
 import { coolDownLeftMs } from '../expiry/cool-down.js';
+import { historyAlarms } from '../health/alarms.js';
+import { directoryAlarms } from '../health/failure-detector.js';
 import { limitsAlarm, sharedLimits } from '../limits.js';
 import { configurationInForce, listedMembers } from '../membership/current.js';
-import { directoryAlarms } from '../health/failure-detector.js';
+import type { Context } from '../state.js';
+import type { CallResult } from '../types.js';
 import { domainBytes } from './sizes.js';
 import { leaseState, leaseView, waiterView } from './views.js';
 

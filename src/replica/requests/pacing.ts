@@ -4,8 +4,7 @@
  * microsecond on a slow core.
  */
 import type { Call, GetAnswer, LeaseView, ListAnswer } from '../../base/api.js';
-import { at, createFifo, push, shift } from '../../lease/fifo.js';
-import type { Fifo } from '../../lease/fifo.js';
+import { at, createFifo, type Fifo, push, shift } from '../../lease/fifo.js';
 
 /** A call is large when it has more leases or metadata pairs than this. */
 const BULK_LEASES = 20;

@@ -1,6 +1,6 @@
 /** Appends commands as leader: those of calls, and this leader's own. */
-import { assert } from '../../base/assert.js';
 import type { AcquireCall } from '../../base/api.js';
+import { assert } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
 import { ACQUIRE_SHARE } from '../../base/limits.js';
 import type { AcquireCommand } from '../../lease/acquire.js';
@@ -9,8 +9,8 @@ import { requestFootprint } from '../../lease/footprint.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
 import { uncommittedBytes } from '../../raft/view.js';
-import { countFreeing, freedBy } from '../waiters/skip.js';
 import type { Context, Leadership, PendingEntry, Served } from '../state.js';
+import { countFreeing, freedBy } from '../waiters/skip.js';
 
 /** Appends the command of a call, for which `served` waits, or says why not. */
 export function tryPropose(context: Context, leadership: Leadership, command: Command, served: Served): RaftEffect {

@@ -1,18 +1,16 @@
 /** How calls end at the leader. Each is answered once, through `context.completed`. */
-import { assert } from '../../base/assert.js';
 import type { EndedView, NotGrantedReason } from '../../base/api.js';
-import { failure } from '../../base/errors.js';
-import type { Reason } from '../../base/errors.js';
+import { assert } from '../../base/assert.js';
+import { failure, type Reason } from '../../base/errors.js';
 import { revisionAt } from '../../base/revision.js';
 import { leaseOf, queueOf } from '../../lease/lookup.js';
 import type { Lease, Result } from '../../lease/types.js';
-import { letGo } from '../waiters/tracker.js';
 import { coolDownLeftMs } from '../expiry/cool-down.js';
-import { sharedLimits } from '../limits.js';
 import { whenAnswerable } from '../expiry/renewal.js';
-import { failed, originKey } from '../state.js';
-import type { Context, Leadership, Served } from '../state.js';
+import { sharedLimits } from '../limits.js';
+import { type Context, failed, type Leadership, originKey, type Served } from '../state.js';
 import type { CallResult } from '../types.js';
+import { letGo } from '../waiters/tracker.js';
 import { leaseState, leaseView } from './views.js';
 
 /** Ends a call. */

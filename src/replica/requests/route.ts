@@ -2,10 +2,10 @@
  * Calls at the node that took them (design 8, "Any node takes any call"): passed to the leader, passed on again when
  * the leader changes, held while there is none, always answered once and before their deadline.
  */
-import { assert } from '../../base/assert.js';
 import type { Call, ForwardableCall } from '../../base/api.js';
-import { failure } from '../../base/errors.js';
-import type { Failure, Reason } from '../../base/errors.js';
+import { assert } from '../../base/assert.js';
+import { failure, type Failure, type Reason } from '../../base/errors.js';
+import type { NodeId } from '../../base/ids.js';
 import {
   ACQUIRE_SHARE,
   ANSWER_BEFORE_DEADLINE_MS,
@@ -13,19 +13,17 @@ import {
   MAX_HOLD_MS,
   MEMBER_CHANGE_HOLD_MS,
 } from '../../base/limits.js';
-import type { NodeId } from '../../base/ids.js';
 import { revisionAt } from '../../base/revision.js';
 import { commitIndex, isMember, lastIndex, leaderOf } from '../../raft/view.js';
-import { dropDue, setDue, takeDue } from '../timer-wheel.js';
-import { abandon } from './respond.js';
-import { serve } from './dispatch.js';
-import { answerHere } from './local-responses.js';
-import { takeLocalRead } from './local-reads.js';
 import { callFootprint, countCall, overCallLimit } from '../health/memory.js';
-import { failed } from '../state.js';
-import { headerOf } from './header.js';
-import type { Context, EntryCall, Served } from '../state.js';
+import { type Context, type EntryCall, failed, type Served } from '../state.js';
+import { dropDue, setDue, takeDue } from '../timer-wheel.js';
 import type { CallId, CallResult, Event } from '../types.js';
+import { serve } from './dispatch.js';
+import { headerOf } from './header.js';
+import { takeLocalRead } from './local-reads.js';
+import { answerHere } from './local-responses.js';
+import { abandon } from './respond.js';
 
 /** How long a call waits before it is passed again to a node that said it does not lead. */
 const RETRY_FORWARD_MS = 20;

@@ -2,10 +2,10 @@
 import type { EndedView, LeaseRef, LeaseState, LeaseView, WaiterView } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import type { RequestId } from '../../base/ids.js';
-import type { Lease, Waiter } from '../../lease/types.js';
 import { describeEnd, endedRequest, findRequest, leaseOf, liveLease } from '../../lease/lookup.js';
 import { isForeign } from '../../lease/reuse.js';
 import type { State } from '../../lease/state.js';
+import type { Lease, Waiter } from '../../lease/types.js';
 
 /** A lease without what only the cluster needs. The request id is a bearer secret and never leaves (S6.5). */
 export function leaseView(lease: Lease): LeaseView {

@@ -10,8 +10,7 @@ import { entryAt } from '../../raft/log.js';
 import { step } from '../../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../../raft/types.js';
 import { configurationAt, handedIndex } from '../../raft/view.js';
-import { log } from '../state.js';
-import type { Context, CutState } from '../state.js';
+import { type Context, type CutState, log } from '../state.js';
 
 /** Bytes charged to an entry beside its payload. */
 const ENTRY_OVERHEAD = 32;

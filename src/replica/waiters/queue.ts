@@ -11,13 +11,13 @@ import type { Domain, RequestId } from '../../base/ids.js';
 import { currentToken, leaseInTheWay, queueOf, queues } from '../../lease/lookup.js';
 import { freePlace } from '../../lease/slots.js';
 import type { Applied, Waiter } from '../../lease/types.js';
-import { answerAcquire, answerGranted, answerNotGranted } from '../requests/respond.js';
-import { attach, attachmentOf, forget, lookAgain } from './tracker.js';
-import { createDueList } from '../timer-wheel.js';
-import { proposeAcquire } from '../requests/propose.js';
 import { afterRound } from '../expiry/renewal.js';
-import type { Attachment, Context, Leadership, Served, Waits } from '../state.js';
+import { proposeAcquire } from '../requests/propose.js';
+import { answerAcquire, answerGranted, answerNotGranted } from '../requests/respond.js';
 import { endedView } from '../requests/views.js';
+import type { Attachment, Context, Leadership, Served, Waits } from '../state.js';
+import { createDueList } from '../timer-wheel.js';
+import { attach, attachmentOf, forget, lookAgain } from './tracker.js';
 
 /** How often what could not be offered is offered again, in milliseconds. */
 const RETRY_OFFER_MS = 20;

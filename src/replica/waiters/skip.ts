@@ -10,9 +10,9 @@ import { MAX_SKIPPED_WAITERS } from '../../base/limits.js';
 import type { Command } from '../../lease/commands.js';
 import { queueOf } from '../../lease/lookup.js';
 import { freePlaces } from '../../lease/slots.js';
-import { attachmentOf, isDetached } from './tracker.js';
 import { batches } from '../batches.js';
 import type { Context, Leadership } from '../state.js';
+import { attachmentOf, isDetached } from './tracker.js';
 
 /** Bytes of one id in a list. */
 const ID_BYTES = 38;

@@ -3,14 +3,14 @@
  * request leaves its queue by an EndWait when its wait is over, or when nobody has called for it during the grace.
  */
 import { leaseInTheWay, position } from '../../lease/lookup.js';
-import { answerAcquire } from '../requests/respond.js';
-import { lookAgain } from './tracker.js';
-import { takeDue } from '../timer-wheel.js';
-import { freeingBatches, mayBeFree } from './skip.js';
 import { proposeInternal } from '../requests/propose.js';
-import type { Attachment, Context, Leadership } from '../state.js';
+import { answerAcquire } from '../requests/respond.js';
 import { leaseView } from '../requests/views.js';
+import type { Attachment, Context, Leadership } from '../state.js';
+import { takeDue } from '../timer-wheel.js';
 import { findWaiters, offerAgain } from './queue.js';
+import { freeingBatches, mayBeFree } from './skip.js';
+import { lookAgain } from './tracker.js';
 
 /** Ends holds and waits whose time is over. Called at each tick. */
 export function scanWaits(context: Context, leadership: Leadership): void {

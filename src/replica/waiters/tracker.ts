@@ -1,8 +1,8 @@
 /** The waiters that a leader knows, one by one: who calls for them, and when each has to be looked at next. */
 import { assert } from '../../base/assert.js';
 import type { Waiter } from '../../lease/types.js';
-import { dropDue, setDue } from '../timer-wheel.js';
 import type { Attachment, Context, Leadership, Served } from '../state.js';
+import { dropDue, setDue } from '../timer-wheel.js';
 
 /** A new waiter is known from now on. */
 export function attach(context: Context, leadership: Leadership, waiter: Waiter): void {

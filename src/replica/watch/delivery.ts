@@ -9,11 +9,17 @@ import type { Revision } from '../../base/revision.js';
 import type { ChangeView } from '../../base/watch.js';
 import { at } from '../../lease/fifo.js';
 import type { Applied } from '../../lease/types.js';
-import { bytesOf, changesOf, changeView, clearRing, positionOf, remember } from './event-buffer.js';
-import type { RevisionChanges } from './event-buffer.js';
 import type { Context } from '../state.js';
-import { next } from './state.js';
-import type { Watcher, Watching } from './state.js';
+import {
+  bytesOf,
+  changesOf,
+  changeView,
+  clearRing,
+  positionOf,
+  remember,
+  type RevisionChanges,
+} from './event-buffer.js';
+import { next, type Watcher, type Watching } from './state.js';
 import { appliedRevision, sendNews } from './subscriptions.js';
 
 /** Revisions that one watcher reads in its turn, and that all read together in one step; the rest comes with the next. */

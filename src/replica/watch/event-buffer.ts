@@ -2,15 +2,13 @@
  * The recent changes of the state, once for all watchers of a node: which entries changed what that can be seen, newest
  * last, as many as fit. Everybody applies the same entries, so every node has the same changes in the same order.
  */
-import { assert } from '../../base/assert.js';
 import type { EndedView } from '../../base/api.js';
+import { assert } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
-import { ZERO_REVISION } from '../../base/revision.js';
-import type { Revision } from '../../base/revision.js';
+import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { utf8Length } from '../../base/utf8.js';
 import type { ChangeView } from '../../base/watch.js';
-import { at, createFifo, push, shift } from '../../lease/fifo.js';
-import type { Fifo } from '../../lease/fifo.js';
+import { at, createFifo, type Fifo, push, shift } from '../../lease/fifo.js';
 import { bareFootprint } from '../../lease/footprint.js';
 import { currentToken, finishedLease, queueOf } from '../../lease/lookup.js';
 import type { State } from '../../lease/state.js';

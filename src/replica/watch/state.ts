@@ -1,9 +1,8 @@
 /** What a node holds of its watchers. Each takes a few words, however slow it is; the changes are kept once, in the ring. */
 import { assert } from '../../base/assert.js';
 import type { Revision } from '../../base/revision.js';
-import { createRing } from './event-buffer.js';
-import type { ChangeRing } from './event-buffer.js';
 import type { WatchId, WatchLimits } from '../types.js';
+import { type ChangeRing, createRing } from './event-buffer.js';
 
 /** One watch that is served. */
 export interface Watcher {

@@ -4,18 +4,15 @@
  * what a watcher takes here is a few words, however slow it is: the changes are kept once, in the ring.
  */
 import { assert } from '../../base/assert.js';
-import { failure } from '../../base/errors.js';
-import type { Failure } from '../../base/errors.js';
+import { failure, type Failure } from '../../base/errors.js';
 import { WATCH_AHEAD_MS, WATCH_PROGRESS_MS } from '../../base/limits.js';
-import { revisionAt, ZERO_REVISION } from '../../base/revision.js';
-import type { Revision } from '../../base/revision.js';
+import { type Revision, revisionAt, ZERO_REVISION } from '../../base/revision.js';
 import type { WatchNews } from '../../base/watch.js';
 import { leaderOf } from '../../raft/view.js';
 import { headerAt } from '../requests/header.js';
 import type { Context } from '../state.js';
 import type { Event, WatchId } from '../types.js';
-import { addWatcher, dropWatcher, next } from './state.js';
-import type { Watcher } from './state.js';
+import { addWatcher, dropWatcher, next, type Watcher } from './state.js';
 
 /** A client wants to watch here. */
 export function openWatch(context: Context, event: Extract<Event, { type: 'watch' }>): void {

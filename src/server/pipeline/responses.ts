@@ -1,7 +1,6 @@
 /** The results of one stream on their way out: those of one turn of the event loop leave as one message. */
 import type { Header } from '../../base/api.js';
-import { ResponseBatch } from '../../wire/public/pipeline.js';
-import type { OperationOutcome } from '../../wire/public/pipeline.js';
+import { type OperationOutcome, ResponseBatch } from '../../wire/public/pipeline.js';
 
 /** The writing half of a stream, as grpc-js has it. */
 export interface Outlet {

@@ -6,20 +6,16 @@
 import { performance } from 'node:perf_hooks';
 import type { Call, Header } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
-import { failure } from '../../base/errors.js';
-import type { Failure } from '../../base/errors.js';
+import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
 import { ANSWER_BEFORE_DEADLINE_MS, MAX_CALL_MS } from '../../base/limits.js';
 import { contentFootprint } from '../../replica/health/memory.js';
 import type { CallId } from '../../replica/types.js';
+import { operationCountFault, type PipelineOperation, readOperations } from '../../wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
-import { operationCountFault, readOperations } from '../../wire/public/pipeline-decode.js';
-import type { PipelineOperation } from '../../wire/public/pipeline-decode.js';
 import type { OperationOutcome } from '../../wire/public/pipeline.js';
-import { Answers } from './responses.js';
-import type { Outlet } from './responses.js';
-import { DomainOrder } from './ordering.js';
-import type { Ordered } from './ordering.js';
+import { DomainOrder, type Ordered } from './ordering.js';
+import { Answers, type Outlet } from './responses.js';
 import type { Sharer, Shares } from './scheduler.js';
 
 /** A stream is not read on while it has this many operations open, acquires that may wait left out. */

@@ -4,8 +4,8 @@
  */
 import type { Member } from '../../raft/types.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
-import { pooledBytes, RecordReader, RecordWriter, viewOf } from './sealed.js';
 import { readVote, writeVote } from './records.js';
+import { pooledBytes, RecordReader, RecordWriter, viewOf } from './sealed.js';
 
 const KIND = 0x4d;
 const FORMAT = 1;

@@ -5,11 +5,11 @@ import type { History, Revision } from '../../base/revision.js';
 import type { StateSummary } from '../../lease/types.js';
 import type { HardState, Member, SnapshotMeta } from '../../raft/types.js';
 import type { Genesis } from '../../replica/types.js';
-import { decodeConfiguration, encodeConfiguration } from '../../wire/record/configuration.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
-import { RecordReader, RecordWriter } from './sealed.js';
+import { decodeConfiguration, encodeConfiguration } from '../../wire/record/configuration.js';
 import { decodeGenesis, encodeGenesis } from '../../wire/record/genesis.js';
 import { decodeSummary, encodeSummary } from '../../wire/record/summary.js';
+import { RecordReader, RecordWriter } from './sealed.js';
 
 const HARD = { kind: 0x48, format: 1, what: 'the hard-state record' } as const;
 const GENESIS = { kind: 0x47, format: 1, what: 'the Genesis record' } as const;

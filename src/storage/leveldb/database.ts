@@ -5,8 +5,8 @@ import type { ClassicLevel } from 'classic-level';
 import { Level } from 'level';
 import { isLevelError, refusedByLevel, refusing, type Database, type Databases } from '../database.js';
 import type { Files } from '../files.js';
-import { checkDatabaseFiles } from './verify.js';
 import { DirectoryRefused, REPLACE_MEMBER } from '../refused.js';
+import { checkDatabaseFiles } from './verify.js';
 
 type NodeLevel = ClassicLevel<Uint8Array, Uint8Array>;
 

@@ -6,8 +6,8 @@
  */
 import { join } from 'node:path';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
-import { viewOf } from '../format/sealed.js';
 import type { Files } from '../files.js';
+import { viewOf } from '../format/sealed.js';
 import { maskedCrc, readRecords, VarintReader } from './record-file.js';
 
 const FOOTER_BYTES = 48;

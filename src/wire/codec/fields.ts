@@ -2,15 +2,23 @@
  * Reads the parts of a decoded message strictly. Each function returns a checked value or throws `CorruptBytes` that
  * names the message (`what`) and the field.
  */
-import { domainFault, leasedDomainFault, MAX_SLOTS } from '../../base/domain.js';
-import type { BootId, DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../base/ids.js';
-import { isHexId, isNodeId, parseRequestId } from '../../base/ids.js';
-import type { Revision } from '../../base/revision.js';
 import { assert } from '../../base/assert.js';
+import { domainFault, leasedDomainFault, MAX_SLOTS } from '../../base/domain.js';
+import {
+  type BootId,
+  type DirectoryId,
+  type Domain,
+  type Incarnation,
+  isHexId,
+  isNodeId,
+  type NodeId,
+  parseRequestId,
+  type RequestId,
+} from '../../base/ids.js';
+import type { Revision } from '../../base/revision.js';
 import { CorruptBytes } from './corrupt.js';
 import { fromWire } from './numbers.js';
-import { FORMAT } from './schema.js';
-import type { Fields } from './schema.js';
+import { type Fields, FORMAT } from './schema.js';
 
 const REPLACEMENT = '\ufffd';
 

@@ -4,9 +4,9 @@
  */
 import { isAbsolute, join } from 'node:path';
 import protobuf from 'protobufjs';
+import { PROTO_DIRECTORY } from '../public/proto-path.js';
 import { CorruptBytes } from './corrupt.js';
 import { FieldReader } from './reader.js';
-import { PROTO_DIRECTORY } from '../public/proto-path.js';
 
 /** The format that this version writes. Readers refuse a greater one: it says "made by a newer version". */
 export const FORMAT = 1;

@@ -4,12 +4,11 @@
  */
 import { crc32c } from '../../base/digest.js';
 import type { SnapshotChunk } from '../../replica/types.js';
-import { metaFields, readMeta } from '../record/configuration.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { bytes as bytesOf, checkFormat, has, integer, name, part, parts, wellFormed } from '../codec/fields.js';
 import { uint64 } from '../codec/numbers.js';
-import { decodeFields, encodeFields, FORMAT, messageType } from '../codec/schema.js';
-import type { Fields } from '../codec/schema.js';
+import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
+import { metaFields, readMeta } from '../record/configuration.js';
 import { decodeStateRecord, encodeStateRecord } from '../record/state.js';
 import { readSummary, summaryFields } from '../record/summary.js';
 

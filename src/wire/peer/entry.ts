@@ -1,13 +1,12 @@
 /** Entries of the log ↔ their messages. An entry's index is not written: it follows from its place. */
 import { assert } from '../../base/assert.js';
 import type { Entry, EntryKind } from '../../raft/types.js';
-import { decodeConfiguration } from '../record/configuration.js';
 import { CorruptBytes } from '../codec/corrupt.js';
-import type { FieldWriter } from '../codec/writer.js';
-import { bytes as bytesOf, enumName, enumNumber, integer, parts } from '../codec/fields.js';
-import type { Names } from '../codec/fields.js';
+import { bytes as bytesOf, enumName, enumNumber, integer, type Names, parts } from '../codec/fields.js';
 import { uint64 } from '../codec/numbers.js';
 import type { Fields } from '../codec/schema.js';
+import type { FieldWriter } from '../codec/writer.js';
+import { decodeConfiguration } from '../record/configuration.js';
 
 /** In the order of their numbers on the wire. */
 export const ENTRY_KINDS: Names<EntryKind> = ['noop', 'command', 'configuration'];

@@ -3,8 +3,7 @@
  * as its public request message and an answer as its public response, so there is one mapping of each.
  */
 import type { ForwardableCall } from '../../base/api.js';
-import { ERRORS } from '../../base/errors.js';
-import type { Failure, Outcome, Reason } from '../../base/errors.js';
+import { ERRORS, type Failure, type Outcome, type Reason } from '../../base/errors.js';
 import { MAX_TTL_MS } from '../../base/limits.js';
 import type { CallId, CallResult, Principal } from '../../replica/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
@@ -17,18 +16,16 @@ import {
   has,
   integer,
   name,
+  type Names,
   part,
   revision,
   variant,
   wellFormed,
 } from '../codec/fields.js';
-import type { Names } from '../codec/fields.js';
 import { uint32, uint64 } from '../codec/numbers.js';
-import { decodeFields, encodeFields, messageType } from '../codec/schema.js';
-import type { Fields } from '../codec/schema.js';
+import { decodeFields, encodeFields, type Fields, messageType } from '../codec/schema.js';
 import { encodeCall, METHOD_OF } from '../public/methods.js';
-import { parseRequest } from '../public/request-parse.js';
-import type { TtlLimits } from '../public/request-parse.js';
+import { parseRequest, type TtlLimits } from '../public/request-parse.js';
 
 const CALL = messageType('ForwardedCall');
 const RESULT = messageType('ForwardedResult');

@@ -1,6 +1,5 @@
 /** What members say of themselves ↔ `peer.proto`: Hello, FormRequest, FormResponse. */
 import type { FormRequest, FormResponse, Hello } from '../../replica/types.js';
-import { genesisFields, readGenesis } from '../record/genesis.js';
 import {
   bootId,
   directoryId,
@@ -16,8 +15,8 @@ import {
   wellFormed,
 } from '../codec/fields.js';
 import { uint32, uint64 } from '../codec/numbers.js';
-import { decodeFields, encodeFields, messageType } from '../codec/schema.js';
-import type { Fields } from '../codec/schema.js';
+import { decodeFields, encodeFields, type Fields, messageType } from '../codec/schema.js';
+import { genesisFields, readGenesis } from '../record/genesis.js';
 
 const HELLO = messageType('Hello');
 const FORM_REQUEST = messageType('FormRequest');

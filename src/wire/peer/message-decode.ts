@@ -1,11 +1,10 @@
 /** Messages of the consensus core from `peer.proto`, CoreMessage; `message-bytes.ts` writes them. */
 import type { AppendReply, Message, Position } from '../../raft/types.js';
-import { readMember, readMeta } from '../record/configuration.js';
 import { CorruptBytes } from '../codec/corrupt.js';
-import { readEntries } from './entry.js';
 import { flag, integer, part, variant } from '../codec/fields.js';
-import { decodeFields, messageType } from '../codec/schema.js';
-import type { Fields } from '../codec/schema.js';
+import { decodeFields, type Fields, messageType } from '../codec/schema.js';
+import { readMember, readMeta } from '../record/configuration.js';
+import { readEntries } from './entry.js';
 
 const MESSAGE = messageType('CoreMessage');
 

@@ -1,11 +1,11 @@
 /** The bytes of the core's messages (`peer.proto`, CoreMessage); `message.ts` reads them. */
 import { assert, unreachable } from '../../base/assert.js';
 import type { Member, Message, Position } from '../../raft/types.js';
-import { metaFields } from '../record/configuration.js';
-import { writeEntries } from './entry.js';
-import { FieldWriter } from '../codec/writer.js';
 import { uint64 } from '../codec/numbers.js';
 import { encodeFields, messageType } from '../codec/schema.js';
+import { FieldWriter } from '../codec/writer.js';
+import { metaFields } from '../record/configuration.js';
+import { writeEntries } from './entry.js';
 
 const META = messageType('SnapshotMeta');
 

@@ -1,6 +1,5 @@
 /** The messages of the public API as bytes, by `@grpc/proto-loader`; read once when the process starts. */
-import { loadSync } from '@grpc/proto-loader';
-import type { MethodDefinition, ServiceDefinition } from '@grpc/proto-loader';
+import { loadSync, type MethodDefinition, type ServiceDefinition } from '@grpc/proto-loader';
 import protobuf from 'protobufjs';
 import { assert } from '../../base/assert.js';
 import { PROTO_DIRECTORY } from './proto-path.js';

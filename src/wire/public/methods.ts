@@ -4,12 +4,11 @@
  * registered and answer UNIMPLEMENTED.
  */
 import type { Call, GetAnswer } from '../../base/api.js';
-import { responseOf } from './response-encode.js';
-import type { PublicResponse } from './response-encode.js';
 import { elementsFault, requestTypeOf } from './elements.js';
 import { decodeRequest, decodeResponse, encodeRequest, encodeResponse, pathOf } from './messages.js';
-import { readResponse } from './response-decode.js';
 import { requestOf } from './request-encode.js';
+import { readResponse } from './response-decode.js';
+import { type PublicResponse, responseOf } from './response-encode.js';
 import type { CallType, WireRequest, WireResponse } from './types.js';
 import { UnexpectedResponse } from './unexpected-response.js';
 import { addWaiters, takeWaiters } from './waiters.js';

@@ -13,11 +13,11 @@ import {
   PIPELINE_CALLS,
   PIPELINE_OPERATION,
   PIPELINE_RESPONSE,
+  type PipelineAnswer,
+  type PipelineCall,
 } from './pipeline-messages.js';
-import type { PipelineAnswer, PipelineCall } from './pipeline-messages.js';
-import { receivedFailure } from './status.js';
-import type { ReceivedFailure } from './status.js';
 import { readHeader, readResponse } from './response-decode.js';
+import { receivedFailure, type ReceivedFailure } from './status.js';
 import type {
   RequestMessages,
   ResponseMessages,

@@ -6,10 +6,8 @@
 import protobuf from 'protobufjs';
 import type { Answer, EndedView, Header, LeaseRef, LeaseState, LeaseView, Metadata } from '../../base/api.js';
 import { assert, unreachable } from '../../base/assert.js';
-import { ERRORS } from '../../base/errors.js';
-import type { Failure } from '../../base/errors.js';
-import { endReasonNumber, notGrantedReasonNumber } from './pipeline-messages.js';
-import type { PipelineCall } from './pipeline-messages.js';
+import { ERRORS, type Failure } from '../../base/errors.js';
+import { endReasonNumber, notGrantedReasonNumber, type PipelineCall } from './pipeline-messages.js';
 
 type Writer = protobuf.Writer;
 

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import type { Answer, Call, EndReason, NotGrantedReason } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
-import { END_REASONS, NOT_GRANTED_REASONS } from './response-encode.js';
 import { PROTO_DIRECTORY } from './proto-path.js';
+import { END_REASONS, NOT_GRANTED_REASONS } from './response-encode.js';
 
 /** What a pipeline carries. */
 export type PipelineCall = Extract<Call, { readonly type: 'acquire' | 'renew' | 'release' | 'withdraw' }>;

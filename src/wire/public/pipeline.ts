@@ -5,9 +5,14 @@
 import protobuf from 'protobufjs';
 import type { Header } from '../../base/api.js';
 import type { Failure } from '../../base/errors.js';
-import { MAX_MESSAGE_OPERATIONS, OPERATION_FIELDS, RESULT_FIELDS } from './pipeline-messages.js';
-import type { PipelineAnswer, PipelineCall } from './pipeline-messages.js';
 import { begin, uint32, writeAnswer, writeCall, writeFailure, writeHeader } from './pipeline-encode.js';
+import {
+  MAX_MESSAGE_OPERATIONS,
+  OPERATION_FIELDS,
+  type PipelineAnswer,
+  type PipelineCall,
+  RESULT_FIELDS,
+} from './pipeline-messages.js';
 
 /** A message is closed when it has this many bytes; what one operation adds is far below the limit of a message. */
 const MESSAGE_BYTES = 256 * 1024;

@@ -1,8 +1,7 @@
 /** ChangeMembersRequest → what shall become of the members. */
 import { parseAddress } from '../../base/address.js';
 import type { MemberChange } from '../../base/api.js';
-import { isNodeId } from '../../base/ids.js';
-import type { NodeId } from '../../base/ids.js';
+import { isNodeId, type NodeId } from '../../base/ids.js';
 import { MAX_ADDRESS_BYTES } from '../../base/limits.js';
 import { utf8Length } from '../../base/utf8.js';
 import type { WireChangeMembersRequest } from './types.js';

@@ -5,8 +5,7 @@
 import type { AcquireCall, Call, Freshness, LeaseRef, Metadata } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import { domainFault, leasedDomainFault, MAX_COUNTING_NAME_BYTES, MAX_SLOTS } from '../../base/domain.js';
-import { isNodeId, parseRequestId } from '../../base/ids.js';
-import type { Domain, NodeId, RequestId } from '../../base/ids.js';
+import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } from '../../base/ids.js';
 import {
   DEFAULT_PAGE_SIZE,
   MAX_COOL_DOWN_MS,
@@ -17,10 +16,8 @@ import {
   MAX_RENEW_LEASES,
   MAX_WAIT_MS,
 } from '../../base/limits.js';
-import { ZERO_REVISION } from '../../base/revision.js';
-import type { Revision } from '../../base/revision.js';
-import { LIMIT_NAMES, LIMIT_RANGES, quotaFaults } from '../../base/shared-limits.js';
-import type { LimitsChange } from '../../base/shared-limits.js';
+import { type Revision, ZERO_REVISION } from '../../base/revision.js';
+import { LIMIT_NAMES, LIMIT_RANGES, type LimitsChange, quotaFaults } from '../../base/shared-limits.js';
 import { utf8Length } from '../../base/utf8.js';
 import { parseMemberChange } from './request-parse-members.js';
 import type {

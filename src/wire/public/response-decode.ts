@@ -20,13 +20,18 @@ import type {
 } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import { leasedDomainFault } from '../../base/domain.js';
-import { isHexId, isNodeId, parseRequestId } from '../../base/ids.js';
-import type { DirectoryId, Domain, Incarnation, NodeId } from '../../base/ids.js';
-import { ZERO_REVISION } from '../../base/revision.js';
-import type { Revision } from '../../base/revision.js';
+import {
+  type DirectoryId,
+  type Domain,
+  type Incarnation,
+  isHexId,
+  isNodeId,
+  type NodeId,
+  parseRequestId,
+} from '../../base/ids.js';
+import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { SharedLimits } from '../../base/shared-limits.js';
-import { END_REASONS, NOT_GRANTED_REASONS, ROLES } from './response-encode.js';
-import type { PublicResponse } from './response-encode.js';
+import { END_REASONS, NOT_GRANTED_REASONS, type PublicResponse, ROLES } from './response-encode.js';
 import type {
   WireAcquireResponse,
   WireDomain,

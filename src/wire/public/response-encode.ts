@@ -13,15 +13,7 @@ import type {
 } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import { wireRef } from './request-encode.js';
-import type {
-  WireDomain,
-  WireEnded,
-  WireHeader,
-  WireLease,
-  WireLive,
-  WireMember,
-  WireResponse,
-} from './types.js';
+import type { WireDomain, WireEnded, WireHeader, WireLease, WireLive, WireMember, WireResponse } from './types.js';
 
 /** An answer with what is around it. */
 export interface PublicResponse {

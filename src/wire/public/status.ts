@@ -4,8 +4,7 @@
  * written by hand because those messages belong to files that this project does not carry.
  */
 import protobuf from 'protobufjs';
-import { ERRORS } from '../../base/errors.js';
-import type { Failure, Outcome, Reason } from '../../base/errors.js';
+import { ERRORS, type Failure, type Outcome, type Reason } from '../../base/errors.js';
 
 /** Key of the stable name of the error. */
 export const TRAILER_REASON = 'fencepost-reason';

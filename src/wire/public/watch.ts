@@ -2,14 +2,13 @@
 import type { Header } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import { MAX_DOMAIN_BYTES } from '../../base/domain.js';
-import { ZERO_REVISION } from '../../base/revision.js';
-import type { Revision } from '../../base/revision.js';
+import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { utf8Length } from '../../base/utf8.js';
 import type { ChangeView, WatchCall, WatchNews } from '../../base/watch.js';
-import { wireEnded, wireHeader, wireLease } from './response-encode.js';
 import { streamMessages } from './messages.js';
 import { isText } from './request-parse.js';
 import { domain, readEnded, readHeader, readLease, revision } from './response-decode.js';
+import { wireEnded, wireHeader, wireLease } from './response-encode.js';
 import type { WireEvent, WireWatchRequest, WireWatchResponse } from './types.js';
 import { UnexpectedResponse } from './unexpected-response.js';
 

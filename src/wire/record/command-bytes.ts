@@ -1,10 +1,10 @@
 /** The bytes of the commands that most entries carry (`record.proto`, Command); the others are in `command.ts`. */
 import type { Command } from '../../lease/commands.js';
 import { wellFormed } from '../codec/fields.js';
-import { FieldWriter } from '../codec/writer.js';
-import { writeMetadata } from './metadata.js';
 import { uint32, uint64 } from '../codec/numbers.js';
 import { FORMAT } from '../codec/schema.js';
+import { FieldWriter } from '../codec/writer.js';
+import { writeMetadata } from './metadata.js';
 
 type Of<T extends Command['type']> = Extract<Command, { readonly type: T }>;
 

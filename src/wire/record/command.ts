@@ -2,8 +2,6 @@
 import { unreachable } from '../../base/assert.js';
 import type { Command, LeaseKey, Passing, Stamped } from '../../lease/commands.js';
 import type { EntryCodec } from '../../replica/ports.js';
-import { acquireBytes, releaseBytes } from './command-bytes.js';
-import { encodeConfiguration } from './configuration.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import {
   checkFormat,
@@ -23,11 +21,12 @@ import {
   variant,
   wellFormed,
 } from '../codec/fields.js';
-import { readMetadata } from './metadata.js';
 import { uint64 } from '../codec/numbers.js';
-import { decodeFields, encodeFields, FORMAT, messageType } from '../codec/schema.js';
-import type { Fields } from '../codec/schema.js';
+import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
+import { acquireBytes, releaseBytes } from './command-bytes.js';
+import { encodeConfiguration } from './configuration.js';
 import { limitsChangeFields, readLimitsChange } from './limits.js';
+import { readMetadata } from './metadata.js';
 
 const COMMAND = messageType('Command');
 

@@ -2,8 +2,7 @@
 import type { Configuration, Member, MemberAddress, SnapshotMeta } from '../../raft/types.js';
 import { checkFormat, directoryId, integer, name, nodeId, part, parts, wellFormed } from '../codec/fields.js';
 import { uint64 } from '../codec/numbers.js';
-import { decodeFields, encodeFields, FORMAT, messageType } from '../codec/schema.js';
-import type { Fields } from '../codec/schema.js';
+import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
 
 const CONFIGURATION = messageType('Configuration');
 

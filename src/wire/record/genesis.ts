@@ -1,12 +1,11 @@
 /** The record that begins a history ↔ its message (`record.proto`, Genesis). */
 import type { Revision } from '../../base/revision.js';
 import type { Genesis } from '../../replica/types.js';
-import { memberFields, readMember } from './configuration.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { checkFormat, incarnation, integer, name, part, parts, positive, text, wellFormed } from '../codec/fields.js';
 import { uint64 } from '../codec/numbers.js';
-import { decodeFields, encodeFields, FORMAT, messageType } from '../codec/schema.js';
-import type { Fields } from '../codec/schema.js';
+import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
+import { memberFields, readMember } from './configuration.js';
 import { limitsFields, readLimits } from './limits.js';
 
 const GENESIS = messageType('Genesis');

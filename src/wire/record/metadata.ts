@@ -1,8 +1,8 @@
 import type { Metadata } from '../../base/api.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { parts, text, wellFormed } from '../codec/fields.js';
-import type { FieldWriter } from '../codec/writer.js';
 import type { Fields } from '../codec/schema.js';
+import type { FieldWriter } from '../codec/writer.js';
 
 /** Pairs as the internal messages carry them. */
 export function metadataFields(metadata: Metadata): readonly Fields[] {

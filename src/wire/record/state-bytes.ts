@@ -1,11 +1,10 @@
 /** The bytes of the records that most entries change (`record.proto`); the others are in `state.ts`. */
 import type { Asked, FinishedRequest, Lease } from '../../lease/types.js';
-import { enumNumber, wellFormed } from '../codec/fields.js';
-import type { Names } from '../codec/fields.js';
-import { FieldWriter } from '../codec/writer.js';
-import { writeMetadata } from './metadata.js';
+import { enumNumber, type Names, wellFormed } from '../codec/fields.js';
 import { uint32, uint64 } from '../codec/numbers.js';
 import { FORMAT } from '../codec/schema.js';
+import { FieldWriter } from '../codec/writer.js';
+import { writeMetadata } from './metadata.js';
 
 /** In the order of their numbers on the wire. */
 export const FINISH_REASONS: Names<FinishedRequest['reason']> = [

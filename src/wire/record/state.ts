@@ -26,10 +26,9 @@ import {
   token,
   wellFormed,
 } from '../codec/fields.js';
-import { metadataFields, readMetadata } from './metadata.js';
 import { uint32, uint64 } from '../codec/numbers.js';
-import { decodeFields, encodeFields, FORMAT, messageType } from '../codec/schema.js';
-import type { Fields } from '../codec/schema.js';
+import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
+import { metadataFields, readMetadata } from './metadata.js';
 import { FINISH_REASONS, finishedBytes, leaseBytes } from './state-bytes.js';
 
 const DOMAIN_RECORD = messageType('DomainRecord');

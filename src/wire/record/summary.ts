@@ -2,8 +2,7 @@
 import type { StateSummary } from '../../lease/types.js';
 import { checkFormat, flag, part, revision } from '../codec/fields.js';
 import { uint64 } from '../codec/numbers.js';
-import { decodeFields, encodeFields, FORMAT, messageType } from '../codec/schema.js';
-import type { Fields } from '../codec/schema.js';
+import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
 import { limitsFields, readLimits } from './limits.js';
 
 const SUMMARY = messageType('StateSummary');

@@ -1,8 +1,7 @@
 /** `fencepost fence migrate | show | reset` on a real MariaDB server. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
-import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import type { MysqlFence } from '../../../src/guard/mysql/index.js';
+import { mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
 import { D, FencedDatabase, lease, MIGRATIONS } from '../../guard/mysql/database.js';
 import { MARIADB } from '../../servers/mariadb.js';
 import { doctor, fence } from './support.js';

@@ -4,12 +4,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { redisFence, type RedisFence } from '../../../src/guard/redis/index.js';
 import { fenceKey } from '../../../src/guard/redis/script.js';
-import { redisFence } from '../../../src/guard/redis/index.js';
-import type { RedisFence } from '../../../src/guard/redis/index.js';
 import { until } from '../../process/cluster.js';
-import { REDIS_DRIVERS, REDIS_MISSING, RedisServer } from '../../servers/redis.js';
-import type { RedisConnection } from '../../servers/redis.js';
+import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
 import { HEADER } from '../kit.js';
 import { doctor as doctorIn, fence as fenceIn, FOLDER } from './support.js';
 

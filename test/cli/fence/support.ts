@@ -2,8 +2,7 @@
 import { resolve } from 'node:path';
 import type { Finding } from '../../../src/guard/admin/store.js';
 import type { PostgresServer } from '../../servers/postgres.js';
-import { run } from '../kit.js';
-import type { Replies, Run } from '../kit.js';
+import { type Replies, run, type Run } from '../kit.js';
 
 /** A project that has the drivers. */
 export const FOLDER = resolve('test/servers');

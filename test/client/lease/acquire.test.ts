@@ -3,8 +3,19 @@ import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { FencepostError } from '../../../src/client/errors.js';
 import { notGranted } from '../../support/answers.js';
-import { BASE, answered, clientWorld as setUp, generous, granted, held, refused, requestId } from '../world.js';
-import { settle, SILENT, within } from '../world.js';
+import {
+  answered,
+  BASE,
+  clientWorld as setUp,
+  generous,
+  granted,
+  held,
+  refused,
+  requestId,
+  settle,
+  SILENT,
+  within,
+} from '../world.js';
 
 const TTL = 15_000;
 

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Timeline, disagreementMs, elapsedMs } from '../../../src/client/clock.js';
-import type { Reading } from '../../../src/client/clock.js';
+import { disagreementMs, elapsedMs, type Reading, Timeline } from '../../../src/client/clock.js';
 import { leftMs, safeMs } from '../../../src/client/lease/deadline.js';
 import { FakeTime } from '../world.js';
 

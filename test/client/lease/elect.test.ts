@@ -2,12 +2,11 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import type { Revision } from '../../../src/base/revision.js';
-import type { ElectOptions } from '../../../src/client/lease/elect.js';
 import { ClosedError } from '../../../src/client/errors.js';
+import type { ElectOptions } from '../../../src/client/lease/elect.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
 import { notGranted } from '../../support/answers.js';
-import { answered, BASE, clientWorld, generous, REFUSED, refused, settle, within } from '../world.js';
-import type { Arrived } from '../world.js';
+import { answered, type Arrived, BASE, clientWorld, generous, REFUSED, refused, settle, within } from '../world.js';
 
 const TTL = 3_000;
 

@@ -3,9 +3,8 @@ import type { LeaseRef, LeaseState } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { Timeline } from '../../../src/client/clock.js';
+import { type Kept, Renewer, type RenewReply } from '../../../src/client/lease/renewer.js';
 import type { LossCause } from '../../../src/client/lease/state.js';
-import { Renewer } from '../../../src/client/lease/renewer.js';
-import type { Kept, RenewReply } from '../../../src/client/lease/renewer.js';
 import { FakeTime } from '../world.js';
 
 interface Sent {

@@ -1,11 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { Timeline } from '../../../src/client/clock.js';
-import { nextState } from '../../../src/client/lease/state.js';
-import type { HandleState } from '../../../src/client/lease/state.js';
-import { FakeTime } from '../world.js';
-import type { Domain } from '../../../src/base/ids.js';
 import type { EndedView } from '../../../src/base/api.js';
+import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
+import { Timeline } from '../../../src/client/clock.js';
+import { type HandleState, nextState } from '../../../src/client/lease/state.js';
+import { FakeTime } from '../world.js';
 
 const TTL = 15_000;
 const ended: EndedView = {

@@ -3,11 +3,21 @@ import { describe, expect, test } from 'vitest';
 import type { Answer, EndReason, LeaseView, NotGranted, NotGrantedReason } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { Reply } from '../../../src/client/rpc/channel.js';
 import { NotGrantedError } from '../../../src/client/errors.js';
+import type { Reply } from '../../../src/client/rpc/channel.js';
 import { notGranted } from '../../support/answers.js';
-import { answered, BASE, clientWorld as setUp, granted, refused, requestId, SILENT, within } from '../world.js';
-import type { Arrived, FakeNet } from '../world.js';
+import {
+  answered,
+  type Arrived,
+  BASE,
+  clientWorld as setUp,
+  type FakeNet,
+  granted,
+  refused,
+  requestId,
+  SILENT,
+  within,
+} from '../world.js';
 
 const IN_THE_WAY: LeaseView = {
   domain: 'd' as Domain,

@@ -4,8 +4,8 @@ import { afterEach, describe, expect, test } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import { failure } from '../../../src/base/errors.js';
 import type { Domain } from '../../../src/base/ids.js';
-import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
 import { connect } from '../../../src/client/index.js';
+import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
 import {
   ACQUIRE,

@@ -1,16 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import type { GetCall } from '../../../src/base/api.js';
+import type { Call, GetCall } from '../../../src/base/api.js';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { Timeline } from '../../../src/client/clock.js';
+import { AbortedError, type FencepostError } from '../../../src/client/errors.js';
+import { type CallOutcome, type OpenCall, Transport } from '../../../src/client/rpc/retry.js';
 import type { Timers } from '../../../src/client/runtime.js';
-import { Transport } from '../../../src/client/rpc/retry.js';
-import type { CallOutcome, OpenCall } from '../../../src/client/rpc/retry.js';
-import type { Call } from '../../../src/base/api.js';
-import { BASE, FakeNet, FakeTime, OTHER_INCARNATION, REFUSED, SILENT, answered, refused, requestId } from '../world.js';
-import { AbortedError } from '../../../src/client/errors.js';
-import type { FencepostError } from '../../../src/client/errors.js';
 import { domainAnswer } from '../../support/answers.js';
+import { BASE, FakeNet, FakeTime, OTHER_INCARNATION, REFUSED, SILENT, answered, refused, requestId } from '../world.js';
 
 const ENDPOINTS = ['a:1', 'b:1', 'c:1'];
 const GET: GetCall = { type: 'get', domain: 'd' as Domain, freshness: 'linearizable' };

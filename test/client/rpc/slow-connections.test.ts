@@ -1,15 +1,13 @@
 /** Connections that take longer than a call waits for them, that never come about, or that die without a word. */
 import dns from 'node:dns';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
-import { connect } from '../../../src/client/index.js';
-import type { ConnectOptions } from '../../../src/client/index.js';
+import { connect, type ConnectOptions } from '../../../src/client/index.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
 import { ReconnectingChannel } from '../../../src/client/rpc/reconnecting-channel.js';
+import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { ACQUIRE, cleanUp, endAll, generously, nobody, open, send, serve, silentPeer } from '../stub-server.js';
 

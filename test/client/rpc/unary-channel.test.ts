@@ -2,10 +2,10 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { failure } from '../../../src/base/errors.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { Channel } from '../../../src/client/rpc/channel.js';
-import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { connect } from '../../../src/client/index.js';
+import type { Channel } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
+import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import type { RequestMessages } from '../../../src/wire/public/types.js';
 import {
   ACQUIRE,

@@ -1,23 +1,26 @@
 /** The real way to watch, against real sockets: a server that sends what the test says, and peers that behave badly. */
 import dns from 'node:dns';
-import { createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Metadata, Server, ServerCredentials } from '@grpc/grpc-js';
-import type { ServerWritableStream } from '@grpc/grpc-js';
+import { Metadata, Server, ServerCredentials, type ServerWritableStream } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { Header } from '../../../src/base/api.js';
 import { failure } from '../../../src/base/errors.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { grpcWatches } from '../../../src/client/watch/grpc.js';
 import { connect } from '../../../src/client/index.js';
 import type { OpenedWatch, WatchEnd } from '../../../src/client/watch/channel.js';
+import { grpcWatches } from '../../../src/client/watch/grpc.js';
 import { failureToStatus } from '../../../src/wire/public/status.js';
-import { parseWatch, WATCH_METHOD } from '../../../src/wire/public/watch.js';
-import type { ReadWatchMessage, UnreadWatch, WatchMessage } from '../../../src/wire/public/watch.js';
+import {
+  parseWatch,
+  type ReadWatchMessage,
+  type UnreadWatch,
+  WATCH_METHOD,
+  type WatchMessage,
+} from '../../../src/wire/public/watch.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { queueChanged } from './world.js';
 import { header } from '../world.js';
+import { queueChanged } from './world.js';
 
 const cleanUp: (() => Promise<void> | void)[] = [];
 afterEach(async () => {

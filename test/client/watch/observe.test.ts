@@ -1,12 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { failure, type Reason } from '../../../src/base/errors.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { failure } from '../../../src/base/errors.js';
-import type { Reason } from '../../../src/base/errors.js';
-import type { Observation } from '../../../src/client/index.js';
-import { CompactedError, FencepostError } from '../../../src/client/index.js';
-import type { FakeTime } from '../world.js';
-import { clientWorld, settle } from '../world.js';
+import { CompactedError, FencepostError, type Observation } from '../../../src/client/index.js';
+import { clientWorld, type FakeTime, settle } from '../world.js';
 import { FakeWatches } from './world.js';
 
 /** What an observer was told, and how its loop ended. */

@@ -1,7 +1,6 @@
 /** Facts must change when a program would break, and only then. */
 import { describe, expect, it } from 'vitest';
-import { jsonFacts, lostFacts, metricFacts, routineFacts } from './facts.js';
-import type { Routine } from './facts.js';
+import { jsonFacts, lostFacts, metricFacts, type Routine, routineFacts } from './facts.js';
 
 describe('JSON facts', () => {
   const released = { outcome: 'granted', message: 'old words', token: '7', nodes: [{ term: 1 }, { term: 2 }] };

@@ -1,9 +1,7 @@
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/dynamodb';
-import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../../servers/dynamodb.js';
-import type { TransactWriteItem } from '../../servers/dynamodb.js';
-import { readJson, writeJson } from './store.js';
-import type { StoreKind } from './store.js';
+import { createTable, DYNAMODB, DynamoServer, openDynamo, type TransactWriteItem } from '../../servers/dynamodb.js';
+import { readJson, type StoreKind, writeJson } from './store.js';
 
 const FILE = 'tables.json';
 const TABLES = ['fences', 'stock'];

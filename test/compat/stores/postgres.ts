@@ -3,10 +3,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as outbox from 'fencepost/guard/outbox';
 import type * as guard from 'fencepost/guard/postgres';
-import { PostgresServer } from '../../servers/postgres.js';
-import type { Pool, PostgresKind } from '../../servers/postgres.js';
-import { run } from '../build.js';
-import type { Build } from '../build.js';
+import { type Pool, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
+import { type Build, run } from '../build.js';
 import type { Guard, Store, StoreKind } from './store.js';
 
 const FILE = 'dump.sql';

@@ -1,8 +1,7 @@
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/redis';
 import { newIoredis, REDIS_MISSING, RedisServer } from '../../servers/redis.js';
-import { readJson, writeJson } from './store.js';
-import type { StoreKind } from './store.js';
+import { readJson, type StoreKind, writeJson } from './store.js';
 
 const FILE = 'keys.json';
 

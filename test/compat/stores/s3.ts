@@ -2,8 +2,7 @@ import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/s3';
 import { S3Fake } from '../../servers/s3-fake.js';
 import { fakePlace, openS3 } from '../../servers/s3.js';
-import { readJson, writeJson } from './store.js';
-import type { StoreKind } from './store.js';
+import { readJson, type StoreKind, writeJson } from './store.js';
 
 const FILE = 'objects.json';
 const MISSING = 'the S3 client (missing: npm ci --prefix test/servers)';

@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdir } from 'node:fs/promises';
 import type { Build } from '../build.js';
 import type { StoredFence, StoreManifest } from '../manifest.js';
-import { leaseOf } from '../stores/store.js';
-import type { StoreKind } from '../stores/store.js';
+import { leaseOf, type StoreKind } from '../stores/store.js';
 
 const ISSUER = { cluster: 'compat', incarnation: '6fb2c1d07a9e4b35812f0c4d5e6a7b89' };
 

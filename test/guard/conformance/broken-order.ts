@@ -1,9 +1,8 @@
 /** Guards that compare wrongly, or take one fence for another. */
+import type { SubjectTenure } from '../../../src/guard/conformance/index.js';
 import type { Fence } from '../../../src/guard/core/fence.js';
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
-import type { SubjectTenure } from '../../../src/guard/conformance/index.js';
-import { Reference, rowOf } from './reference.js';
-import type { Result, Verdict } from './reference.js';
+import { Reference, type Result, rowOf, type Verdict } from './reference.js';
 
 type Leases = readonly FencedLease[];
 

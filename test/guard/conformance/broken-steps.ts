@@ -1,8 +1,8 @@
 /** Guards whose check, raise and change are not one step, or that do something else on the way. */
+import type { Between, SubjectTenure } from '../../../src/guard/conformance/index.js';
 import type { Fence } from '../../../src/guard/core/fence.js';
 import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
-import type { Between, SubjectTenure } from '../../../src/guard/conformance/index.js';
 import { NOTHING, Reference } from './reference.js';
 
 type Leases = readonly FencedLease[];

@@ -1,6 +1,5 @@
 /** Guards that each lack one thing, and the cases that notice: all of them, and no others. */
-import { CASE_NAMES } from '../../../src/guard/conformance/index.js';
-import type { CaseName, GuardedStore } from '../../../src/guard/conformance/index.js';
+import { CASE_NAMES, type CaseName, type GuardedStore } from '../../../src/guard/conformance/index.js';
 import * as memory from './broken-memory.js';
 import * as order from './broken-order.js';
 import * as steps from './broken-steps.js';

@@ -1,7 +1,13 @@
 /** What the kit does with a subject, whatever its guard: skips, names, limits, messages. */
 import { describe, expect, it } from 'vitest';
-import { CASE_NAMES, checkConformance, conformanceCases } from '../../../src/guard/conformance/index.js';
-import type { CaseName, ConformanceOptions, GuardedStore } from '../../../src/guard/conformance/index.js';
+import {
+  CASE_NAMES,
+  type CaseName,
+  checkConformance,
+  conformanceCases,
+  type ConformanceOptions,
+  type GuardedStore,
+} from '../../../src/guard/conformance/index.js';
 import { CheckThenWrite } from './broken-steps.js';
 import { NOTHING, Reference, subjectOf } from './reference.js';
 

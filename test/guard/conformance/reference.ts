@@ -2,11 +2,10 @@
  * A guard over a small database in memory that has all that a guard can have: transactions that lock and roll back, an
  * operator, a server that refuses writes without a lease, a pool of one connection. Broken guards are made of it.
  */
-import { admit, fenceOf, issuerOf, MAX_JUMP } from '../../../src/guard/core/fence.js';
-import type { Fence } from '../../../src/guard/core/fence.js';
+import type { Between, GuardedStore, GuardSubject, SubjectTenure } from '../../../src/guard/conformance/index.js';
+import { admit, type Fence, fenceOf, issuerOf, MAX_JUMP } from '../../../src/guard/core/fence.js';
 import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../../../src/guard/core/types.js';
-import type { Between, GuardedStore, GuardSubject, SubjectTenure } from '../../../src/guard/conformance/index.js';
 
 export const NOTHING: Between = () => Promise.resolve();
 const YEAR_MS = 366 * 86_400_000;

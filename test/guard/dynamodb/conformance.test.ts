@@ -1,12 +1,11 @@
 /** On DynamoDB Local, through the real client. */
 import { afterAll, beforeAll, describe } from 'vitest';
-import type { DynamoFence, FencedLease, FencedWrites } from '../../../src/guard/dynamodb/index.js';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
-import { DYNAMODB, DynamoServer, openDynamo } from '../../servers/dynamodb.js';
-import type { DynamoDB, TransactWriteItem } from '../../servers/dynamodb.js';
-import { FencedTables } from './tables.js';
+import type { DynamoFence, FencedLease, FencedWrites } from '../../../src/guard/dynamodb/index.js';
+import { DYNAMODB, type DynamoDB, DynamoServer, openDynamo, type TransactWriteItem } from '../../servers/dynamodb.js';
 import { builtModule, killedInside } from '../killed.js';
 import { describeConformance } from '../suite.js';
+import { FencedTables } from './tables.js';
 
 /** Each is some twenty requests, which DynamoDB Local answers slowly: all of the kit's rounds in CI only. */
 const OPTIONS = process.env['CI'] === 'true' ? {} : { rounds: 200 };

@@ -4,12 +4,10 @@ import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { dynamoFence } from '../../../src/guard/dynamodb/index.js';
-import type { DynamoFence, FencedLease } from '../../../src/guard/dynamodb/index.js';
-import { DYNAMODB, DynamoServer } from '../../servers/dynamodb.js';
-import type { DynamoDB, TransactWriteItem } from '../../servers/dynamodb.js';
-import { FencedTables } from './tables.js';
+import { dynamoFence, type DynamoFence, type FencedLease } from '../../../src/guard/dynamodb/index.js';
+import { DYNAMODB, type DynamoDB, DynamoServer, type TransactWriteItem } from '../../servers/dynamodb.js';
 import { viaJson } from '../json.js';
+import { FencedTables } from './tables.js';
 
 const INCARNATION = 'a'.repeat(32);
 

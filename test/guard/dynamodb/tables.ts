@@ -1,9 +1,7 @@
 /** A server with the table of the fences and one of items, and a guard over them, for tests. */
 import { randomUUID } from 'node:crypto';
-import { dynamoFence } from '../../../src/guard/dynamodb/index.js';
-import type { DynamoFence } from '../../../src/guard/dynamodb/index.js';
-import { createTable, openDynamo } from '../../servers/dynamodb.js';
-import type { DynamoDB, TransactWriteItem } from '../../servers/dynamodb.js';
+import { dynamoFence, type DynamoFence } from '../../../src/guard/dynamodb/index.js';
+import { createTable, type DynamoDB, openDynamo, type TransactWriteItem } from '../../servers/dynamodb.js';
 
 /** Tables of their own on one server. */
 export class FencedTables {

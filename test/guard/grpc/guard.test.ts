@@ -1,11 +1,16 @@
 /** What clients and services see of each other; that stale writes are refused shows the kit. */
 import { Metadata, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { fencedCall, fencingMetadata, outcomeFrom } from '../../../src/guard/grpc/index.js';
-import type { FencedLease, Outcome } from '../../../src/guard/grpc/index.js';
+import {
+  fencedCall,
+  type FencedLease,
+  fencingMetadata,
+  type Outcome,
+  outcomeFrom,
+} from '../../../src/guard/grpc/index.js';
 import { memoryFence } from '../../../src/guard/memory.js';
-import { GrpcCaller, startGrpc } from './service.js';
 import type { Listening } from '../http/frameworks.js';
+import { GrpcCaller, startGrpc } from './service.js';
 
 const LEASE: FencedLease = { domain: 'a', token: 5n, cluster: 'prod', incarnation: 'one' };
 const DONE: Outcome<unknown> = { status: 'applied', value: undefined, earlierIncarnation: undefined };

@@ -2,12 +2,18 @@
  * gRPC for tests, without a proto file: messages are JSON, and the one method takes an address, as a service over HTTP does.
  * Not in test/servers, which has another copy of grpc-js than the guard.
  */
-import { Client, credentials, Metadata, Server, ServerCredentials } from '@grpc/grpc-js';
-import type { ChannelOptions, ServerUnaryCall, ServiceError } from '@grpc/grpc-js';
-import { grpcFencing } from '../../../src/guard/grpc/index.js';
-import type { fencedCall, FencedLease, Outcome } from '../../../src/guard/grpc/index.js';
-import { textOf } from '../http/frameworks.js';
-import type { HttpService, Listening } from '../http/frameworks.js';
+import {
+  type ChannelOptions,
+  Client,
+  credentials,
+  Metadata,
+  Server,
+  ServerCredentials,
+  type ServerUnaryCall,
+  type ServiceError,
+} from '@grpc/grpc-js';
+import { type fencedCall, type FencedLease, grpcFencing, type Outcome } from '../../../src/guard/grpc/index.js';
+import { type HttpService, type Listening, textOf } from '../http/frameworks.js';
 
 /** What goes either way. */
 export interface Message {

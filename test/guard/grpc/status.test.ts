@@ -1,10 +1,8 @@
 import { Metadata, status } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { outcomeFrom } from '../../../src/guard/grpc/index.js';
-import type { GrpcRefusalError } from '../../../src/guard/grpc/index.js';
-import { refusalError } from '../../../src/guard/grpc/status.js';
-import type { GrpcRefusal } from '../../../src/guard/grpc/status.js';
+import { type GrpcRefusalError, outcomeFrom } from '../../../src/guard/grpc/index.js';
+import { type GrpcRefusal, refusalError } from '../../../src/guard/grpc/status.js';
 
 const LEASE = { domain: 'orders/eu', token: 9_007_199_254_740_993n, cluster: 'prod', incarnation: 'a1' };
 

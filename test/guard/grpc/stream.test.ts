@@ -1,12 +1,23 @@
 /** Streams: judged at their start, and each of their messages by the guard. */
-import { Client, credentials, Metadata, Server, status } from '@grpc/grpc-js';
-import type { ServerDuplexStream, ServiceError } from '@grpc/grpc-js';
+import {
+  Client,
+  credentials,
+  Metadata,
+  Server,
+  type ServerDuplexStream,
+  type ServiceError,
+  status,
+} from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { fencingInterceptor, fencingMetadata, grpcFencing, outcomeFrom } from '../../../src/guard/grpc/index.js';
-import type { FencedLease } from '../../../src/guard/grpc/index.js';
+import {
+  type FencedLease,
+  fencingInterceptor,
+  fencingMetadata,
+  grpcFencing,
+  outcomeFrom,
+} from '../../../src/guard/grpc/index.js';
 import { memoryFence } from '../../../src/guard/memory.js';
-import { CODEC, listening, METHOD } from './service.js';
-import type { Message } from './service.js';
+import { CODEC, listening, type Message, METHOD } from './service.js';
 
 type Stream = ServerDuplexStream<Message, Message>;
 

@@ -1,9 +1,8 @@
 /** Sends each operation of the conformance kit as a fenced gRPC call to a real server. */
 import { fencedCall } from '../../../src/guard/grpc/index.js';
-import { GrpcCaller, startGrpc } from './service.js';
 import { builtModule } from '../killed.js';
-import { CRASH_BEGINS } from '../service-store.js';
-import type { Transport } from '../service-store.js';
+import { CRASH_BEGINS, type Transport } from '../service-store.js';
+import { GrpcCaller, startGrpc } from './service.js';
 
 /** A service that stops within its guarded work, and the call that it never answers. */
 const CRASH = `

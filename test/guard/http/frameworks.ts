@@ -1,13 +1,17 @@
 /** One guarded service on each supported web framework and on Node's own server. */
-import { createServer } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import express from 'express';
-import type { Request, Response } from 'express';
-import { fastify } from 'fastify';
-import type { FastifyReply, FastifyRequest } from 'fastify';
-import { expressFencing, fastifyFencing, nodeFencing } from '../../../src/guard/http/index.js';
-import type { Applied, FencedLease, FenceReader, Outcome } from '../../../src/guard/http/index.js';
+import express, { type Request, type Response } from 'express';
+import { fastify, type FastifyReply, type FastifyRequest } from 'fastify';
+import {
+  type Applied,
+  expressFencing,
+  fastifyFencing,
+  type FencedLease,
+  type FenceReader,
+  nodeFencing,
+  type Outcome,
+} from '../../../src/guard/http/index.js';
 
 /** What a service does, whatever its framework. */
 export interface HttpService {

@@ -1,13 +1,18 @@
 /** What clients and services see of each other, over each framework; that stale writes are refused shows the kit. */
-import { createServer } from 'node:http';
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { expressFencing, fencedFetch, FencedRequestError, fencingHeaders, nodeFencing } from '../../../src/guard/http/index.js';
-import type { FencedLease, Outcome } from '../../../src/guard/http/index.js';
+import {
+  expressFencing,
+  fencedFetch,
+  type FencedLease,
+  FencedRequestError,
+  fencingHeaders,
+  nodeFencing,
+  type Outcome,
+} from '../../../src/guard/http/index.js';
 import { memoryFence } from '../../../src/guard/memory.js';
-import { HTTP } from './frameworks.js';
-import type { Listening } from './frameworks.js';
+import { HTTP, type Listening } from './frameworks.js';
 
 const LEASE: FencedLease = { domain: 'a', token: 5n, cluster: 'prod', incarnation: 'one' };
 const POST = { method: 'POST' };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { fencingHeaders } from '../../../src/guard/http/index.js';
 import { fieldString, fieldsOf, stringsOf } from '../../../src/guard/http/headers.js';
+import { fencingHeaders } from '../../../src/guard/http/index.js';
 
 const LEASE = { domain: 'orders/eu', token: 9_007_199_254_740_993n, cluster: 'prod', incarnation: 'a1' };
 

@@ -1,9 +1,8 @@
 /** Sends each operation of the conformance kit as a fenced HTTP request to a real server. */
 import { fencedFetch } from '../../../src/guard/http/index.js';
-import type { HttpFramework } from './frameworks.js';
 import { builtModule } from '../killed.js';
-import { CRASH_BEGINS } from '../service-store.js';
-import type { Transport } from '../service-store.js';
+import { CRASH_BEGINS, type Transport } from '../service-store.js';
+import type { HttpFramework } from './frameworks.js';
 
 /** A service that stops within its guarded work, and the request that it never answers. */
 const CRASH = `

@@ -1,10 +1,8 @@
 /** The guard of MariaDB when others are at work at the same time: what it runs again, and what it gives up. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import type { FencedTransaction, MysqlFence } from '../../../src/guard/mysql/index.js';
+import { type FencedTransaction, mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
 import { until } from '../../process/cluster.js';
-import { MARIADB } from '../../servers/mariadb.js';
-import type { Pool } from '../../servers/mariadb.js';
+import { MARIADB, type Pool } from '../../servers/mariadb.js';
 import { D, FencedDatabase, lease } from './database.js';
 
 describe.each(MARIADB)('$name', (kind) => {

@@ -3,12 +3,17 @@
  * again with the same data.
  */
 import { afterAll, beforeAll, describe } from 'vitest';
-import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import type { FencedLease, MysqlConnection, MysqlPool, MysqlWork } from '../../../src/guard/mysql/index.js';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
+import {
+  type FencedLease,
+  type MysqlConnection,
+  mysqlFence,
+  type MysqlPool,
+  type MysqlWork,
+} from '../../../src/guard/mysql/index.js';
 import { MARIADB } from '../../servers/mariadb.js';
-import { FencedDatabase } from './database.js';
 import { describeConformance } from '../suite.js';
+import { FencedDatabase } from './database.js';
 
 /** Beyond the pauses of the kit. */
 const LIMIT_MS = 30_000;

@@ -2,8 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FencedLease } from '../../../src/guard/core/types.js';
-import { MariadbServer } from '../../servers/mariadb.js';
-import type { MariadbKind, Pool } from '../../servers/mariadb.js';
+import { type MariadbKind, MariadbServer, type Pool } from '../../servers/mariadb.js';
 
 /** The files of the package, as the client `mariadb` applies them one behind the other. */
 export const MIGRATIONS = [read('fencing.sql'), read('protect.sql')] as const;

@@ -1,13 +1,16 @@
 /** The guard of MariaDB with one fence for each domain: what is MariaDB's own. The rules of every guard are the kit's. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import type { FencedTransaction, MysqlFence, MysqlFenceOptions } from '../../../src/guard/mysql/index.js';
+import {
+  type FencedTransaction,
+  mysqlFence,
+  type MysqlFence,
+  type MysqlFenceOptions,
+} from '../../../src/guard/mysql/index.js';
 import { until } from '../../process/cluster.js';
-import { MARIADB } from '../../servers/mariadb.js';
-import type { Pool, PoolOptions } from '../../servers/mariadb.js';
+import { MARIADB, type Pool, type PoolOptions } from '../../servers/mariadb.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { D, FencedDatabase, lease } from './database.js';
 import { viaJson } from '../json.js';
+import { D, FencedDatabase, lease } from './database.js';
 
 const set = (qty: number, id = 1) => `update stock set qty = ${qty} where id = ${id}`;
 const put = (qty: number) => (tx: FencedTransaction) => tx.query(set(qty)).then(() => undefined);

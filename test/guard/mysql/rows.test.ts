@@ -1,12 +1,10 @@
 /** The guard of MariaDB that keeps the fence in the row. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { mysqlRows } from '../../../src/guard/mysql/index.js';
-import type { FencedLease, MysqlRows } from '../../../src/guard/mysql/index.js';
+import { type FencedLease, mysqlRows, type MysqlRows } from '../../../src/guard/mysql/index.js';
 import { until } from '../../process/cluster.js';
-import { MARIADB } from '../../servers/mariadb.js';
-import type { Pool, PoolOptions } from '../../servers/mariadb.js';
-import { FencedDatabase, lease as leaseOf } from './database.js';
+import { MARIADB, type Pool, type PoolOptions } from '../../servers/mariadb.js';
 import { viaJson } from '../json.js';
+import { FencedDatabase, lease as leaseOf } from './database.js';
 
 const TABLE = { table: 'app.Account `x`', key: 'Id' };
 const applied = { status: 'applied', value: undefined, earlierIncarnation: undefined };

@@ -1,8 +1,7 @@
 /** Fencing in MariaDB as a client in any language uses it: the procedures, and tables that refuse what was not advanced. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import { MARIADB } from '../../servers/mariadb.js';
-import type { Pool, PoolConnection } from '../../servers/mariadb.js';
+import { MARIADB, type Pool, type PoolConnection } from '../../servers/mariadb.js';
 import { D, FencedDatabase, lease, MIGRATION, MIGRATIONS } from './database.js';
 
 /** The code of what it throws. */

@@ -1,11 +1,16 @@
 /** Each operation on a connection of its own, of a table that the database itself protects too. */
 import { afterAll, beforeAll, describe } from 'vitest';
-import { postgresFence } from '../../../src/guard/postgres/index.js';
-import type { FencedLease, PostgresConnection, PostgresPool, PostgresWork } from '../../../src/guard/postgres/index.js';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
+import {
+  type FencedLease,
+  type PostgresConnection,
+  postgresFence,
+  type PostgresPool,
+  type PostgresWork,
+} from '../../../src/guard/postgres/index.js';
 import { POSTGRES } from '../../servers/postgres.js';
-import { FencedDatabase } from './database.js';
 import { describeConformance } from '../suite.js';
+import { FencedDatabase } from './database.js';
 
 /** Beyond the pauses of the kit. */
 const LIMIT_MS = 30_000;

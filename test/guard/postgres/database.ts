@@ -2,8 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { PostgresServer } from '../../servers/postgres.js';
-import type { Pool, PostgresKind } from '../../servers/postgres.js';
+import { type Pool, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
 
 /** The files of the package, as `psql` applies them one behind the other. */
 export const MIGRATIONS = [read('fencing.sql'), read('protect.sql')] as const;

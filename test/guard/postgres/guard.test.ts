@@ -1,12 +1,15 @@
 /** The guard of PostgreSQL with one fence for each domain. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { postgresFence } from '../../../src/guard/postgres/index.js';
-import type { FencedLease, FencedTransaction, PostgresFence } from '../../../src/guard/postgres/index.js';
+import {
+  type FencedLease,
+  type FencedTransaction,
+  postgresFence,
+  type PostgresFence,
+} from '../../../src/guard/postgres/index.js';
 import { until } from '../../process/cluster.js';
-import { POSTGRES } from '../../servers/postgres.js';
-import type { Pool } from '../../servers/postgres.js';
-import { D, FencedDatabase } from './database.js';
+import { type Pool, POSTGRES } from '../../servers/postgres.js';
 import { viaJson } from '../json.js';
+import { D, FencedDatabase } from './database.js';
 
 const PROD = { cluster: 'prod', incarnation: 'a'.repeat(32) };
 const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({

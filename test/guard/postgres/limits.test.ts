@@ -1,10 +1,13 @@
 /** The guard of PostgreSQL: how long anything may last. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { postgresFence } from '../../../src/guard/postgres/index.js';
-import type { FencedLease, FencedTransaction, PostgresFence } from '../../../src/guard/postgres/index.js';
+import {
+  type FencedLease,
+  type FencedTransaction,
+  postgresFence,
+  type PostgresFence,
+} from '../../../src/guard/postgres/index.js';
 import { until } from '../../process/cluster.js';
-import { POSTGRES } from '../../servers/postgres.js';
-import type { Pool } from '../../servers/postgres.js';
+import { type Pool, POSTGRES } from '../../servers/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { D, FencedDatabase } from './database.js';
 

@@ -1,14 +1,24 @@
 /** Effects that are written down with the data that they are about, and what their dispatcher makes of them. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { enqueue, outboxDispatcher, outboxDomain } from '../../../src/guard/postgres/outbox.js';
-import type { OutboxEntry, OutboxMessage } from '../../../src/guard/postgres/outbox.js';
-import { postgresFence } from '../../../src/guard/postgres/index.js';
-import type { FencedLease, FencedTransaction, PostgresFence, PostgresPool } from '../../../src/guard/postgres/index.js';
+import {
+  type FencedLease,
+  type FencedTransaction,
+  postgresFence,
+  type PostgresFence,
+  type PostgresPool,
+} from '../../../src/guard/postgres/index.js';
+import {
+  enqueue,
+  outboxDispatcher,
+  outboxDomain,
+  type OutboxEntry,
+  type OutboxMessage,
+} from '../../../src/guard/postgres/outbox.js';
 import { until } from '../../process/cluster.js';
 import { POSTGRES } from '../../servers/postgres.js';
-import { D, FencedDatabase, refused } from './database.js';
 import { viaJson } from '../json.js';
+import { D, FencedDatabase, refused } from './database.js';
 
 const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
 const US = 'orders/us';

@@ -1,10 +1,8 @@
 /** The guard of PostgreSQL that keeps the fence in the row. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { postgresRows } from '../../../src/guard/postgres/index.js';
-import type { FencedLease, PostgresRows } from '../../../src/guard/postgres/index.js';
+import { type FencedLease, postgresRows, type PostgresRows } from '../../../src/guard/postgres/index.js';
 import { until } from '../../process/cluster.js';
-import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
-import type { Pool } from '../../servers/postgres.js';
+import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { viaJson } from '../json.js';
 
 const lease = (token: number | bigint, cluster = 'prod'): FencedLease => ({

@@ -3,8 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { until } from '../../process/cluster.js';
-import { POSTGRES } from '../../servers/postgres.js';
-import type { PoolClient } from '../../servers/postgres.js';
+import { type PoolClient, POSTGRES } from '../../servers/postgres.js';
 import { D, FencedDatabase, MIGRATION, MIGRATIONS, refused } from './database.js';
 
 describe.each(POSTGRES)('$name', (kind) => {

@@ -1,10 +1,14 @@
 /** Redis Cluster, of one server that has all slots: what lies in another slot is refused there as with many. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fencedScript, RedisCommandError, redisFence } from '../../../src/guard/redis/index.js';
-import type { FencedLease, RedisFence } from '../../../src/guard/redis/index.js';
+import {
+  type FencedLease,
+  fencedScript,
+  RedisCommandError,
+  redisFence,
+  type RedisFence,
+} from '../../../src/guard/redis/index.js';
 import { until } from '../../process/cluster.js';
-import { newIoredis, REDIS_DRIVERS, REDIS_MISSING, RedisServer } from '../../servers/redis.js';
-import type { RedisConnection } from '../../servers/redis.js';
+import { newIoredis, REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
 import { freePort } from '../../support/ports.js';
 
 const lease = (token: number, domain = 'orders/eu'): FencedLease => ({

@@ -1,11 +1,15 @@
 /** Against Debian's server with every write synced, through both drivers. */
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { fencedScript, redisFence } from '../../../src/guard/redis/index.js';
-import type { FencedLease, RedisCommand } from '../../../src/guard/redis/index.js';
 import type { GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
+import { type FencedLease, fencedScript, type RedisCommand, redisFence } from '../../../src/guard/redis/index.js';
 import { until } from '../../process/cluster.js';
-import { REDIS_DRIVERS, REDIS_MISSING, RedisServer } from '../../servers/redis.js';
-import type { RedisConnection, RedisDriver } from '../../servers/redis.js';
+import {
+  REDIS_DRIVERS,
+  REDIS_MISSING,
+  type RedisConnection,
+  type RedisDriver,
+  RedisServer,
+} from '../../servers/redis.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { describeConformance } from '../suite.js';
 

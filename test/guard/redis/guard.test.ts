@@ -1,11 +1,17 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { createRandom, nextInt } from '../../../src/base/random.js';
 import { admit, fenceOf, MAX_JUMP } from '../../../src/guard/core/fence.js';
-import { fencedScript, RedisCommandError, redisFence } from '../../../src/guard/redis/index.js';
-import type { FencedLease, RedisClient, RedisCommand, RedisFence } from '../../../src/guard/redis/index.js';
+import {
+  type FencedLease,
+  fencedScript,
+  type RedisClient,
+  type RedisCommand,
+  RedisCommandError,
+  redisFence,
+  type RedisFence,
+} from '../../../src/guard/redis/index.js';
 import { until } from '../../process/cluster.js';
-import { newIoredis, REDIS_DRIVERS, REDIS_MISSING, RedisServer } from '../../servers/redis.js';
-import type { RedisConnection } from '../../servers/redis.js';
+import { newIoredis, REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { viaJson } from '../json.js';
 

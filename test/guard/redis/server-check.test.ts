@@ -1,10 +1,13 @@
 /** What the settings of a server cost, and that the guard's own look at them finds it. */
 import { describe, expect, it } from 'vitest';
-import { fenceFaults, redisFence } from '../../../src/guard/redis/index.js';
-import type { FencedLease, RedisServer as Asked } from '../../../src/guard/redis/index.js';
+import {
+  type FencedLease,
+  fenceFaults,
+  redisFence,
+  type RedisServer as Asked,
+} from '../../../src/guard/redis/index.js';
 import { until } from '../../process/cluster.js';
-import { REDIS_DRIVERS, REDIS_MISSING, RedisServer } from '../../servers/redis.js';
-import type { RedisConnection } from '../../servers/redis.js';
+import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
 
 const KEY = '{orders/eu}:stock';
 const lease = (token: number): FencedLease => ({

@@ -1,10 +1,8 @@
 /** Through the real client, on each store of `test/servers/s3.ts`. */
 import { afterAll, beforeAll, describe } from 'vitest';
-import { s3Fence } from '../../../src/guard/s3/index.js';
-import type { FencedLease, S3Client, S3Outcome, S3Work } from '../../../src/guard/s3/index.js';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
-import { openS3, S3_STORES } from '../../servers/s3.js';
-import type { S3, S3Place } from '../../servers/s3.js';
+import { type FencedLease, type S3Client, s3Fence, type S3Outcome, type S3Work } from '../../../src/guard/s3/index.js';
+import { openS3, type S3, S3_STORES, type S3Place } from '../../servers/s3.js';
 import { builtModule, killedInside } from '../killed.js';
 import { describeConformance } from '../suite.js';
 

@@ -1,11 +1,8 @@
 /** What is particular to S3: what lies in the bucket, answers that are lost, requests that meet, stores that cannot be guarded. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { s3Fence } from '../../../src/guard/s3/index.js';
-import type { FencedLease, S3Fence } from '../../../src/guard/s3/index.js';
-import { S3Fake } from '../../servers/s3-fake.js';
-import type { S3Fate, S3Request } from '../../servers/s3-fake.js';
-import { fakePlace, openS3 } from '../../servers/s3.js';
-import type { S3 } from '../../servers/s3.js';
+import { type FencedLease, s3Fence, type S3Fence } from '../../../src/guard/s3/index.js';
+import { S3Fake, type S3Fate, type S3Request } from '../../servers/s3-fake.js';
+import { fakePlace, openS3, type S3 } from '../../servers/s3.js';
 import { viaJson } from '../json.js';
 
 const INCARNATION = 'a'.repeat(32);

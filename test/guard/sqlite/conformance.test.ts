@@ -6,12 +6,11 @@ import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { describe, it } from 'vitest';
 import { serializable } from '../../../src/base/json.js';
-import { Mutex } from '../../../src/guard/core/mutex.js';
-import { sqliteFence } from '../../../src/guard/sqlite/index.js';
-import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
-import { SQLITE } from '../../servers/sqlite.js';
-import type { SqliteConnection, SqliteDriver } from '../../servers/sqlite.js';
+import { Mutex } from '../../../src/guard/core/mutex.js';
+import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
+import { sqliteFence } from '../../../src/guard/sqlite/index.js';
+import { SQLITE, type SqliteConnection, type SqliteDriver } from '../../servers/sqlite.js';
 import { builtModule, killedInside } from '../killed.js';
 import { describeConformance } from '../suite.js';
 

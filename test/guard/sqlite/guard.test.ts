@@ -3,10 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, expectTypeOf, it } from 'vitest';
-import { sqliteFence } from '../../../src/guard/sqlite/index.js';
-import type { Fenced, FencedLease, SqliteFence } from '../../../src/guard/sqlite/index.js';
-import { SQLITE } from '../../servers/sqlite.js';
-import type { SqliteConnection } from '../../servers/sqlite.js';
+import { type Fenced, type FencedLease, sqliteFence, type SqliteFence } from '../../../src/guard/sqlite/index.js';
+import { SQLITE, type SqliteConnection } from '../../servers/sqlite.js';
 import { viaJson } from '../json.js';
 
 const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({

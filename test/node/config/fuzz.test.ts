@@ -8,8 +8,8 @@ import { parseAddress } from '../../../src/base/address.js';
 import { isNodeId } from '../../../src/base/ids.js';
 import { createRandom } from '../../../src/base/random.js';
 import { environmentName, FIELD_NAMES } from '../../../src/node/config/fields.js';
-import type { NodeConfig } from '../../../src/node/config/types.js';
 import { loadConfig, type ConfigSources } from '../../../src/node/config/load.js';
+import type { NodeConfig } from '../../../src/node/config/types.js';
 import { UsageFaults } from '../../../src/node/usage-error.js';
 import { blindly } from '../../wire/mutations.js';
 

@@ -1,14 +1,14 @@
 /** The worker's side of each kind of resource. */
 import { join } from 'node:path';
+import type { FencedLease } from '../../../src/guard/core/types.js';
 import type * as grpc from '../../../src/guard/grpc/index.js';
 import type * as http from '../../../src/guard/http/index.js';
 import type * as redis from '../../../src/guard/redis/index.js';
-import type { FencedLease } from '../../../src/guard/core/types.js';
 import { GrpcCaller } from '../../guard/grpc/service.js';
 import { REDIS_DRIVERS } from '../../servers/redis.js';
 import { toDynamo } from './dynamodb.js';
-import { pastS3Guard, throughS3Guard } from './s3.js';
 import type { Connection, Status, Where } from './resource.js';
+import { pastS3Guard, throughS3Guard } from './s3.js';
 
 /** Connects as {@link Where} says; `guarded` is false where the guard is removed, `path` that of the package. */
 export async function connectTo(where: Where, guarded: boolean, path: string): Promise<Connection> {

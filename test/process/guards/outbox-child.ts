@@ -2,10 +2,10 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type * as library from '../../../src/client/index.js';
-import type * as outbox from '../../../src/guard/postgres/outbox.js';
 import type * as postgres from '../../../src/guard/postgres/index.js';
-import type { Pool } from '../../servers/postgres.js';
+import type * as outbox from '../../../src/guard/postgres/outbox.js';
 import { orderOf } from '../../chaos/orders.js';
+import type { Pool } from '../../servers/postgres.js';
 
 /** What a child is started with. */
 export interface OutboxOrder {

@@ -1,8 +1,7 @@
 /** S3: workers reach the store themselves, through its real client. */
 import { describe, it } from 'vitest';
 import { s3Fence } from '../../../src/guard/s3/index.js';
-import { openS3, S3_STORES } from '../../servers/s3.js';
-import type { S3Kind } from '../../servers/s3.js';
+import { openS3, S3_STORES, type S3Kind } from '../../servers/s3.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';
 import { pastS3Guard } from './s3.js';

@@ -1,7 +1,6 @@
 /** One text in S3, for workers: through the guard, and as the same program would write it without one. */
 import { s3Fence } from '../../../src/guard/s3/index.js';
-import { openS3 } from '../../servers/s3.js';
-import type { S3, S3Place } from '../../servers/s3.js';
+import { openS3, type S3, type S3Place } from '../../servers/s3.js';
 import type { Connection } from './resource.js';
 
 const NAME = 'text';

@@ -7,11 +7,10 @@
  *     POST /read
  */
 import type { Outcome } from '../../../src/guard/core/types.js';
+import { orderOf } from '../../chaos/orders.js';
 import { startGrpc } from '../../guard/grpc/service.js';
 import { HTTP } from '../../guard/http/frameworks.js';
-import { orderOf } from '../../chaos/orders.js';
-import { STORES } from './stores.js';
-import type { StoreKind } from './stores.js';
+import { type StoreKind, STORES } from './stores.js';
 
 /** What the service is started with. */
 export interface ServiceOrder {

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type * as library from '../../../src/client/index.js';
 import type * as postgres from '../../../src/guard/postgres/index.js';
-import type { Pool } from '../../servers/postgres.js';
 import { orderOf } from '../../chaos/orders.js';
+import type { Pool } from '../../servers/postgres.js';
 
 /** What a worker is started with. */
 export interface SetOrder {

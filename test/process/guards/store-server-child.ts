@@ -9,8 +9,7 @@
 import { createServer } from 'node:http';
 import type { FencedLease } from '../../../src/guard/core/types.js';
 import { orderOf } from '../../chaos/orders.js';
-import { STORES } from './stores.js';
-import type { StoreKind } from './stores.js';
+import { type StoreKind, STORES } from './stores.js';
 
 /** What the server is started with. */
 export interface ServerOrder {

@@ -1,10 +1,10 @@
 /** Stores that one process owns, each with one text behind its guard: what `store-server-child.ts` serves. */
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import type * as leveldb from '../../../src/guard/leveldb.js';
-import type * as sqlite from '../../../src/guard/sqlite/index.js';
-import type * as memory from '../../../src/guard/memory.js';
 import type { FencedLease } from '../../../src/guard/core/types.js';
+import type * as leveldb from '../../../src/guard/leveldb.js';
+import type * as memory from '../../../src/guard/memory.js';
+import type * as sqlite from '../../../src/guard/sqlite/index.js';
 import { SQLITE } from '../../servers/sqlite.js';
 import type { Status } from './resource.js';
 

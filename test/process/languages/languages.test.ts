@@ -1,18 +1,23 @@
 /** The workers of `cluster/examples` on three real nodes and a real PostgreSQL, all languages side by side. */
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { TestContext } from 'vitest';
-import { connect } from '../../../src/client/index.js';
-import type { Client } from '../../../src/client/index.js';
+import { afterAll, beforeAll, describe, expect, it, type TestContext, vi } from 'vitest';
+import { type Client, connect } from '../../../src/client/index.js';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
-import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
-import type { Pool } from '../../servers/postgres.js';
+import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { ProcessCluster, until } from '../cluster.js';
-import { buildExamples, EXAMPLES, installed, JAVA, PYTHON, shell, SHELL, TYPESCRIPT } from './examples.js';
-import type { Example } from './examples.js';
-import { answer, noLeader, scriptedNodes, silence } from './scripted-nodes.js';
-import type { Heard } from './scripted-nodes.js';
+import {
+  buildExamples,
+  type Example,
+  EXAMPLES,
+  installed,
+  JAVA,
+  PYTHON,
+  shell,
+  SHELL,
+  TYPESCRIPT,
+} from './examples.js';
+import { answer, type Heard, noLeader, scriptedNodes, silence } from './scripted-nodes.js';
 import { Worker } from './worker.js';
 
 /** A second each. Two more than the time to hold, so that the short run, too, outlasts the workers' TTL of 6 s. */

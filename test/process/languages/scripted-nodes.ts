@@ -1,8 +1,15 @@
 /** Three endpoints that answer by one script, for what a real cluster does too rarely. They serve no reflection. */
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { Metadata, Server, ServerCredentials, status } from '@grpc/grpc-js';
-import type { handleUnaryCall, sendUnaryData, ServiceDefinition } from '@grpc/grpc-js';
+import {
+  type handleUnaryCall,
+  Metadata,
+  type sendUnaryData,
+  Server,
+  ServerCredentials,
+  type ServiceDefinition,
+  status,
+} from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 
 const PROTO = resolve(import.meta.dirname, '../../../proto/fencepost/v1/lease.proto');

@@ -1,6 +1,5 @@
 /** An example worker in a process group of its own, as a job of a terminal is. */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { delimiter, resolve } from 'node:path';
 import { until } from '../cluster.js';
 import { FOLDER } from './examples.js';

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
 import { MAX_INTERNAL_COMMAND_BYTES } from '../../../src/base/limits.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
-import { callAgain, grantOf, heldScene, TTL_MS, wait } from '../waiters/kit.js';
 import { acquireOf, answerOf, granted, others, refOf } from '../helpers.js';
+import { callAgain, grantOf, heldScene, TTL_MS, wait } from '../waiters/kit.js';
 
 describe('a renewal of many leases', () => {
   it('is answered after the last of its Voids, also when one of the leases ends meanwhile (F5)', async () => {

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
+import type { Lease } from '../../../src/lease/types.js';
 import {
   createClock,
   deadlineOf,
@@ -12,11 +13,10 @@ import {
   stopTiming,
   takeDue,
   takeOver,
+  type Timed,
   timedOf,
   timeFound,
 } from '../../../src/replica/expiry/clock.js';
-import type { Timed } from '../../../src/replica/expiry/clock.js';
-import type { Lease } from '../../../src/lease/types.js';
 
 const FLAGGED = (): boolean => true;
 

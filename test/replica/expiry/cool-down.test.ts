@@ -1,8 +1,7 @@
 /** Cool-downs: timed by leaders, in full again after a leader change; the end of one hands over. */
 import { describe, expect, it } from 'vitest';
 import { acquire, acquireOf, expectEqualStates, get, granted, release } from '../helpers.js';
-import { callAgain, grantOf, holderOf, scene, wait, waiters } from '../waiters/kit.js';
-import type { Scene } from '../waiters/kit.js';
+import { callAgain, grantOf, holderOf, scene, type Scene, wait, waiters } from '../waiters/kit.js';
 
 const COOL_MS = 4_000;
 

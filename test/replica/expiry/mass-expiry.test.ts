@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 import { MAX_INTERNAL_COMMAND_BYTES } from '../../../src/base/limits.js';
 import { MAX_DUE_A_TICK } from '../../../src/replica/timer-wheel.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
-import { MemoryCluster } from '../../support/memory-cluster.js';
 import type { ClusterCall } from '../../support/cluster-node.js';
+import { MemoryCluster } from '../../support/memory-cluster.js';
 import { acquireOf } from '../helpers.js';
 import { outcome } from '../waiters/kit.js';
 

@@ -1,8 +1,7 @@
 /** How soon a domain is free again, by each way in which its holder or a waiter goes. */
 import { describe, expect, it } from 'vitest';
 import { acquireOf, answerOf, granted, refOf } from '../helpers.js';
-import { grantOf, heldScene, holderOf, outcomeOf, scene, TTL_MS, wait, waiters } from '../waiters/kit.js';
-import type { Scene } from '../waiters/kit.js';
+import { grantOf, heldScene, holderOf, outcomeOf, scene, type Scene, TTL_MS, wait, waiters } from '../waiters/kit.js';
 
 /** Counts what the leader sends back for calls that were passed on, and what each node tells its clients of acquires. */
 function countAnswers({ cluster }: Scene, calls: readonly { readonly id: number }[]): () => number {

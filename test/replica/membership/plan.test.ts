@@ -3,8 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { MemberChange } from '../../../src/base/api.js';
 import type { DirectoryId, Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Member } from '../../../src/raft/types.js';
-import { nextStep } from '../../../src/replica/membership/plan.js';
-import type { MemberFacts } from '../../../src/replica/membership/plan.js';
+import { type MemberFacts, nextStep } from '../../../src/replica/membership/plan.js';
 import type { Identity } from '../../../src/replica/types.js';
 
 const N = (name: string) => name as NodeId;

@@ -3,8 +3,19 @@ import { describe, expect, it } from 'vitest';
 import type { ReplicaOptions } from '../../../src/replica/types.js';
 import type { ClusterCall } from '../../support/cluster-node.js';
 import { acquireOf, expectEqualStates, get, refOf } from '../helpers.js';
-import { callAgain, grantOf, heldScene, holderOf, outcome, outcomeOf, wait, waiters, WAITING } from './kit.js';
-import type { Scene, Waiting } from './kit.js';
+import {
+  callAgain,
+  grantOf,
+  heldScene,
+  holderOf,
+  outcome,
+  outcomeOf,
+  type Scene,
+  wait,
+  waiters,
+  WAITING,
+  type Waiting,
+} from './kit.js';
 
 /** One entry in an append, one append under way: entries commit one by one, tens of milliseconds apart. */
 const ONE_BY_ONE: Partial<ReplicaOptions> = { maxAppendBytes: 1, maxInflightAppends: 1 };

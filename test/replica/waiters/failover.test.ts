@@ -1,18 +1,7 @@
 /** Who waits when leaders change; and which answers need a majority that confirms the leader after the call came. */
 import { describe, expect, it } from 'vitest';
 import { acquireOf, expectEqualStates, granted, refOf, release } from '../helpers.js';
-import {
-  callAgain,
-  grantOf,
-  heldScene,
-  holderOf,
-  outcome,
-  outcomeOf,
-  scene,
-  TTL_MS,
-  wait,
-  waiters,
-} from './kit.js';
+import { callAgain, grantOf, heldScene, holderOf, outcome, outcomeOf, scene, TTL_MS, wait, waiters } from './kit.js';
 
 describe('when the leader changes', () => {
   it('a held call is passed on with what is left of its hold, and its request keeps its place', async () => {

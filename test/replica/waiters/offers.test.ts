@@ -1,8 +1,19 @@
 /** A free domain with a queue: the calls that the leader holds are proposed, and what may come between. */
 import { describe, expect, it } from 'vitest';
 import { acquireOf, granted, refOf, release } from '../helpers.js';
-import { callAgain, grantOf, heldScene, holderOf, outcome, outcomeOf, scene, wait, waiters } from './kit.js';
-import type { Scene, Waiting } from './kit.js';
+import {
+  callAgain,
+  grantOf,
+  heldScene,
+  holderOf,
+  outcome,
+  outcomeOf,
+  scene,
+  type Scene,
+  wait,
+  waiters,
+  type Waiting,
+} from './kit.js';
 
 /** `d` is free, each of `holders` waits for it and nobody calls; the leader reaches nobody, so that what it appends stays open. */
 async function freeAndCut(

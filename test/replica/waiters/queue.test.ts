@@ -1,18 +1,7 @@
 /** Queued acquires on a healthy cluster: bounded hold, place in the queue, hand-over, detached callers, ends of waits. */
 import { describe, expect, it } from 'vitest';
 import { acquire, acquireOf, expectEqualStates, failureOf, get, granted, release } from '../helpers.js';
-import {
-  callAgain,
-  grantOf,
-  heldScene,
-  holderOf,
-  outcome,
-  outcomeOf,
-  scene,
-  TTL_MS,
-  wait,
-  waiters,
-} from './kit.js';
+import { callAgain, grantOf, heldScene, holderOf, outcome, outcomeOf, scene, TTL_MS, wait, waiters } from './kit.js';
 
 describe('a queued call', () => {
   it.each([

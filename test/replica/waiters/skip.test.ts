@@ -3,8 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
 import type { RequestId } from '../../../src/base/ids.js';
 import { acquireOf, granted, refOf } from '../helpers.js';
-import { grantOf, heldScene, scene, TTL_MS, wait, waiters } from './kit.js';
-import type { Scene, Waiting } from './kit.js';
+import { grantOf, heldScene, scene, type Scene, TTL_MS, wait, waiters, type Waiting } from './kit.js';
 
 /**
  * `d` with as many slots as `held`, all held; `gone1` `here1` `gone2` `here2` … wait, nobody calls for the gone ones.

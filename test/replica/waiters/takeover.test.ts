@@ -1,8 +1,7 @@
 /** What a new leader finds beside leases (`takeover.test.ts`): waiters and cool-downs, which it takes up a few at a time. */
 import { describe, expect, it } from 'vitest';
 import { acquireOf, acquire, granted, release } from '../helpers.js';
-import { callAgain, grantOf, holderOf, scene, wait, waiters } from './kit.js';
-import type { Scene, Waiting } from './kit.js';
+import { callAgain, grantOf, holderOf, scene, type Scene, wait, waiters, type Waiting } from './kit.js';
 
 const PER_TICK = 1;
 const COUNT = 12;

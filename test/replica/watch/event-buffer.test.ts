@@ -11,8 +11,7 @@ import {
 } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { Lease } from '../../../src/lease/types.js';
-import { bytesOf, changeView } from '../../../src/replica/watch/event-buffer.js';
-import type { Change } from '../../../src/replica/watch/event-buffer.js';
+import { bytesOf, type Change, changeView } from '../../../src/replica/watch/event-buffer.js';
 import { WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { HEADER } from '../../server/kit.js';
 

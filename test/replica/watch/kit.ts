@@ -1,6 +1,5 @@
 /** What the watchers of a memory cluster should have seen, from its log. */
-import { revisionAt } from '../../../src/base/revision.js';
-import type { Revision } from '../../../src/base/revision.js';
+import { type Revision, revisionAt } from '../../../src/base/revision.js';
 import { apply } from '../../../src/lease/apply.js';
 import { createState } from '../../../src/lease/load.js';
 import { queueOf } from '../../../src/lease/lookup.js';

@@ -1,8 +1,7 @@
 /** The judges judged: each is given a history that breaks its rule, and must say so. */
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../../src/raft/types.js';
-import type { DiskView, NodeView } from './invariants.js';
-import { Invariants } from './invariants.js';
+import { type DiskView, Invariants, type NodeView } from './invariants.js';
 import { LeaseOracle } from './lease-oracle.js';
 import { member, parseConfiguration, parseLog } from './text.js';
 

@@ -5,7 +5,15 @@
  * Observing is incremental (a log is read from where it was last seen unchanged), so a simulator can afford it.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { Configuration, Entry, HardState, Member, Message, Position, SnapshotMeta } from '../../../src/raft/types.js';
+import type {
+  Configuration,
+  Entry,
+  HardState,
+  Member,
+  Message,
+  Position,
+  SnapshotMeta,
+} from '../../../src/raft/types.js';
 import { contentText, memberText } from './text.js';
 
 /** One running member as seen from outside. `run` rises with every start of its process. */

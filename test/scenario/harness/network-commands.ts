@@ -1,6 +1,5 @@
 /** The commands about messages and links, the same in every world. */
-import type { Network, Packet } from './network.js';
-import { parsePattern } from './network.js';
+import { type Network, type Packet, parsePattern } from './network.js';
 
 /** What these commands need of a world. */
 export interface NetworkWorld {

@@ -1,9 +1,8 @@
 /** A running core as the invariants look at it, the same in both worlds. */
 import { termAt } from '../../../src/raft/log.js';
-import { entriesBetween } from '../../../src/raft/raft.js';
-import type { Raft } from '../../../src/raft/raft.js';
-import * as view from '../../../src/raft/view.js';
+import { entriesBetween, type Raft } from '../../../src/raft/raft.js';
 import type { Configuration, Entry, Member, Position } from '../../../src/raft/types.js';
+import * as view from '../../../src/raft/view.js';
 import type { NodeView } from './invariants.js';
 
 /** The view of `raft`; who it is, which run of it this is, and what was applied, its world knows. */

@@ -5,8 +5,7 @@
 import { createRaft, entriesBetween, settle, step } from '../../../src/raft/raft.js';
 import type { Effect, Entry, Input, Member, Message, RaftOptions } from '../../../src/raft/types.js';
 import * as view from '../../../src/raft/view.js';
-import type { AppliedState, Cut, Image } from './disk.js';
-import { Disk } from './disk.js';
+import { type AppliedState, type Cut, Disk, type Image } from './disk.js';
 import type { DiskView, Invariants, NodeView } from './invariants.js';
 import { viewOf } from './node-view.js';
 import { contentText, logText, member, memberText, positionText } from './text.js';

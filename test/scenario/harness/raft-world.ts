@@ -9,8 +9,7 @@ import { Clients } from './clients.js';
 import type { Cut, Image } from './disk.js';
 import { deepFreeze } from './freeze.js';
 import { Invariants } from './invariants.js';
-import type { Packet } from './network.js';
-import { Network } from './network.js';
+import { Network, type Packet } from './network.js';
 import { SimNode } from './node.js';
 import { contentText, member, memberText, messageText } from './text.js';
 

@@ -1,11 +1,10 @@
 /** How the members of a lease scenario form a history: the forming of production, every question answered at once. */
 import type { BootId, Incarnation } from '../../../src/base/ids.js';
-import type { Revision } from '../../../src/base/revision.js';
-import type { Member, MemberAddress } from '../../../src/raft/types.js';
-import { createForming } from '../../../src/bootstrap/machine.js';
-import type { Forming, FormingEvent } from '../../../src/bootstrap/machine.js';
-import type { Genesis } from '../../../src/replica/types.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';
+import type { Revision } from '../../../src/base/revision.js';
+import { createForming, type Forming, type FormingEvent } from '../../../src/bootstrap/machine.js';
+import type { Member, MemberAddress } from '../../../src/raft/types.js';
+import type { Genesis } from '../../../src/replica/types.js';
 
 /** What forming begins with. */
 export interface FormingSettings {

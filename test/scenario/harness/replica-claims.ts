@@ -1,8 +1,8 @@
 /** The claims of a lease scenario. */
 import type { Domain } from '../../../src/base/ids.js';
-import { hashState } from '../../support/hash-state.js';
 import { leaseOf, queueOf } from '../../../src/lease/lookup.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
+import { hashState } from '../../support/hash-state.js';
 import type { Claim, Finding } from './claims.js';
 import { matches, parsePattern } from './network.js';
 import type { ReplicaWorld } from './replica-world.js';

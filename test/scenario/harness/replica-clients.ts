@@ -2,8 +2,7 @@
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { CallResult } from '../../../src/replica/types.js';
 import { LeaseOracle } from './lease-oracle.js';
-import { BASE } from './replica-node.js';
-import type { ReplicaNode } from './replica-node.js';
+import { BASE, type ReplicaNode } from './replica-node.js';
 import { outcomeText } from './replica-text.js';
 
 /** A client's call. */

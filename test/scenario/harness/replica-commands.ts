@@ -7,15 +7,14 @@ import { step } from '../../../src/raft/raft.js';
 import type { Member } from '../../../src/raft/types.js';
 import type { Event } from '../../../src/replica/types.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
+import { PLAIN } from '../../support/answers.js';
 import { NETWORK_COMMANDS } from './network-commands.js';
 import { parsePattern } from './network.js';
 import { formHistory } from './replica-bootstrap.js';
-import type { ReplicaNode } from './replica-node.js';
-import { genesisOf, HOLDER, START_UNIX_MS } from './replica-node.js';
 import type { Operation } from './replica-clients.js';
+import { genesisOf, HOLDER, type ReplicaNode, START_UNIX_MS } from './replica-node.js';
 import type { ReplicaWorld } from './replica-world.js';
 import { member, memberText } from './text.js';
-import { PLAIN } from '../../support/answers.js';
 
 /** An event that changes nothing: the replica goes through the end of its turn. */
 const NOTHING: Event = { type: 'cancel', id: 0 };

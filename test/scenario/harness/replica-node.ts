@@ -3,20 +3,22 @@
  * hands of the scenario.
  */
 import type { Incarnation } from '../../../src/base/ids.js';
+import { STATE_LIMITS, WATCH_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { Executor } from '../../../src/node/executor.js';
-import { createExecutor } from '../../../src/node/executor.js';
+import { createExecutor, type Executor } from '../../../src/node/executor.js';
 import type { Member } from '../../../src/raft/types.js';
 import type { PeerEffect, Store } from '../../../src/replica/ports.js';
-import type { Replica } from '../../../src/replica/replica.js';
-import { createReplica } from '../../../src/replica/replica.js';
+import { createReplica, type Replica } from '../../../src/replica/replica.js';
 import type { CallId, CallResult, Event, Genesis, ReplicaOptions } from '../../../src/replica/types.js';
-import type { MemoryDisk, MemoryStore } from '../../../src/testing/memory-store.js';
-import { createMemoryDisk, openMemoryStore } from '../../../src/testing/memory-store.js';
+import {
+  createMemoryDisk,
+  type MemoryDisk,
+  type MemoryStore,
+  openMemoryStore,
+} from '../../../src/testing/memory-store.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
 import type { DiskView, NodeView } from './invariants.js';
 import { viewOf } from './node-view.js';
-import { STATE_LIMITS, WATCH_LIMITS } from '../../../src/base/limits.js';
 
 /** Tokens of a scenario are small: the base, and the index of the entry. */
 export const BASE = 1000;

@@ -7,8 +7,7 @@ import type { Member } from '../../../src/raft/types.js';
 import type { Effect, Event, SnapshotChunk } from '../../../src/replica/types.js';
 import { sortedRecords } from '../../../src/testing/memory-image.js';
 import { decodeChunk, encodeChunk } from '../../../src/wire/peer/chunk.js';
-import type { ReplicaNode } from './replica-node.js';
-import { HOLDER } from './replica-node.js';
+import { HOLDER, type ReplicaNode } from './replica-node.js';
 
 /** What transfers need of the world around them. */
 export interface TransferSurroundings {

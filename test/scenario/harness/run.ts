@@ -2,13 +2,11 @@
 import { judgeClaim } from './claims.js';
 import { COMMANDS } from './commands.js';
 import { RAFT_CLAIMS } from './expect.js';
-import type { Carry } from './raft-world.js';
-import { RaftWorld } from './raft-world.js';
+import { type Carry, RaftWorld } from './raft-world.js';
 import { REPLICA_CLAIMS } from './replica-claims.js';
 import { REPLICA_COMMANDS } from './replica-commands.js';
 import { ReplicaWorld } from './replica-world.js';
-import type { Step } from './script.js';
-import { formatScript, headerFaults, parseScript } from './script.js';
+import { formatScript, headerFaults, parseScript, type Step } from './script.js';
 
 /** What the runner asks of a world: the raft world, or a world of whole replicas. */
 export interface World {

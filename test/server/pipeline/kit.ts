@@ -1,12 +1,10 @@
 /** A stock stream of operations, and what came back on it. */
-import { Metadata } from '@grpc/grpc-js';
-import type { ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
+import { type ClientDuplexStream, Metadata, type StatusObject } from '@grpc/grpc-js';
 import type { Header } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
+import { type PipelineResult, readResults } from '../../../src/wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
-import { readResults } from '../../../src/wire/public/pipeline-decode.js';
-import type { PipelineResult } from '../../../src/wire/public/pipeline-decode.js';
 import { PIPELINE_METHOD, RequestBatch } from '../../../src/wire/public/pipeline.js';
 import { atEnd, clientOf, until } from '../kit.js';
 

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { DomainOrder } from '../../../src/server/pipeline/ordering.js';
-import type { Ordered } from '../../../src/server/pipeline/ordering.js';
+import { DomainOrder, type Ordered } from '../../../src/server/pipeline/ordering.js';
 
 interface Piece extends Ordered {
   readonly at: number;

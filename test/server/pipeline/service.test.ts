@@ -5,8 +5,7 @@ import type { Call } from '../../../src/base/api.js';
 import type { Event } from '../../../src/replica/types.js';
 import { MAX_STREAM_RUNNING, MAX_STREAM_WAITING } from '../../../src/server/pipeline/stream.js';
 import { RequestBatch } from '../../../src/wire/public/pipeline.js';
-import { ANSWERING, answerTo, endAll, HEADER, serve, SILENT, until } from '../kit.js';
-import type { CallEvent, Served } from '../kit.js';
+import { ANSWERING, answerTo, type CallEvent, endAll, HEADER, serve, type Served, SILENT, until } from '../kit.js';
 import { acquireOf, releaseOf, renewOf, StockStream, withdrawOf } from './kit.js';
 
 afterEach(endAll);

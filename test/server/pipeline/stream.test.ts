@@ -3,11 +3,10 @@ import { describe, expect, it } from 'vitest';
 import type { Call, Header } from '../../../src/base/api.js';
 import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, Shares } from '../../../src/server/pipeline/scheduler.js';
 import { MAX_STREAM_RUNNING, PipelineStream, STREAM_WINDOW } from '../../../src/server/pipeline/stream.js';
-import { RequestBatch } from '../../../src/wire/public/pipeline.js';
-import type { OperationOutcome } from '../../../src/wire/public/pipeline.js';
 import { readResults } from '../../../src/wire/public/pipeline-decode.js';
-import { parseRequest } from '../../../src/wire/public/request-parse.js';
 import type { PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
+import { type OperationOutcome, RequestBatch } from '../../../src/wire/public/pipeline.js';
+import { parseRequest } from '../../../src/wire/public/request-parse.js';
 import { answerTo, HEADER } from '../kit.js';
 import { acquireOf, renewOf } from './kit.js';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { requestId } from '../../client/world.js';
 import { Coverage } from '../coverage.js';
 import type { Process, Step } from '../observation.js';
 import { Queues } from './queues.js';
 import { DOMAIN, HISTORY, acquireOf } from './told.js';
-import { requestId } from '../../client/world.js';
 
 const PROCESS = { run: 1, genesis: { incarnation: HISTORY, history: { base: 0, start: 0 } } } as unknown as Process;
 

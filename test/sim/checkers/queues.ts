@@ -4,8 +4,8 @@
  * are held as it has, each of its own, and their number never changes. Judged from the calls that a process was handed and
  * from its tables, not from what it notes of those who call.
  */
-import type { Domain } from '../../../src/base/ids.js';
 import { nameOf, slotOf } from '../../../src/base/domain.js';
+import type { Domain } from '../../../src/base/ids.js';
 import type { State } from '../../../src/lease/state.js';
 import type { Waiter } from '../../../src/lease/types.js';
 import type { Context } from '../../../src/replica/state.js';

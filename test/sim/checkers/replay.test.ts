@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Command } from '../../../src/lease/commands.js';
 import type { Entry } from '../../../src/raft/types.js';
 import type { Loaded } from '../../../src/replica/types.js';
-import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Attempt } from '../clients/attempts.js';
 import { Replay } from './replay.js';
 import { HISTORY, TTL_MS, acquireOf, attempt, ref } from './told.js';

@@ -11,8 +11,7 @@ import type { Loaded } from '../../../src/replica/types.js';
 import type { Attempt } from '../clients/attempts.js';
 import type { Report } from '../observation.js';
 import { checkContents } from '../reference/contents.js';
-import { stateOnDisk } from '../reference/lease-model.js';
-import type { LeaseModel } from '../reference/lease-model.js';
+import { type LeaseModel, stateOnDisk } from '../reference/lease-model.js';
 
 /** See the head of the file. One for each incarnation. */
 export class Replay {

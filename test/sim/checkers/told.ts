@@ -1,8 +1,8 @@
 /** Short ways to write by hand what clients were told: one domain, tokens and times as small numbers. */
 import type { Answer, Call } from '../../../src/base/api.js';
+import { failure } from '../../../src/base/errors.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { failure } from '../../../src/base/errors.js';
 import type { Reply } from '../../../src/client/rpc/channel.js';
 import { requestId } from '../../client/world.js';
 import type { Attempt, AttemptObserver } from '../clients/attempts.js';

@@ -7,8 +7,8 @@
  */
 import { revisionAt } from '../../../src/base/revision.js';
 import type { ChangeView } from '../../../src/base/watch.js';
-import type { Observation } from '../../../src/client/watch/observe.js';
 import { domainChange } from '../../../src/client/views.js';
+import type { Observation } from '../../../src/client/watch/observe.js';
 import { leaderOf } from '../../../src/raft/view.js';
 import type { Loaded, WatchId } from '../../../src/replica/types.js';
 import type { Coverage } from '../coverage.js';

@@ -1,14 +1,12 @@
 /** A client machine that does what a plot tells it, and nothing else: single calls, or leases through the production client. */
 import type { Call } from '../../../src/base/api.js';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
-import type { Reply } from '../../../src/client/rpc/channel.js';
-import { createClient } from '../../../src/client/client.js';
-import type { Client } from '../../../src/client/client.js';
+import { type Client, createClient } from '../../../src/client/client.js';
 import { FencepostError } from '../../../src/client/errors.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
+import type { Reply } from '../../../src/client/rpc/channel.js';
 import type { Claim } from '../checkers/holds.js';
-import { endpointOf, openChannel, simChannels } from './channel.js';
-import type { ChannelPorts } from './channel.js';
+import { type ChannelPorts, endpointOf, openChannel, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
 import { clientSurroundings, UPTIME_SLACK_MS } from './runtime.js';

@@ -1,15 +1,14 @@
 /** Clients against one lease table: nothing is wrong with a right one, and every wrong one is found out. */
 import { describe, expect, it } from 'vitest';
 import { createRandom } from '../../../src/base/random.js';
-import { stream } from '../random.js';
+import { Watches } from '../checkers/watches.js';
 import { Coverage } from '../coverage.js';
 import type { Fault } from '../observation.js';
-import { Watches } from '../checkers/watches.js';
+import { stream } from '../random.js';
 import { Resource } from '../resource.js';
 import { Scheduler } from '../scheduler.js';
 import { Clients } from './clients.js';
-import { SingleCopy } from './single-copy.js';
-import type { Wrong } from './single-copy.js';
+import { SingleCopy, type Wrong } from './single-copy.js';
 
 interface Run {
   readonly faults: readonly Fault[];

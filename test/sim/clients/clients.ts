@@ -4,9 +4,7 @@
  */
 import type { Call } from '../../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
-import type { Random } from '../../../src/base/random.js';
-import { createRandom, nextUint32 } from '../../../src/base/random.js';
-import { between, chance, pick, skewed } from '../random.js';
+import { createRandom, nextUint32, type Random } from '../../../src/base/random.js';
 import { historyOf, judgeHistory } from '../checkers/history.js';
 import { Holds } from '../checkers/holds.js';
 import { Library } from '../checkers/library.js';
@@ -16,13 +14,11 @@ import { Waits } from '../checkers/waits.js';
 import type { Watches } from '../checkers/watches.js';
 import { Machine } from '../machine.js';
 import type { Observer, Report } from '../observation.js';
-import { drawRate } from '../parameters.js';
-import type { ClientParameters } from '../parameters.js';
+import { type ClientParameters, drawRate } from '../parameters.js';
 import type { Server, Surroundings } from '../ports.js';
-import { judgeWrites } from '../resource.js';
-import type { Resource } from '../resource.js';
-import { Attempts } from './attempts.js';
-import type { Told } from './attempts.js';
+import { between, chance, pick, skewed } from '../random.js';
+import { judgeWrites, type Resource } from '../resource.js';
+import { Attempts, type Told } from './attempts.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { LimitsOperator } from './limits-operator.js';
 import { MembersOperator } from './members-operator.js';

@@ -1,13 +1,12 @@
 /** Calls and answers as bytes: what the real server and the real channel do between the socket and their caller. */
 import type { Call, Header } from '../../../src/base/api.js';
-import { ERRORS, failure } from '../../../src/base/errors.js';
-import type { Failure } from '../../../src/base/errors.js';
+import { ERRORS, failure, type Failure } from '../../../src/base/errors.js';
 import { MAX_TTL_MS } from '../../../src/base/limits.js';
 import type { Reply } from '../../../src/client/rpc/channel.js';
 import type { CallResult } from '../../../src/replica/types.js';
-import { failureFromTrailers, failureToStatus } from '../../../src/wire/public/status.js';
-import { parseRequest } from '../../../src/wire/public/request-parse.js';
 import { METHOD_OF, encodeCall } from '../../../src/wire/public/methods.js';
+import { parseRequest } from '../../../src/wire/public/request-parse.js';
+import { failureFromTrailers, failureToStatus } from '../../../src/wire/public/status.js';
 
 /** TTLs are the run's to choose. */
 const LIMITS = { minTtlMs: 1, maxTtlMs: MAX_TTL_MS, defaultTtlMs: 15_000 };

@@ -1,7 +1,7 @@
 /** What a session knows of leases: those that it may act on, those that it heard of, and those that it gave back. */
 import type { LeaseRef } from '../../../src/base/api.js';
-import { chance, pick } from '../random.js';
 import type { Random } from '../../../src/base/random.js';
+import { chance, pick } from '../random.js';
 
 /** What it may act on, until a moment of its own monotonic clock (rule 1). */
 export interface Held extends LeaseRef {

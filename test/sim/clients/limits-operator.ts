@@ -5,12 +5,11 @@
 import type { ChangeLimitsCall } from '../../../src/base/api.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';
-import type { Random } from '../../../src/base/random.js';
-import { nextInt } from '../../../src/base/random.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
 import type { LimitsChange } from '../../../src/base/shared-limits.js';
 import type { Channel } from '../../../src/client/rpc/channel.js';
-import { chance, pick, skewed, skewedInt } from '../random.js';
 import type { Claim } from '../checkers/holds.js';
+import { chance, pick, skewed, skewedInt } from '../random.js';
 import { openChannel } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';

@@ -6,11 +6,10 @@
 import type { Call, MemberChange, MemberView } from '../../../src/base/api.js';
 import { ERRORS } from '../../../src/base/errors.js';
 import type { NodeId } from '../../../src/base/ids.js';
-import type { Random } from '../../../src/base/random.js';
-import { nextInt } from '../../../src/base/random.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
-import { chance, pick, skewed, weighted } from '../random.js';
 import type { Claim } from '../checkers/holds.js';
+import { chance, pick, skewed, weighted } from '../random.js';
 import { openChannel } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';

@@ -1,8 +1,8 @@
 /** The way between client machines and nodes: TCP connections that are slow, break, fall silent and come back. */
 import type { NodeId } from '../../../src/base/ids.js';
-import { between, chance } from '../random.js';
 import type { ClientParameters } from '../parameters.js';
 import type { Surroundings } from '../ports.js';
+import { between, chance } from '../random.js';
 
 /** In 1 000 parcels: how many take up to ten times as long. */
 const SPIKE = 20;

@@ -1,7 +1,6 @@
 /** A fresh client that must be served once everything is healed: it acquires, keeps its lease by renewals, and releases. */
 import type { Domain } from '../../../src/base/ids.js';
-import { createClient } from '../../../src/client/client.js';
-import type { Client } from '../../../src/client/client.js';
+import { type Client, createClient } from '../../../src/client/client.js';
 import { FencepostError } from '../../../src/client/errors.js';
 import type { Claim } from '../checkers/holds.js';
 import { chance } from '../random.js';

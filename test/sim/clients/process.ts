@@ -1,8 +1,7 @@
 /** One client process on a simulated machine: its timers and its inbox stand still while it does. */
-import type { Random } from '../../../src/base/random.js';
-import { nextInt } from '../../../src/base/random.js';
-import { between } from '../random.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Machine } from '../machine.js';
+import { between } from '../random.js';
 import type { Scheduler } from '../scheduler.js';
 
 /** No timer of Node fires sooner than this, in milliseconds. */

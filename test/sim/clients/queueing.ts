@@ -3,8 +3,8 @@
  * up in the middle and say so, some are gone without a word.
  */
 import type { AcquireCall } from '../../../src/base/api.js';
-import { between, chance, skewed, weighted } from '../random.js';
 import type { Reply } from '../../../src/client/rpc/channel.js';
+import { between, chance, skewed, weighted } from '../random.js';
 import type { ClientPorts } from './client-ports.js';
 
 /** Ids that one session waits with at once. */

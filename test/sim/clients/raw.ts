@@ -4,13 +4,11 @@
  */
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
-import type { Random } from '../../../src/base/random.js';
-import { nextInt } from '../../../src/base/random.js';
-import { ZERO_REVISION } from '../../../src/base/revision.js';
-import type { Revision } from '../../../src/base/revision.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
+import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
-import { chance, pick, skewed, skewedInt, between, weighted } from '../random.js';
 import type { Claim } from '../checkers/holds.js';
+import { chance, pick, skewed, skewedInt, between, weighted } from '../random.js';
 import { openChannel } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { planEnding } from './endings.js';

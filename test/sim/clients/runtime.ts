@@ -1,8 +1,6 @@
 /** The production client's surroundings over a simulated machine. */
-import { parseRequestId } from '../../../src/base/ids.js';
-import type { RequestId } from '../../../src/base/ids.js';
-import type { Random } from '../../../src/base/random.js';
-import { nextUint32 } from '../../../src/base/random.js';
+import { parseRequestId, type RequestId } from '../../../src/base/ids.js';
+import { nextUint32, type Random } from '../../../src/base/random.js';
 import type { Surroundings } from '../../../src/client/runtime.js';
 import { hexId } from '../random.js';
 import type { ClientProcess } from './process.js';

@@ -5,22 +5,21 @@
 import type { AcquireCall, Call, DomainView, Header, LeaseRef } from '../../../src/base/api.js';
 import { failure } from '../../../src/base/errors.js';
 import type { Domain, Incarnation, NodeId, RequestId } from '../../../src/base/ids.js';
-import { createRandom, nextInt } from '../../../src/base/random.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';
-import { ZERO_REVISION } from '../../../src/base/revision.js';
-import type { Revision } from '../../../src/base/revision.js';
+import { createRandom, nextInt } from '../../../src/base/random.js';
+import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
 import { apply } from '../../../src/lease/apply.js';
+import type { Command } from '../../../src/lease/commands.js';
 import { createState } from '../../../src/lease/load.js';
 import { coolDownOf, leaseInTheWay, listNames, position, queueOf } from '../../../src/lease/lookup.js';
-import type { State } from '../../../src/lease/state.js';
-import type { Command } from '../../../src/lease/commands.js';
 import { isFinished } from '../../../src/lease/requests.js';
+import type { State } from '../../../src/lease/state.js';
 import type { Applied, Lease, Result } from '../../../src/lease/types.js';
 import { sharedLimits, stateChange } from '../../../src/replica/limits.js';
-import type { CallResult, Principal } from '../../../src/replica/types.js';
 import { endedView, leaseState, leaseView, waiterView } from '../../../src/replica/requests/views.js';
-import { between } from '../random.js';
+import type { CallResult, Principal } from '../../../src/replica/types.js';
 import type { Server, Surroundings } from '../ports.js';
+import { between } from '../random.js';
 import { HeldCalls } from './held-calls.js';
 
 /** What a {@link SingleCopy} does wrong. */

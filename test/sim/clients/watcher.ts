@@ -4,19 +4,16 @@
  * it was told that it came too late.
  */
 import type { Random } from '../../../src/base/random.js';
-import { createClient } from '../../../src/client/client.js';
-import type { Client } from '../../../src/client/client.js';
+import { type Client, createClient } from '../../../src/client/client.js';
 import { CompactedError, FencepostError } from '../../../src/client/errors.js';
 import type { OpenedWatch, OpenWatch } from '../../../src/client/watch/channel.js';
-import { between, chance, pick, skewed, weighted } from '../random.js';
 import type { Claim } from '../checkers/holds.js';
 import type { Watches } from '../checkers/watches.js';
-import { endpointOf, simChannels } from './channel.js';
-import type { ChannelPorts } from './channel.js';
+import { between, chance, pick, skewed, weighted } from '../random.js';
+import { type ChannelPorts, endpointOf, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
-import { clientSurroundings } from './runtime.js';
-import type { ClientSurroundings } from './runtime.js';
+import { clientSurroundings, type ClientSurroundings } from './runtime.js';
 import { simWatches } from './watching.js';
 
 /** In 1 000 observations: after how many it stops observing, and goes on with an observation of its own. */

@@ -2,15 +2,12 @@
  * The simulated {@link OpenWatch}: what `client/grpc-watch.ts` and `server/watch-handler.ts` do, over {@link ClientLinks}. A
  * stream keeps its order, and holds some messages before the node has to wait for its reader.
  */
+import { type Failure, failure } from '../../../src/base/errors.js';
 import type { NodeId } from '../../../src/base/ids.js';
-import type { Failure } from '../../../src/base/errors.js';
-import { failure } from '../../../src/base/errors.js';
 import type { WatchCall } from '../../../src/base/watch.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from '../../../src/client/watch/channel.js';
-import { parseWatch, WATCH_METHOD } from '../../../src/wire/public/watch.js';
-import type { ReadWatchMessage, WatchMessage } from '../../../src/wire/public/watch.js';
-import { principalOf } from './channel.js';
-import type { ChannelPorts } from './channel.js';
+import { parseWatch, type ReadWatchMessage, WATCH_METHOD, type WatchMessage } from '../../../src/wire/public/watch.js';
+import { type ChannelPorts, principalOf } from './channel.js';
 import { refusal } from './codec.js';
 
 /** How long a connection may take, as in `grpc-watch.ts`, in milliseconds. */

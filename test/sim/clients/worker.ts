@@ -4,18 +4,15 @@
  */
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Random } from '../../../src/base/random.js';
-import { createClient } from '../../../src/client/client.js';
-import type { Client } from '../../../src/client/client.js';
+import { type Client, createClient } from '../../../src/client/client.js';
 import { FencepostError, LeaseLostError } from '../../../src/client/errors.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
+import { type Claim, safeHoldMs } from '../checkers/holds.js';
 import { between, chance, pick, skewed, skewedInt, weighted } from '../random.js';
-import { safeHoldMs } from '../checkers/holds.js';
-import type { Claim } from '../checkers/holds.js';
 import { endpointOf, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
-import { UPTIME_SLACK_MS, clientSurroundings } from './runtime.js';
-import type { ClientSurroundings } from './runtime.js';
+import { clientSurroundings, type ClientSurroundings, UPTIME_SLACK_MS } from './runtime.js';
 import { simWatches } from './watching.js';
 
 /** Acts that one worker has under way at once. */

@@ -2,8 +2,8 @@
 import type { DirectoryId } from '../../../src/base/ids.js';
 import type { Store } from '../../../src/replica/ports.js';
 import type { Genesis } from '../../../src/replica/types.js';
-import { storeGenesis } from '../../../src/storage/initialize.js';
 import { DATABASE, inspectDirectory, prepareDirectory, type Expected } from '../../../src/storage/directory.js';
+import { storeGenesis } from '../../../src/storage/initialize.js';
 import { openStore } from '../../../src/storage/open.js';
 import type { StoragePorts } from '../../../src/storage/ports.js';
 import type { CrashHow, Disk, Found, Surroundings } from '../ports.js';
@@ -11,9 +11,9 @@ import { flipByte, placeOf } from './damage.js';
 import { Device, type DiskLatency } from './device.js';
 import { DirectoryNode } from './file-tree.js';
 import { leftOver } from './left-over.js';
+import { ProcessStore } from './process-store.js';
 import { DatabaseNode, simulatedDatabases } from './sim-database.js';
 import { find, simulatedFiles } from './sim-files.js';
-import { ProcessStore } from './process-store.js';
 import { Trials, type TrialOptions } from './trials.js';
 
 const PATH = '/data';

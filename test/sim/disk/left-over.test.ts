@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { blockKey, metaKey, POINTER_KEY, tableKey } from '../../../src/storage/format/keys.js';
 import { decodeCutMeta, encodeCutMeta, encodePointer } from '../../../src/storage/format/records.js';
 import { ByteDisk } from './byte-disk.js';
-import { DatabaseNode } from './sim-database.js';
 import { DirectoryNode } from './file-tree.js';
 import { DiskWorld } from './fixtures.js';
 import { leftOver } from './left-over.js';
 import { textOf } from './records.js';
+import { DatabaseNode } from './sim-database.js';
 import { find } from './sim-files.js';
 
 const VALUE = Uint8Array.of(1);

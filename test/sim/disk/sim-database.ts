@@ -1,5 +1,4 @@
 /** The port `Database` over simulated records: what LevelDB does for the store, in the time that a disk takes. */
-import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
 import {
   refusing,
   type Database,
@@ -9,6 +8,7 @@ import {
   type Operation,
 } from '../../../src/storage/database.js';
 import type { KeyRange } from '../../../src/storage/format/keys.js';
+import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
 import { never, type Device, type DiskProcess } from './device.js';
 import { DirectoryNode, FileNode, type Node } from './file-tree.js';
 import { bytesOf, changesOf, Records, textOf, type Change, type KeyText, type View } from './records.js';

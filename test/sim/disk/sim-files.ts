@@ -1,7 +1,7 @@
 /** The port `Files` over a simulated tree. Every operation takes its time, so a crash may come between any two. */
+import { nextInt } from '../../../src/base/random.js';
 import type { Files } from '../../../src/storage/files.js';
 import type { Device, DiskProcess } from './device.js';
-import { nextInt } from '../../../src/base/random.js';
 import { DirectoryNode, FileNode, type Node } from './file-tree.js';
 
 /** The part of a path after its last slash, and the directory that it is in. */

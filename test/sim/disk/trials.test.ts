@@ -11,11 +11,11 @@ import type { Fault } from '../observation.js';
 import type { Disk } from '../ports.js';
 import { ByteDisk } from './byte-disk.js';
 import { flipByte, loseWrites, placeOf } from './damage.js';
+import { Device } from './device.js';
 import { DirectoryNode } from './file-tree.js';
 import { DiskWorld, LATENCY } from './fixtures.js';
 import { simulatedDatabases } from './sim-database.js';
 import { find, simulatedFiles } from './sim-files.js';
-import { Device } from './device.js';
 import type { Outcome, TrialOptions } from './trials.js';
 
 /** A disk of which every operation is tried. */

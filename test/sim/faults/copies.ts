@@ -1,9 +1,9 @@
 /** What an operator must not do with a copy of a data directory (S7): put it back, or run it beside its member. */
 import { ByteDisk } from '../disk/byte-disk.js';
 import { ObjectDisk } from '../disk/object-disk.js';
-import { CLUSTER } from '../process.js';
 import type { SimMember } from '../member.js';
 import type { Step } from '../observation.js';
+import { CLUSTER } from '../process.js';
 import type { World } from '../world.js';
 
 /** A member that was stopped for a copy starts again after so many milliseconds. */

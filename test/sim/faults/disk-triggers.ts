@@ -2,15 +2,14 @@
  * Faults that wait for their moment: lost power at one certain operation of a disk, and what leads to a switch of the log
  * or the table, of which a run has few.
  */
-import { nextInt } from '../../../src/base/random.js';
-import type { Random } from '../../../src/base/random.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
 import { termAt } from '../../../src/raft/log.js';
-import { between, chance, pick, skewedInt } from '../random.js';
-import { LateVote } from './late-vote.js';
 import type { SimMember } from '../member.js';
 import type { Step } from '../observation.js';
 import type { CrashHow } from '../ports.js';
+import { between, chance, pick, skewedInt } from '../random.js';
 import type { World } from '../world.js';
+import { LateVote } from './late-vote.js';
 
 /** Writing operations on a disk from a first start on an empty one to the first write of the member. */
 const FIRST_START_OPERATIONS = 20;

@@ -1,18 +1,17 @@
 /** Carries out the faults of a run's plan. What a fault meets is looked at when it comes; what it cannot meet it leaves. */
-import { createRandom, nextInt } from '../../../src/base/random.js';
-import type { Random } from '../../../src/base/random.js';
-import { between, chance, pick } from '../random.js';
-import { Copies } from './copies.js';
-import type { NetworkFaultKind } from './kinds.js';
-import type { PlannedFault } from './plan.js';
+import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
 import type { SimMember } from '../member.js';
 import { isQuiet, maySpare } from '../membership.js';
 import { NetworkFaults } from '../network/faults.js';
-import { playPlot } from './scripted/scenarios.js';
 import type { CrashHow } from '../ports.js';
-import { Traps } from './disk-triggers.js';
-import { inflictSequence } from './sequences.js';
+import { between, chance, pick } from '../random.js';
 import type { World } from '../world.js';
+import { Copies } from './copies.js';
+import { Traps } from './disk-triggers.js';
+import type { NetworkFaultKind } from './kinds.js';
+import type { PlannedFault } from './plan.js';
+import { playPlot } from './scripted/scenarios.js';
+import { inflictSequence } from './sequences.js';
 
 /** Bytes that are fewer than any limit of a run. */
 const TOO_FEW_BYTES = 10;

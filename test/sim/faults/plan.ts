@@ -4,9 +4,9 @@
  * looked at when it comes.
  */
 import { nextInt, nextUint32 } from '../../../src/base/random.js';
+import type { Parameters } from '../parameters.js';
 import { between, chance, skewed, stream, weighted } from '../random.js';
 import type { FaultKind } from './kinds.js';
-import type { Parameters } from '../parameters.js';
 
 /** One fault. `chance` are raw draws, for whatever it needs to choose. */
 export interface PlannedFault {

@@ -2,14 +2,14 @@
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Random } from '../../../src/base/random.js';
 import { lastIndexOf } from '../../../src/raft/log.js';
-import { between, pick } from '../random.js';
-import { leaveToNewcomer, stallWithinRemoval } from './membership.js';
-import type { SequenceFaultKind } from './kinds.js';
 import type { SimMember } from '../member.js';
 import { maySpare } from '../membership.js';
 import type { Step } from '../observation.js';
-import { plantExpiry } from './old-expiry.js';
+import { between, pick } from '../random.js';
 import type { World } from '../world.js';
+import type { SequenceFaultKind } from './kinds.js';
+import { leaveToNewcomer, stallWithinRemoval } from './membership.js';
+import { plantExpiry } from './old-expiry.js';
 
 /** The disk of a member that installs a snapshot stalls for so many greatest election time-outs. */
 const STALL_ELECTIONS = [0.5, 2] as const;

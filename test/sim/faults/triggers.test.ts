@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Moments } from './triggers.js';
 import type { Step } from '../observation.js';
 import { Scheduler } from '../scheduler.js';
+import { Moments } from './triggers.js';
 
 const step = (at: number): Step => ({ at }) as Step;
 

@@ -3,8 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
 import { root } from '../runner/bundle.js';
-import { applyPatch, PatchMisfit } from '../runner/patch.js';
-import type { Patch } from '../runner/patch.js';
+import { applyPatch, type Patch, PatchMisfit } from '../runner/patch.js';
 
 /** What is left unused by the removal of its only use is no fault. */
 const UNUSED = new Set([6133, 6192, 6196, 6198, 2578]);

@@ -5,8 +5,7 @@ import type { RunResult } from '../result.js';
 import { root } from '../runner/bundle.js';
 import { patchedFunction } from '../runner/patch.js';
 import type { Judges } from '../runner/worker.js';
-import { patchesOf } from './mutant.js';
-import type { Switch } from './mutant.js';
+import { patchesOf, type Switch } from './mutant.js';
 
 /** Failures of a run itself, not of a rule: they are no catch. */
 const NO_CATCH = ['HUNG', 'DIED', 'BROKEN'];

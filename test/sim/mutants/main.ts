@@ -1,14 +1,12 @@
 /** `npm run sim:gate`: takes each protective rule out in turn and demands that the simulator notices. */
-import { ENTRY } from '../runner/sim.js';
 import { bundle, removeBundles } from '../runner/bundle.js';
-import { gateOptions, UsageError } from '../runner/options.js';
-import type { GateOptions } from '../runner/options.js';
+import { gateOptions, type GateOptions, UsageError } from '../runner/options.js';
 import { inParallel, numbers, Worker } from '../runner/pool.js';
+import { ENTRY } from '../runner/sim.js';
 import { catchOf, patchedFunctions } from './kill.js';
-import { isOwnPromise, patchesOf } from './mutant.js';
-import type { Switch } from './mutant.js';
-import { SWITCHES } from './mutants.js';
 import { readWitnesses, recordWitness } from './killing-seeds.js';
+import { isOwnPromise, patchesOf, type Switch } from './mutant.js';
+import { SWITCHES } from './mutants.js';
 
 /** The relation alone has to reject runs of so many switches. */
 const RELATION_CATCHES = 15;

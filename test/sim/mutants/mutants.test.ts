@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RunResult } from '../result.js';
-import { catchOf, patchedFunctions, thrownIn } from './kill.js';
 import { compileFaults } from './compiles.js';
+import { catchOf, patchedFunctions, thrownIn } from './kill.js';
 import { isOwnPromise, patchesOf } from './mutant.js';
 import { SWITCHES } from './mutants.js';
 

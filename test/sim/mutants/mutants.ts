@@ -1,12 +1,12 @@
 /** All switches of the detection gate. */
-import { CLIENT_SWITCHES } from './client.js';
 import { FORMING_SWITCHES } from './bootstrap.js';
+import { CLIENT_SWITCHES } from './client.js';
 import { LEASE_SWITCHES } from './lease.js';
 import { LIMITS_SWITCHES } from './limits.js';
 import { MEMBERS_SWITCHES } from './members.js';
+import type { Switch } from './mutant.js';
 import { RAFT_SWITCHES } from './raft.js';
 import { STORAGE_SWITCHES } from './storage.js';
-import type { Switch } from './mutant.js';
 import { WAITING_SWITCHES } from './waiting.js';
 import { WATCHING_SWITCHES } from './watching.js';
 

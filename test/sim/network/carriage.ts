@@ -8,8 +8,17 @@ import {
   decodeForwardedResult,
   encodeForwardedCall,
   encodeForwardedResult,
+  type ForwardedCall,
+  type ForwardedResult,
 } from '../../../src/wire/peer/forward.js';
-import type { ForwardedCall, ForwardedResult } from '../../../src/wire/peer/forward.js';
+import {
+  decodeDone,
+  decodeFrame,
+  doneFrame,
+  helloFrame,
+  numberFrame,
+  partFrame,
+} from '../../../src/wire/peer/frames.js';
 import {
   decodeFormRequest,
   decodeFormResponse,
@@ -20,14 +29,6 @@ import {
 } from '../../../src/wire/peer/hello.js';
 import { decodeMessage } from '../../../src/wire/peer/message-decode.js';
 import { encodeMessage } from '../../../src/wire/peer/message-encode.js';
-import {
-  decodeDone,
-  decodeFrame,
-  doneFrame,
-  helloFrame,
-  numberFrame,
-  partFrame,
-} from '../../../src/wire/peer/frames.js';
 
 /** Something under way: reads what arrived. */
 export type Carried<T> = () => T;

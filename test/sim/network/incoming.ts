@@ -6,11 +6,10 @@ import type { CallId, CallResult, Hello } from '../../../src/replica/types.js';
 import { helloFault } from '../../../src/transport/handshake.js';
 import type { Carried } from './carriage.js';
 import type { DialOwner, Network } from './dialling.js';
+import { Incoming, type StreamHandler } from './incoming-stream.js';
 import type { Part } from './part.js';
 import type { SimProcess } from './process.js';
 import { SnapshotReceiver } from './receiver.js';
-import { Incoming } from './incoming-stream.js';
-import type { StreamHandler } from './incoming-stream.js';
 import type { Stream } from './stream.js';
 
 /** How often, and how many times, the streams of an older process are looked at after they were asked for a sign of life. */

@@ -5,12 +5,10 @@
 import { assert } from '../../../src/base/assert.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Event } from '../../../src/replica/types.js';
-import { CONNECT_TIMEOUT_MS } from '../../../src/transport/channel.js';
-import type { LaneKind } from '../../../src/transport/channel.js';
-import { helloFault } from '../../../src/transport/handshake.js';
-import { backoffMs, transition } from '../../../src/transport/peer-link.js';
-import type { LinkPhase, LinkSignal } from '../../../src/transport/peer-link.js';
+import { CONNECT_TIMEOUT_MS, type LaneKind } from '../../../src/transport/channel.js';
 import { ForwardIds } from '../../../src/transport/forward-ids.js';
+import { helloFault } from '../../../src/transport/handshake.js';
+import { backoffMs, type LinkPhase, type LinkSignal, transition } from '../../../src/transport/peer-link.js';
 import type { ForwardedResult } from '../../../src/wire/peer/forward.js';
 import type { Carried } from './carriage.js';
 import type { Dialled, Network } from './dialling.js';

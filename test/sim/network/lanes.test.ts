@@ -1,7 +1,6 @@
 /** The lanes report what the real transport does: see test/transport (kill, link, hello, messages). */
 import { describe, expect, test } from 'vitest';
-import { TestWorld } from './kit.js';
-import type { TestProcess } from './kit.js';
+import { type TestProcess, TestWorld } from './kit.js';
 
 type Two = [TestProcess, TestProcess];
 type Three = [TestProcess, TestProcess, TestProcess];

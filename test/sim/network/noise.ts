@@ -1,8 +1,8 @@
 /** What becomes of core messages on a stream: lost, doubled, overtaken, or followed by one of long ago. */
 import { nextInt } from '../../../src/base/random.js';
-import { messageLine } from './trace.js';
 import type { MessagePart, Part } from './part.js';
 import type { Stream } from './stream.js';
+import { messageLine } from './trace.js';
 import type { Manner, Wire } from './wire.js';
 
 /** How many messages between two are remembered, to come again. */

@@ -2,8 +2,7 @@
 import type { NodeId } from '../../../src/base/ids.js';
 import type { IncomingKind } from '../../../src/transport/incoming.js';
 import type { SimProcess } from './process.js';
-import { Pipe } from './wire.js';
-import type { Manner, Wire } from './wire.js';
+import { type Manner, Pipe, type Wire } from './wire.js';
 
 /** The two ends of a stream. */
 export type Side = 'dialer' | 'acceptor';

@@ -1,13 +1,12 @@
 /** Snapshot transfers report what the real ones do: see test/transport/snapshot.test.ts. */
 import { describe, expect, test } from 'vitest';
-import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
+import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { SnapshotMeta } from '../../../src/raft/types.js';
 import type { SnapshotReader } from '../../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../../src/replica/types.js';
-import { member, TestWorld } from './kit.js';
-import type { TestProcess } from './kit.js';
+import { member, type TestProcess, TestWorld } from './kit.js';
 
 const meta: SnapshotMeta = {
   index: 4_711,

@@ -2,8 +2,7 @@
 import type { NodeId } from '../../../src/base/ids.js';
 import { nextInt, nextUint32 } from '../../../src/base/random.js';
 import type { Surroundings } from '../ports.js';
-import { SPIKE_FACTOR } from './parameters.js';
-import type { NetworkParameters } from './parameters.js';
+import { type NetworkParameters, SPIKE_FACTOR } from './parameters.js';
 
 /** See the head of the file. Links are directed. */
 export class Wire {

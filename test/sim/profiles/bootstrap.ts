@@ -3,9 +3,9 @@
  * they may just be, or further.
  */
 import type { Random } from '../../../src/base/random.js';
-import { between, chance } from '../random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
+import { between, chance } from '../random.js';
 
 const FAULTS: readonly (readonly [FaultKind, number])[] = [
   ['power at an operation', 14],

@@ -3,9 +3,9 @@
  * gets, and come back to other entries. Elsewhere a log is cut in the middle of a block in one run of a hundred.
  */
 import type { Random } from '../../../src/base/random.js';
-import { between, skewed, skewedInt } from '../random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
+import { between, skewed, skewedInt } from '../random.js';
 
 /** What happens in such a run. */
 const FAULTS: readonly (readonly [FaultKind, number])[] = [

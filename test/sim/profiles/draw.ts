@@ -2,14 +2,13 @@
  * Runs that are about one thing: swarm testing once more, for rules that matter for a few milliseconds only. A profile
  * changes what `drawParameters` drew; what it leaves alone is as in any other run.
  */
-import { chance, stream, weighted } from '../random.js';
-import { drawParameters } from '../parameters.js';
-import type { Parameters } from '../parameters.js';
 import { PLOTS } from '../faults/scripted/scenarios.js';
+import { drawParameters, type Parameters } from '../parameters.js';
+import { chance, stream, weighted } from '../random.js';
+import { forming } from './bootstrap.js';
 import { hardOnDisks } from './disks.js';
 import { elections } from './elections.js';
 import { endings } from './endings.js';
-import { forming } from './bootstrap.js';
 import { members } from './members.js';
 import { plotted } from './scripted.js';
 import { snapshots } from './snapshots.js';

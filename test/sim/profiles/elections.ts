@@ -1,8 +1,8 @@
 /** Clocks, latencies and disks that are the same everywhere: only what is drawn by the members tells them apart (E6). */
 import type { Random } from '../../../src/base/random.js';
-import { between, chance, pick, skewed } from '../random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
+import { between, chance, pick, skewed } from '../random.js';
 import { sameMachines } from './alike.js';
 
 const FAULTS = ['outage', 'transfer cut short', 'leaders in turn'] as const satisfies readonly FaultKind[];

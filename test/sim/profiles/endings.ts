@@ -1,8 +1,7 @@
 /** How leases end: many of them, each left alone until then, within a short time. */
-import { nextInt } from '../../../src/base/random.js';
-import type { Random } from '../../../src/base/random.js';
-import { between, skewedInt } from '../random.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Parameters } from '../parameters.js';
+import { between, skewedInt } from '../random.js';
 
 /** `drawn` as such a run. */
 export function endings(random: Random, drawn: Parameters): Parameters {

@@ -2,12 +2,10 @@
  * Members change all the time: machines are added, promoted, removed and moved, disks are lost and replaced, and whoever
  * leads, votes or learns meanwhile is killed or cut off at any step of it.
  */
-import { nextInt } from '../../../src/base/random.js';
-import type { Random } from '../../../src/base/random.js';
-import { between, chance, skewed, skewedInt, weighted } from '../random.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
-import { drawRate } from '../parameters.js';
-import type { Parameters } from '../parameters.js';
+import { drawRate, type Parameters } from '../parameters.js';
+import { between, chance, skewed, skewedInt, weighted } from '../random.js';
 
 const NODES = [
   [1, 2],

@@ -1,10 +1,9 @@
 /** One of `plots/` is played among the usual clients: with the product's time-outs, on a fast network, mostly as the only fault. */
 import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Random } from '../../../src/base/random.js';
-import { between, chance } from '../random.js';
+import { DOMAIN, type Plot, QUEUE, TTL_MS } from '../faults/scripted/stage.js';
 import type { Parameters } from '../parameters.js';
-import { DOMAIN, QUEUE, TTL_MS } from '../faults/scripted/stage.js';
-import type { Plot } from '../faults/scripted/stage.js';
+import { between, chance } from '../random.js';
 import { sameMachines } from './alike.js';
 
 /** `drawn` as such a run. */

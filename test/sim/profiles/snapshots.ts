@@ -1,8 +1,8 @@
 /** Next to no log is kept behind a cut: whoever falls behind needs a snapshot. */
 import type { Random } from '../../../src/base/random.js';
-import { between, chance, skewed, skewedInt } from '../random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
+import { between, chance, skewed, skewedInt } from '../random.js';
 import { sameMachines } from './alike.js';
 
 const FAULTS = [

@@ -1,9 +1,8 @@
 /** Members that fall behind, conflict and get snapshots, and lose power in the midst of a switch. */
-import { nextInt } from '../../../src/base/random.js';
-import type { Random } from '../../../src/base/random.js';
-import { between, chance, skewed, skewedInt } from '../random.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
+import { between, chance, skewed, skewedInt } from '../random.js';
 
 const FAULTS: readonly (readonly [FaultKind, number])[] = [
   ['power at a switch', 8],

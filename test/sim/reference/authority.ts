@@ -5,15 +5,13 @@
  */
 import type { AcquireAnswer, AcquireCall } from '../../../src/base/api.js';
 import type { CallResult } from '../../../src/replica/types.js';
-import { subjectOf } from './calls.js';
-import type { Calls, Decided, OpenCall } from './calls.js';
+import { type Calls, type Decided, type OpenCall, subjectOf } from './calls.js';
 import { sameEnd } from './contents.js';
-import { leaseKey } from './leader-clock.js';
-import type { LeaderClock } from './leader-clock.js';
+import { type LeaderClock, leaseKey } from './leader-clock.js';
+import type { Reign } from './leader-term.js';
 import type { LeaseModel, Outcome } from './lease-model.js';
 import { isSame } from './limits.js';
 import type { RaftModel } from './raft-state.js';
-import type { Reign } from './leader-term.js';
 import type { Leaving } from './waits.js';
 
 /** Rounding of doubles. */

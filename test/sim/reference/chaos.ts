@@ -1,10 +1,9 @@
 /** Faults and clients over the memory cluster, all fixed by one seed: what the relation must accept. */
-import { STATE_LIMITS } from '../../../src/base/limits.js';
-import type { Domain, RequestId } from '../../../src/base/ids.js';
-import { createRandom, nextInt } from '../../../src/base/random.js';
-import type { Random } from '../../../src/base/random.js';
-import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type { Call, LeaseRef } from '../../../src/base/api.js';
+import type { Domain, RequestId } from '../../../src/base/ids.js';
+import { STATE_LIMITS } from '../../../src/base/limits.js';
+import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
+import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type { ClusterCall } from '../../support/cluster-node.js';
 import type { Fault, Observer } from '../observation.js';
 import { ObservedCluster } from './observed-cluster.js';

@@ -1,17 +1,17 @@
 /** What an answer says is what the state was at the revision that it names. */
-import { SHOWN_WAITERS } from '../../../src/base/api.js';
-import type {
-  AcquireAnswer,
-  AcquireCall,
-  Answer,
-  Call,
-  DomainView,
-  EndedView,
-  LeaseState,
-  LeaseView,
-  ListAnswer,
-  ListCall,
-  NotGrantedReason,
+import {
+  type AcquireAnswer,
+  type AcquireCall,
+  type Answer,
+  type Call,
+  type DomainView,
+  type EndedView,
+  type LeaseState,
+  type LeaseView,
+  type ListAnswer,
+  type ListCall,
+  type NotGrantedReason,
+  SHOWN_WAITERS,
 } from '../../../src/base/api.js';
 import { sameMetadata } from './lease-compare.js';
 import type { LeaseModel } from './lease-model.js';

@@ -1,14 +1,12 @@
 /** What the relation knows of one leadership, from the apply of its no-op: its clock, who waits, what is closed. */
 import type { Command } from '../../../src/lease/commands.js';
 import { isPlanted } from '../faults/old-expiry.js';
-import type { Calls, OpenCall } from './calls.js';
-import { subjectOf } from './calls.js';
+import { type Calls, type OpenCall, subjectOf } from './calls.js';
 import { CoolDowns } from './cool-downs.js';
 import { LeaderClock } from './leader-clock.js';
 import type { LeaseModel, Outcome } from './lease-model.js';
 import { asksFor } from './matching.js';
-import { Waits } from './waits.js';
-import type { Moment } from './waits.js';
+import { type Moment, Waits } from './waits.js';
 
 /** When a leadership began to serve, and what its member is configured with. */
 interface Begun {

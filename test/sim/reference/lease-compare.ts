@@ -13,8 +13,8 @@ import type {
 } from '../../../src/lease/types.js';
 import type { Cut } from '../../../src/replica/types.js';
 import type { LeaseModel } from './lease-model.js';
-import { limitsText } from './limits.js';
 import type { Known, Live, Over } from './lease-state.js';
+import { limitsText } from './limits.js';
 
 /** Compares what changed since the last time; with `all`, everything. */
 export function compareLeases(model: LeaseModel, state: State, all: boolean, fail: (text: string) => void): void {

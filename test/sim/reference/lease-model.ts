@@ -8,8 +8,7 @@ import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type { Command, Passing } from '../../../src/lease/commands.js';
 import type { CoolDown, RefusalReason, StateLimits, Waiter } from '../../../src/lease/types.js';
 import type { Loaded } from '../../../src/replica/types.js';
-import { LeaseState, nameOf } from './lease-state.js';
-import type { Live, Over } from './lease-state.js';
+import { LeaseState, type Live, nameOf, type Over } from './lease-state.js';
 
 /** What an entry came to, for whoever asked for it. */
 export type Outcome =

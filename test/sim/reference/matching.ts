@@ -1,7 +1,6 @@
 /** Which leases a call speaks of, and which entry may have been appended for it. */
 import type { Command } from '../../../src/lease/commands.js';
-import { subjectOf } from './calls.js';
-import type { OpenCall } from './calls.js';
+import { type OpenCall, subjectOf } from './calls.js';
 import type { LeaseModel } from './lease-model.js';
 import type { Live } from './lease-state.js';
 

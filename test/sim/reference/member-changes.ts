@@ -5,8 +5,7 @@
 import type { Configuration, Member } from '../../../src/raft/types.js';
 import type { Calls } from './calls.js';
 import { keyOf, nodeOf } from './members.js';
-import { inForce } from './raft-state.js';
-import type { RaftModel } from './raft-state.js';
+import { inForce, type RaftModel } from './raft-state.js';
 
 /** Judges a configuration that a leader is about to append. */
 export function checkChange(model: RaftModel, next: Configuration, fail: (text: string) => void): void {

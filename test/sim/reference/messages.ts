@@ -2,8 +2,7 @@
 import type { Append, AppendReply, Message } from '../../../src/raft/types.js';
 import { sameEntry } from './log.js';
 import { keyOf } from './members.js';
-import { isMember } from './raft-state.js';
-import type { Leading, RaftModel } from './raft-state.js';
+import { isMember, type Leading, type RaftModel } from './raft-state.js';
 
 /** Judges one message that leaves at the end of a step. */
 export function checkSent(model: RaftModel, message: Message, fail: (text: string) => void): void {

@@ -5,8 +5,7 @@
  */
 import type { LeaseRef } from '../../../src/base/api.js';
 import type { Calls } from './calls.js';
-import { leaseKey } from './leader-clock.js';
-import type { LeaderClock } from './leader-clock.js';
+import { type LeaderClock, leaseKey } from './leader-clock.js';
 import type { LeaseModel } from './lease-model.js';
 import type { RaftModel } from './raft-state.js';
 

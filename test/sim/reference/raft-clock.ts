@@ -3,8 +3,7 @@ import type { Context } from '../../../src/replica/state.js';
 import { majority } from './members.js';
 import { advance } from './raft-messages.js';
 import { askPreVotes, askWhetherListed, countVote, follow, mayCampaign } from './raft-roles.js';
-import { inForce } from './raft-state.js';
-import type { RaftModel } from './raft-state.js';
+import { inForce, type RaftModel } from './raft-state.js';
 
 /** The ticks of a process: no faster than its clock. */
 export class TickCount {

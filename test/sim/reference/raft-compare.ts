@@ -2,11 +2,10 @@
 import type { Context } from '../../../src/replica/state.js';
 import type { Effect } from '../../../src/replica/types.js';
 import { sameEntry } from './log.js';
-import { electorate, optionalKey } from './members.js';
 import { checkChange, checkMembersSettled } from './member-changes.js';
+import { electorate, optionalKey } from './members.js';
 import { append } from './raft-roles.js';
-import { inForce } from './raft-state.js';
-import type { RaftModel } from './raft-state.js';
+import { inForce, type RaftModel } from './raft-state.js';
 
 type Persist = Extract<Effect, { readonly type: 'persist' }>['write'];
 

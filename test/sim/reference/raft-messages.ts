@@ -3,8 +3,7 @@ import { nextInt } from '../../../src/base/random.js';
 import type { Append, InstallSnapshot, Message } from '../../../src/raft/types.js';
 import { electorate, keyOf, nodeOf, reached } from './members.js';
 import { append, askVotes, countVote, follow, hear, installing, mayCampaign, sticky, upToDate } from './raft-roles.js';
-import { inForce, isMember } from './raft-state.js';
-import type { RaftModel } from './raft-state.js';
+import { inForce, isMember, type RaftModel } from './raft-state.js';
 
 /** Takes one message. `installed` is told of a snapshot that was accepted. */
 export function receive(model: RaftModel, message: Message, installed: (index: number) => void): void {

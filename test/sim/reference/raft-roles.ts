@@ -2,8 +2,7 @@
 import { nextInt } from '../../../src/base/random.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { electorate, majority } from './members.js';
-import { inForce, openElectorates } from './raft-state.js';
-import type { Campaign, RaftModel } from './raft-state.js';
+import { type Campaign, inForce, openElectorates, type RaftModel } from './raft-state.js';
 
 /** Follows in `term`. A greater term has no vote yet, and nobody was heard in it. */
 export function follow(model: RaftModel, term: number, leader: string | undefined): void {

@@ -4,8 +4,7 @@ import type { Member, SnapshotMeta } from '../../../src/raft/types.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { ModelLog } from './log.js';
-import { electorate, keyOf, optionalKey } from './members.js';
-import type { Electorate } from './members.js';
+import { electorate, type Electorate, keyOf, optionalKey } from './members.js';
 
 /** A campaign that was begun. */
 export interface Campaign {

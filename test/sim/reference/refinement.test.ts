@@ -6,8 +6,7 @@ import type { Lease } from '../../../src/lease/types.js';
 import type { Member } from '../../../src/raft/types.js';
 import type { Effect, Event } from '../../../src/replica/types.js';
 import { runChaos } from './chaos.js';
-import { core, effects, events, Tampering } from './tampering.js';
-import type { Tamper } from './tampering.js';
+import { core, effects, events, type Tamper, Tampering } from './tampering.js';
 
 type Message = Extract<Effect, { readonly type: 'send' }>['message'];
 

@@ -7,8 +7,7 @@
 import type { Context } from '../../../src/replica/state.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
-import { LeaseHistory } from './lease-history.js';
-import type { Decided } from './lease-history.js';
+import { type Decided, LeaseHistory } from './lease-history.js';
 import { stateOnDisk } from './lease-model.js';
 import { Watched } from './watched.js';
 

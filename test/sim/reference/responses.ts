@@ -1,7 +1,6 @@
 /** The answers that leave in one step, held against the state that they speak of, the calls that wait, and the grounds. */
 import type { Effect } from '../../../src/replica/types.js';
-import { checkAuthority } from './authority.js';
-import type { Grounds } from './authority.js';
+import { checkAuthority, type Grounds } from './authority.js';
 import type { Calls } from './calls.js';
 import { checkContents } from './contents.js';
 import type { LeaseModel } from './lease-model.js';

@@ -1,8 +1,7 @@
 /** The cuts of one process: one at a time, of what is applied and handed to the disk, with every change in it. */
 import type { Context } from '../../../src/replica/state.js';
 import type { Cut } from '../../../src/replica/types.js';
-import { checkCut, recordsOf } from './lease-compare.js';
-import type { Table } from './lease-compare.js';
+import { checkCut, recordsOf, type Table } from './lease-compare.js';
 import type { LeaseModel } from './lease-model.js';
 import { whoText } from './member-changes.js';
 import type { RaftModel } from './raft-state.js';

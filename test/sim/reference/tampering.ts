@@ -1,8 +1,7 @@
 /** Shows the relation another step than the one that happened: it must notice. */
 import type { Context } from '../../../src/replica/state.js';
-import type { Effect, Event } from '../../../src/replica/types.js';
+import type { Effect, Event, Loaded } from '../../../src/replica/types.js';
 import type { Observer, Process, Step } from '../observation.js';
-import type { Loaded } from '../../../src/replica/types.js';
 
 /** What is shown instead of `step`; the step itself where there is nothing to change. */
 export type Tamper = (step: Step) => Step;

@@ -1,13 +1,12 @@
 /** The relation's rules of queues, slots and cool-downs: each notices what it is for. */
 import { describe, expect, it } from 'vitest';
-import { BigMap } from '../../../src/base/big-map.js';
 import type { Call } from '../../../src/base/api.js';
+import { BigMap } from '../../../src/base/big-map.js';
 import { TICK_MS } from '../../../src/base/limits.js';
 import type { Effect, Event } from '../../../src/replica/types.js';
 import type { Step } from '../observation.js';
 import { runChaos } from './chaos.js';
-import { effects, events, Tampering } from './tampering.js';
-import type { Tamper } from './tampering.js';
+import { effects, events, type Tamper, Tampering } from './tampering.js';
 
 type Came = Extract<Event, { readonly type: 'call' | 'forwarded' }>;
 type Acquire = Extract<Call, { readonly type: 'acquire' }>;

@@ -4,8 +4,7 @@ import type { Command } from '../../../src/lease/commands.js';
 import type { Waiter } from '../../../src/lease/types.js';
 import type { OpenCall } from './calls.js';
 import type { LeaseModel } from './lease-model.js';
-import { Waits } from './waits.js';
-import type { Moment } from './waits.js';
+import { type Moment, Waits } from './waits.js';
 
 const GRACE_MS = 5_000;
 const ID = 'r1';

@@ -2,10 +2,8 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { build } from 'vite';
-import type { Plugin } from 'vite';
-import { applyPatch } from './patch.js';
-import type { Patch } from './patch.js';
+import { build, type Plugin } from 'vite';
+import { applyPatch, type Patch } from './patch.js';
 
 /** The root of the repository: scripts and tests are run there. */
 export const root = process.cwd();

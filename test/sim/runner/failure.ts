@@ -1,7 +1,7 @@
 /** Shows a failed run so that somebody can act on it: the command that replays it, its faults made few, its last events. */
 import type { RunResult } from '../result.js';
-import type { Judges } from './worker.js';
 import { reduce } from './reduce.js';
+import type { Judges } from './worker.js';
 
 /** Re-runs, and milliseconds, that the reduction of a fault list may cost. */
 const REDUCE_RUNS = 200;

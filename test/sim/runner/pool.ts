@@ -1,6 +1,5 @@
 /** The parent's half: worker processes that run seeds of one bundle, each watched for seeds that never end. */
-import { fork } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import type { RunResult } from '../result.js';
 import type { Ask, Reply, WireOptions } from './worker.js';
 

@@ -2,10 +2,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../src/lease/commands.js';
-import { encodeCommand } from '../../../src/wire/record/command.js';
+import { messageType } from '../../../src/wire/codec/schema.js';
 import { FieldWriter } from '../../../src/wire/codec/writer.js';
 import { encodeMessage } from '../../../src/wire/peer/message-encode.js';
-import { messageType } from '../../../src/wire/codec/schema.js';
+import { encodeCommand } from '../../../src/wire/record/command.js';
 import { encodeStateRecord } from '../../../src/wire/record/state.js';
 import * as any from '../arbitraries.js';
 

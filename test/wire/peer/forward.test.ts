@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Call, ForwardableCall } from '../../../src/base/api.js';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
+import { encodeFields, messageType } from '../../../src/wire/codec/schema.js';
 import {
   decodeForwardedCall,
   decodeForwardedResult,
@@ -9,7 +10,6 @@ import {
   encodeForwardedResult,
   FORWARDED_METHODS,
 } from '../../../src/wire/peer/forward.js';
-import { encodeFields, messageType } from '../../../src/wire/codec/schema.js';
 import { encodeCall } from '../../../src/wire/public/methods.js';
 import { forwardedCall, forwardedResult } from '../arbitrary-forwards.js';
 

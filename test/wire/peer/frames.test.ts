@@ -2,14 +2,20 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FORMAT as HELLO_FORMAT } from '../../../src/bootstrap/machine.js';
-import { encodeChunk } from '../../../src/wire/peer/chunk.js';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
+import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../../../src/wire/codec/schema.js';
+import { encodeChunk } from '../../../src/wire/peer/chunk.js';
+import {
+  decodeDone,
+  decodeFrame,
+  doneFrame,
+  helloFrame,
+  numberFrame,
+  partFrame,
+} from '../../../src/wire/peer/frames.js';
 import { encodeHello, readHello } from '../../../src/wire/peer/hello.js';
 import { readMessage } from '../../../src/wire/peer/message-decode.js';
 import { encodeMessage } from '../../../src/wire/peer/message-encode.js';
-import { decodeDone, decodeFrame, doneFrame, helloFrame, numberFrame, partFrame } from '../../../src/wire/peer/frames.js';
-import { decodeFields, encodeFields, FORMAT, messageType } from '../../../src/wire/codec/schema.js';
-import type { Fields } from '../../../src/wire/codec/schema.js';
 import * as any from '../arbitraries.js';
 
 const asType = (name: string, bytes: Uint8Array): Fields => decodeFields(messageType(name), bytes, name);

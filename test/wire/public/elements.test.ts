@@ -3,10 +3,10 @@ import protobuf from 'protobufjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { LIST_LIMITS, requestTypeOf } from '../../../src/wire/public/elements.js';
 import { StrictReader } from '../../../src/wire/public/messages.js';
-import { parseRequest } from '../../../src/wire/public/request-parse.js';
+import { METHOD_OF } from '../../../src/wire/public/methods.js';
 import { readOperations } from '../../../src/wire/public/pipeline-decode.js';
 import { PIPELINE_METHOD } from '../../../src/wire/public/pipeline.js';
-import { METHOD_OF } from '../../../src/wire/public/methods.js';
+import { parseRequest } from '../../../src/wire/public/request-parse.js';
 
 const TTLS = { minTtlMs: 1, maxTtlMs: 1_000, defaultTtlMs: 1 };
 

@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
 import { decodeRequest, encodeRequest, encodeResponse } from '../../../src/wire/public/messages.js';
-import { parseRequest } from '../../../src/wire/public/request-parse.js';
+import { CLUSTER_SERVICE, encodeCall, LEASE_SERVICE, METHOD_OF } from '../../../src/wire/public/methods.js';
 import { requestOf } from '../../../src/wire/public/request-encode.js';
+import { parseRequest } from '../../../src/wire/public/request-parse.js';
 import type { RequestMessages, WireHeader, WireRequest } from '../../../src/wire/public/types.js';
 import { UnexpectedResponse } from '../../../src/wire/public/unexpected-response.js';
-import { CLUSTER_SERVICE, encodeCall, LEASE_SERVICE, METHOD_OF } from '../../../src/wire/public/methods.js';
 import { answer, call, header, LIMITS } from '../arbitrary-answers.js';
 
 const ID = '123e4567-e89b-42d3-a456-426614174000';

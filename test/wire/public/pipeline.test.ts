@@ -1,22 +1,30 @@
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { ERRORS, failure } from '../../../src/base/errors.js';
-import type { Reason } from '../../../src/base/errors.js';
+import { ERRORS, failure, type Reason } from '../../../src/base/errors.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { responseOf } from '../../../src/wire/public/response-encode.js';
 import { encodeRequest, encodeResponse, decodeRequest, decodeResponse } from '../../../src/wire/public/messages.js';
-import { parseRequest } from '../../../src/wire/public/request-parse.js';
-import { OPERATION_FIELDS, PIPELINE_CALLS, PIPELINE_OPERATION } from '../../../src/wire/public/pipeline-messages.js';
-import type { PipelineAnswer, PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
 import { readOperations, readResults, UnreadablePipeline } from '../../../src/wire/public/pipeline-decode.js';
 import { writeAnswer, writeCall } from '../../../src/wire/public/pipeline-encode.js';
-import { PIPELINE_METHOD, RequestBatch, ResponseBatch } from '../../../src/wire/public/pipeline.js';
-import type { OperationOutcome } from '../../../src/wire/public/pipeline.js';
+import {
+  OPERATION_FIELDS,
+  PIPELINE_CALLS,
+  PIPELINE_OPERATION,
+  type PipelineAnswer,
+  type PipelineCall,
+} from '../../../src/wire/public/pipeline-messages.js';
+import {
+  type OperationOutcome,
+  PIPELINE_METHOD,
+  RequestBatch,
+  ResponseBatch,
+} from '../../../src/wire/public/pipeline.js';
 import { requestOf } from '../../../src/wire/public/request-encode.js';
+import { parseRequest } from '../../../src/wire/public/request-parse.js';
+import { responseOf } from '../../../src/wire/public/response-encode.js';
 import { UnexpectedResponse } from '../../../src/wire/public/unexpected-response.js';
-import { answer, call, header, LIMITS } from '../arbitrary-answers.js';
 import * as any from '../arbitraries.js';
+import { answer, call, header, LIMITS } from '../arbitrary-answers.js';
 
 const isPipelined = (type: string): boolean => (PIPELINE_CALLS as readonly string[]).includes(type);
 const pipelineCall = call.filter(({ type }) => isPipelined(type)) as fc.Arbitrary<PipelineCall>;

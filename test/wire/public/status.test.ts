@@ -2,8 +2,12 @@ import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { ERRORS, failure as failureOf } from '../../../src/base/errors.js';
-import { failureFromTrailers, failureToStatus, TRAILER_DETAILS } from '../../../src/wire/public/status.js';
-import type { Trailers } from '../../../src/wire/public/status.js';
+import {
+  failureFromTrailers,
+  failureToStatus,
+  TRAILER_DETAILS,
+  type Trailers,
+} from '../../../src/wire/public/status.js';
 import { failure } from '../arbitrary-answers.js';
 
 /** As grpc-js hands trailers out. */

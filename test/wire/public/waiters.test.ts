@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { GetAnswer } from '../../../src/base/api.js';
-import { responseOf } from '../../../src/wire/public/response-encode.js';
 import { decodeResponse, encodeResponse } from '../../../src/wire/public/messages.js';
+import { METHOD_OF } from '../../../src/wire/public/methods.js';
+import { responseOf } from '../../../src/wire/public/response-encode.js';
 import type { ResponseMessages } from '../../../src/wire/public/types.js';
 import { UnexpectedResponse } from '../../../src/wire/public/unexpected-response.js';
-import { METHOD_OF } from '../../../src/wire/public/methods.js';
 import { answer, header } from '../arbitrary-answers.js';
 
 const withWaiters = answer.filter((made): made is GetAnswer => made.type === 'get' && made.waiters.length > 0);

@@ -1,8 +1,8 @@
 /** Accounts and roles of a MariaDB server that can pass the protection. */
 import { fault, note } from '../../admin/findings.js';
-import type { MysqlConnection, Row } from './connection.js';
-import { PROTECTED } from './check-tables.js';
 import type { Finding } from '../../admin/store.js';
+import { PROTECTED } from './check-tables.js';
+import type { MysqlConnection, Row } from './connection.js';
 
 /**
  * Rights of whoever may log in, and of roles: everywhere, in this database (its name may be a pattern), on a protected table or

@@ -1,7 +1,7 @@
 /** What `doctor` finds in the settings of a MariaDB server: how a committed raise could be lost. */
 import { fault, note } from '../../admin/findings.js';
-import type { MysqlConnection } from './connection.js';
 import type { Finding } from '../../admin/store.js';
+import type { MysqlConnection } from './connection.js';
 
 const SETTINGS = `
   select @@global.innodb_flush_log_at_trx_commit as flush, @@global.sync_binlog as sync_binlog, @@global.log_bin as log_bin,

@@ -1,7 +1,7 @@
 /** What `doctor` finds in a MariaDB database: tables whose protection has a hole. */
 import { fault, note } from '../../admin/findings.js';
-import type { MysqlConnection } from './connection.js';
 import type { Finding } from '../../admin/store.js';
+import type { MysqlConnection } from './connection.js';
 
 /** As the view fencing_protected, which may be missing. */
 export const PROTECTED = `select t.event_object_table as relation, t.event_manipulation as operation

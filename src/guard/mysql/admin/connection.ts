@@ -1,7 +1,7 @@
-import { errnoOf } from '../transaction.js';
 import { loadDriver, unusable } from '../../admin/driver.js';
 import { codeOf, ResourceError, textOf } from '../../admin/resource-error.js';
 import type { Surroundings } from '../../admin/store.js';
+import { errnoOf } from '../transaction.js';
 
 const DRIVER = 'mysql2';
 

@@ -1,14 +1,14 @@
 /** `fencepost fence` for the fences of a MariaDB database, through the user's own `mysql2`. */
-import { literal } from '../transaction.js';
 import { fault } from '../../admin/findings.js';
-import { diagnoseAccounts } from './check-accounts.js';
-import { MysqlConnection } from './connection.js';
-import { statementsOf } from './script.js';
-import { diagnoseServer } from './check-server.js';
-import { diagnoseTables } from './check-tables.js';
 import { ResourceError } from '../../admin/resource-error.js';
 import { fenceOf, migrationOf, sqlFilesOf, wrongVersion } from '../../admin/schema.js';
 import type { Diagnosis, FenceStore, Finding, ResetRequest, SchemaKind, StoredFence } from '../../admin/store.js';
+import { literal } from '../transaction.js';
+import { diagnoseAccounts } from './check-accounts.js';
+import { diagnoseServer } from './check-server.js';
+import { diagnoseTables } from './check-tables.js';
+import { MysqlConnection } from './connection.js';
+import { statementsOf } from './script.js';
 
 /** So many fences are read at once. */
 const PAGE = 1_000;

@@ -1,7 +1,7 @@
 /** What `doctor` finds in the settings of a PostgreSQL server: how a committed raise could be lost, and who could hold a fence for ever. */
 import { fault } from '../../admin/findings.js';
-import type { PostgresConnection } from './connection.js';
 import type { Finding } from '../../admin/store.js';
+import type { PostgresConnection } from './connection.js';
 
 /** Standbys that are connected, or have a slot; no logical ones, which nobody promotes, and no backups. */
 const DURABILITY = `

@@ -1,7 +1,7 @@
 /** What `doctor` finds in a PostgreSQL database: tables whose protection has a hole, and roles that can pass it. */
 import { fault, note } from '../../admin/findings.js';
-import type { PostgresConnection, Row } from './connection.js';
 import type { Finding } from '../../admin/store.js';
+import type { PostgresConnection, Row } from './connection.js';
 
 /** The triggers of `fencing.protect`; none where protecting is not installed. Bits of `tgtype`: 1 for each row, 32 truncate. */
 const TRIGGERS = `

@@ -1,10 +1,6 @@
 /** `fencepost fence` for the schema `fencing` of a PostgreSQL database, through the user's own `pg`. */
 import { loadDriver, unusable } from '../../admin/driver.js';
 import { fault } from '../../admin/findings.js';
-import { PostgresConnection } from './connection.js';
-import type { Client } from './connection.js';
-import { diagnoseServer } from './check-server.js';
-import { diagnoseRoles, diagnoseTables } from './check-tables.js';
 import { ResourceError } from '../../admin/resource-error.js';
 import { fenceOf, migrationOf, sqlFilesOf, wrongVersion } from '../../admin/schema.js';
 import type {
@@ -17,6 +13,9 @@ import type {
   StoredFence,
   Surroundings,
 } from '../../admin/store.js';
+import { diagnoseServer } from './check-server.js';
+import { diagnoseRoles, diagnoseTables } from './check-tables.js';
+import { type Client, PostgresConnection } from './connection.js';
 
 const DRIVER = 'pg';
 /** So many fences are read at once. */

@@ -1,8 +1,8 @@
 import type { Outcome } from '../../../base/errors.js';
-import { inTime } from '../../core/timeout.js';
 import { loadOneOf, unusable } from '../../admin/driver.js';
 import { ResourceError, textOf } from '../../admin/resource-error.js';
 import type { Surroundings } from '../../admin/store.js';
+import { inTime } from '../../core/timeout.js';
 
 /** The part of a driver that is used: one server, one command at a time, none of them sent twice. */
 interface Driver {

@@ -1,10 +1,10 @@
 /** `fencepost fence` for the fences of a Redis server, through the user's own `ioredis` or node-redis. */
-import { serverFaults } from '../server-check.js';
-import { FAULT, fenceKey, PREFIX } from '../script.js';
 import { fault } from '../../admin/findings.js';
-import { RedisConnection } from './connection.js';
 import { ResourceError } from '../../admin/resource-error.js';
 import type { Diagnosis, FenceStore, Finding, ResetRequest, ResourceKind, StoredFence } from '../../admin/store.js';
+import { FAULT, fenceKey, PREFIX } from '../script.js';
+import { serverFaults } from '../server-check.js';
+import { RedisConnection } from './connection.js';
 
 /** So many fences are read at once. */
 const PAGE = 1_000;

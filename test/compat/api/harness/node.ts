@@ -2,8 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort } from '../../../support/ports.js';
-import { exitOf, LIMIT_MS, until } from './workspace.js';
-import type { Run, Workspace } from './workspace.js';
+import { exitOf, LIMIT_MS, type Run, until, type Workspace } from './workspace.js';
 
 /** The settings of a one-node cluster, as they stand in a configuration file. */
 export type NodeSettings = Awaited<ReturnType<typeof nodeSettings>>;

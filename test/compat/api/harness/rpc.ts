@@ -2,13 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
-import { loadSync } from '@grpc/proto-loader';
-import type { MethodDefinition, ServiceDefinition } from '@grpc/proto-loader';
+import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
+import { loadSync, type MethodDefinition, type ServiceDefinition } from '@grpc/proto-loader';
 import type { ClientFiles } from './node.js';
-import { LIMIT_MS } from './workspace.js';
-import type { Workspace } from './workspace.js';
+import { LIMIT_MS, type Workspace } from './workspace.js';
 
 export class Rpc {
   readonly client: Client;

@@ -1,7 +1,6 @@
 /** Runs command lines and collects the facts that a script can rely on: flags, exit codes and JSON fields. */
 import { jsonFacts } from '../facts.js';
-import { exitOf } from './workspace.js';
-import type { Run, RunOptions, Workspace } from './workspace.js';
+import { exitOf, type Run, type RunOptions, type Workspace } from './workspace.js';
 
 const USAGE_ERROR = 2;
 /** Fields whose values a script branches on, or that show the effect of an operand or flag. */

@@ -2,8 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import { jsonFacts, metricFacts } from '../facts.js';
-import { makeCertificates, nodeSettings, request, startNode } from '../harness/node.js';
-import type { NodeSettings } from '../harness/node.js';
+import { makeCertificates, nodeSettings, type NodeSettings, request, startNode } from '../harness/node.js';
 import { errorFacts, Rpc } from '../harness/rpc.js';
 import { LIMIT_MS, Workspace } from '../harness/workspace.js';
 

@@ -3,11 +3,16 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { connect } from 'node:tls';
-import { makeCertificates, nodeSettings, request, untilStatus, writeConfig } from '../harness/node.js';
-import type { NodeSettings } from '../harness/node.js';
+import {
+  makeCertificates,
+  nodeSettings,
+  type NodeSettings,
+  request,
+  untilStatus,
+  writeConfig,
+} from '../harness/node.js';
 import { Rpc } from '../harness/rpc.js';
-import { jsonLines, until, Workspace } from '../harness/workspace.js';
-import type { Run } from '../harness/workspace.js';
+import { jsonLines, type Run, until, Workspace } from '../harness/workspace.js';
 
 type Source = 'file' | 'environment' | 'flag';
 type Certificates = Awaited<ReturnType<typeof makeCertificates>>;

@@ -4,8 +4,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { MARIADB, MariadbServer } from '../../../servers/mariadb.js';
 import { POSTGRES, PostgresServer } from '../../../servers/postgres.js';
-import { routineFacts } from '../facts.js';
-import type { Routine } from '../facts.js';
+import { type Routine, routineFacts } from '../facts.js';
 
 /** The servers to use; undefined when this machine has none. */
 export const postgresKind = POSTGRES.find(({ bin }) => bin !== undefined);

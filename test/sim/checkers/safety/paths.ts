@@ -1,7 +1,7 @@
 /** Counts the rare paths of members, seen from outside: a run that never takes one proves nothing about it. */
 import type { Command } from '../../../../src/lease/commands.js';
-import type { Context } from '../../../../src/replica/state.js';
 import { isInstalling } from '../../../../src/raft/view.js';
+import type { Context } from '../../../../src/replica/state.js';
 import type { Event } from '../../../../src/replica/types.js';
 import type { Coverage } from '../../coverage.js';
 import type { Observer, Process, Step } from '../../observation.js';

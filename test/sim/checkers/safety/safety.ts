@@ -2,18 +2,17 @@
  * What must hold after every step of every member (codes of test/scenario): the invariants of Raft and of the disk, equal
  * states at equal positions, and facts of the log for those who judge what clients saw.
  */
-import { finishedLease, leaseOf } from '../../../../src/lease/lookup.js';
-import { hashState } from '../../../support/hash-state.js';
-import type { State } from '../../../../src/lease/state.js';
+import { revisionAt } from '../../../../src/base/revision.js';
 import type { Command } from '../../../../src/lease/commands.js';
+import { finishedLease, leaseOf } from '../../../../src/lease/lookup.js';
+import type { State } from '../../../../src/lease/state.js';
 import { entriesBetween } from '../../../../src/raft/raft.js';
 import type { Entry, Member } from '../../../../src/raft/types.js';
 import type { Context } from '../../../../src/replica/state.js';
 import type { Loaded } from '../../../../src/replica/types.js';
-import { revisionAt } from '../../../../src/base/revision.js';
-import { Invariants } from '../../../scenario/harness/invariants.js';
-import type { NodeView } from '../../../scenario/harness/invariants.js';
+import { Invariants, type NodeView } from '../../../scenario/harness/invariants.js';
 import { viewOf } from '../../../scenario/harness/node-view.js';
+import { hashState } from '../../../support/hash-state.js';
 import type { Observer, Process, Report, Step } from '../../observation.js';
 import { keyOf } from '../../reference/members.js';
 import { forgottenCall } from './forgotten.js';

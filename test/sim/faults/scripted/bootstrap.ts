@@ -1,7 +1,6 @@
 /** Plots in which a new history may begin while a holder of the old one lives (F1, F3, F14). */
 import { maySpare } from '../../membership.js';
-import { TTL_MS } from './stage.js';
-import type { Plot } from './stage.js';
+import { type Plot, TTL_MS } from './stage.js';
 
 /** Milliseconds by which a clock may be behind the others without keeping them from forming. */
 const BEHIND_MS = 9_000;

@@ -2,8 +2,7 @@
 import type { Call } from '../../../../src/base/api.js';
 import type { SimMember } from '../../member.js';
 import { plantExpiry } from '../old-expiry.js';
-import { DOMAIN, TTL_MS } from './stage.js';
-import type { Plot, Stage } from './stage.js';
+import { DOMAIN, type Plot, type Stage, TTL_MS } from './stage.js';
 
 /** See the head of the file. */
 export const EXPIRY_PLOTS: readonly Plot[] = [

@@ -1,7 +1,6 @@
 /** Plots against a holder: it hears late or not at all, while a rival waits for its domain (research 5.2, 5.3; F6). */
 import type { Call } from '../../../../src/base/api.js';
-import { DOMAIN, TTL_MS } from './stage.js';
-import type { Plot } from './stage.js';
+import { DOMAIN, type Plot, TTL_MS } from './stage.js';
 
 /** Milliseconds: more than the margins of client and leader together, less than what the client gives one attempt. */
 const LATE_MS = 400;

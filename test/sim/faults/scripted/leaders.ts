@@ -2,8 +2,7 @@
 import type { Message } from '../../../../src/raft/types.js';
 import { sameMachines } from '../../profiles/alike.js';
 import { shortenAppends } from '../sequences.js';
-import { DOMAIN, QUEUE, TTL_MS } from './stage.js';
-import type { Plot } from './stage.js';
+import { DOMAIN, type Plot, QUEUE, TTL_MS } from './stage.js';
 
 /** See the head of the file. */
 export const LEADER_PLOTS: readonly Plot[] = [

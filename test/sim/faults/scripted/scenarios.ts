@@ -1,12 +1,11 @@
 /** The plots, and how one begins. */
 import type { Random } from '../../../../src/base/random.js';
 import type { World } from '../../world.js';
-import { EXPIRY_PLOTS } from './expiry.js';
 import { FORMING_PLOTS } from './bootstrap.js';
+import { EXPIRY_PLOTS } from './expiry.js';
 import { HOLDER_PLOTS } from './holders.js';
 import { LEADER_PLOTS } from './leaders.js';
-import { Stage } from './stage.js';
-import type { Plot } from './stage.js';
+import { type Plot, Stage } from './stage.js';
 
 /** All of them; each is played as often as the others. */
 export const PLOTS: readonly Plot[] = [...LEADER_PLOTS, ...EXPIRY_PLOTS, ...HOLDER_PLOTS, ...FORMING_PLOTS];

@@ -7,14 +7,14 @@ import type { AcquireCall, Answer, Call, LeaseRef } from '../../../../src/base/a
 import type { Domain } from '../../../../src/base/ids.js';
 import type { Random } from '../../../../src/base/random.js';
 import { ZERO_REVISION } from '../../../../src/base/revision.js';
-import { between, pick } from '../../random.js';
 import { Actor } from '../../clients/actor.js';
 import { requestId } from '../../clients/runtime.js';
-import type { FaultKind } from '../kinds.js';
 import type { SimMember } from '../../member.js';
 import type { Step } from '../../observation.js';
 import type { Parameters } from '../../parameters.js';
+import { between, pick } from '../../random.js';
 import type { World } from '../../world.js';
+import type { FaultKind } from '../kinds.js';
 
 /** One way for things to go wrong. */
 export interface Plot {
