@@ -1,4 +1,4 @@
-/** The classes of errors, their codes, and the table of them in the README. */
+/** The classes of errors, their codes, and the table of them in docs/errors.md. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -15,7 +15,7 @@ import {
 import * as main from '../../src/client/index.js';
 import { markdownTable } from '../support/markdown.js';
 
-const README = fileURLToPath(new URL('../../README.md', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../docs/errors.md', import.meta.url));
 const BETWEEN = /(<!-- client errors:.*?-->\n)(.*?)(<!-- \/client errors -->)/s;
 
 type OwnCode = keyof typeof CLIENT_ERRORS;
@@ -71,9 +71,9 @@ describe('an error', () => {
   });
 });
 
-describe('README', () => {
-  it("has the table of the client's errors that the code has (UPDATE_README=1 writes it)", () => {
-    const text = readFileSync(README, 'utf8');
+describe('docs/errors.md', () => {
+  it("has the table of the client's errors that the code has (UPDATE_DOCS=1 writes it)", () => {
+    const text = readFileSync(PAGE, 'utf8');
     const rows = Object.entries(CLIENT_ERRORS).map(([code, { name, retryable, outcome, meaning }]) => [
       `\`${name}\``,
       `\`${code}\``,
@@ -82,7 +82,7 @@ describe('README', () => {
       meaning,
     ]);
     const table = markdownTable([['class', 'code', 'retry', 'outcome', 'what happened'], ...rows]);
-    if (process.env['UPDATE_README'] === '1') writeFileSync(README, text.replace(BETWEEN, `$1${table}$3`));
+    if (process.env['UPDATE_DOCS'] === '1') writeFileSync(PAGE, text.replace(BETWEEN, `$1${table}$3`));
     else expect(BETWEEN.exec(text)?.[2]).toBe(table);
   });
 });

@@ -1,4 +1,4 @@
-/** The image and the compose files, used as `cluster/README.md` says, on free ports. */
+/** The image and the compose files, used as `docs/operations/deploy.md` says, on free ports. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';

@@ -60,13 +60,13 @@ describe('/metrics of a node that has granted a lease', () => {
     expect(tool(context, 'promtool', 'prometheus')(['check', 'metrics'], text)).toEqual({ status: 0, said: '' });
   });
 
-  it('has the names, types and meanings of the table in cluster/README.md, and no others', () => {
+  it('has the names, types and meanings of the table in docs/operations/monitoring.md, and no others', () => {
     const served = [...text.matchAll(/^# HELP (\w+) (.+)\n# TYPE \w+ (\w+)$/gm)].map(([, name, help, type]) => [
       name,
       type,
       help,
     ]);
-    const rows = readFileSync('cluster/README.md', 'utf8').matchAll(
+    const rows = readFileSync('docs/operations/monitoring.md', 'utf8').matchAll(
       /^\| `(fencepost_\w+)\S* +\| (\w+) +\| (.+?) +\|$/gm,
     );
     expect([...rows].map((row) => row.slice(1)).sort()).toEqual(served.sort());

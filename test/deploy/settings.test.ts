@@ -1,11 +1,11 @@
-/** The configuration files in `cluster/`, and the table of settings in its README. */
+/** The configuration files in `cluster/`, and the table of settings in the docs. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { environmentName, FIELD_NAMES, FIELDS, flagName } from '../../src/node/config/fields.js';
 import { loadConfig } from '../../src/node/config/load.js';
 import { markdownTable } from '../support/markdown.js';
 
-const README = 'cluster/README.md';
+const PAGE = 'docs/operations/configuration.md';
 const TABLE = /(?<=<!-- settings:[^\n]*-->\n).*?(?=<!-- \/settings -->)/s;
 const FILES = ['cluster/local', 'cluster/config'].flatMap((dir) => readdirSync(dir).map((name) => `${dir}/${name}`));
 
@@ -23,8 +23,8 @@ it.each(FILES)('a node takes %s', (file) => {
   expect(() => loadConfig({ file, environment: {}, flags: {} })).not.toThrow();
 });
 
-it('the README has the table of settings that the schema gives (UPDATE_README=1 writes it)', () => {
-  const text = readFileSync(README, 'utf8');
-  if (process.env['UPDATE_README'] === '1') writeFileSync(README, text.replace(TABLE, settingsTable));
+it('the docs have the table of settings that the schema gives (UPDATE_DOCS=1 writes it)', () => {
+  const text = readFileSync(PAGE, 'utf8');
+  if (process.env['UPDATE_DOCS'] === '1') writeFileSync(PAGE, text.replace(TABLE, settingsTable));
   else expect(TABLE.exec(text)?.[0]).toBe(settingsTable());
 });

@@ -14,7 +14,7 @@ const LIMIT_MS = 180_000;
  */
 export function describeConformance(subject: GuardSubject, options: ConformanceOptions = {}): void {
   describe(`conformance of ${subject.name}`, () => {
-    const readme = readFileSync('src/guard/README.md', 'utf8').replace(/ +/g, ' ');
+    const readme = readFileSync('docs/guards/custom.md', 'utf8').replace(/ +/g, ' ');
     for (const { name, skipped, run } of conformanceCases(subject, { limitMs: LIMIT_MS, ...options })) {
       if (skipped === undefined) it(name, run, LIMIT_MS + 1_000);
       else

@@ -24,7 +24,7 @@ import { DevCluster, warningsIn, writeNodeConfigs } from '../support/dev-cluster
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const TIMEOUT_MS = 900_000;
-const README = readFileSync(join(ROOT, 'README.md'), 'utf8');
+const MANUAL = readFileSync(join(ROOT, 'docs/client.md'), 'utf8');
 
 /** `npm test` exports this repository's npm settings, and a git hook its repository. Only the registry access is kept. */
 const env = Object.fromEntries(
@@ -109,8 +109,8 @@ describe('a git URL', { timeout: TIMEOUT_MS }, () => {
   });
 
   // `npm install --global GIT_URL` leaves a broken link: https://github.com/npm/cli/issues/9406.
-  it('installs globally through `npm pack`, as the README says', async () => {
-    expect(README).toContain('npm install --global "$(npm pack --silent git+');
+  it('installs globally through `npm pack`, as the manual says', async () => {
+    expect(MANUAL).toContain('npm install --global "$(npm pack --silent git+');
     const cwd = newDirectory();
     const { stdout } = await run(cwd, 'npm', 'pack', '--silent', gitUrl);
     await checkGlobalInstall(cwd, stdout.trim());

@@ -40,7 +40,7 @@ const EXPORTS = Object.entries((JSON.parse(readFileSync('package.json', 'utf8'))
 const MODULES = EXPORTS.filter(([, target]) => typeof target === 'object').map(([path]) => path);
 const FILES = EXPORTS.map(([path]) => path.replace('*', 'lease.proto')).filter((path) => !MODULES.includes(path));
 
-const snippets = snippetsIn(readFileSync('README.md', 'utf8'));
+const snippets = snippetsIn(readFileSync('docs/client.md', 'utf8'));
 let server: TestServer;
 let project: UserProject;
 const faults = new Map<string, readonly string[]>();
@@ -96,7 +96,7 @@ describe('the package', () => {
   });
 });
 
-describe('README', () => {
+describe('docs/client.md', () => {
   it('has as many blocks of code as this test knows', () => {
     expect(snippets).toHaveLength(PRINTS.length);
   });

@@ -219,7 +219,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
     });
 
     it('goes by the same rules as the statement that its documentation gives to other languages', () => {
-      const sql = /```sql\n(.*?)```/s.exec(readFileSync('src/guard/README.md', 'utf8'))?.[1] ?? '';
+      const sql = /```sql\n(.*?)```/s.exec(readFileSync('docs/guards/sqlite.md', 'utf8'))?.[1] ?? '';
       const statement = (of: FencedLease) => {
         const values = { domain: of.domain, token: of.token.toString(), incarnation: of.incarnation };
         const text = Object.entries({ ...values, issuer: `fencepost:${of.cluster}` }).reduce(

@@ -171,9 +171,9 @@ describe.concurrent('stopped past its TTL', () => {
     },
   );
 
-  it('Python gives way to TypeScript under a new leader, as in the walk of the README', async (context) => {
+  it('Python gives way to TypeScript under a new leader, as in the tutorial', async (context) => {
     need(context, PYTHON);
-    const readme = readFileSync('README.md', 'utf8').replace(/^ {4}/gm, '');
+    const readme = readFileSync('docs/tutorial.md', 'utf8').replace(/^ {4}/gm, '');
     for (const command of [SET_UP, PYTHON.build, TYPESCRIPT.build, PYTHON.command, TYPESCRIPT.command]) {
       expect(readme).toContain(command);
     }

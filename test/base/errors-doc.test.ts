@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { ERRORS } from '../../src/base/errors.js';
 import { markdownTable } from '../support/markdown.js';
 
-const README = fileURLToPath(new URL('../../README.md', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../docs/errors.md', import.meta.url));
 const CODES: Readonly<Record<number, string>> = {
   3: 'INVALID_ARGUMENT',
   4: 'DEADLINE_EXCEEDED',
@@ -27,15 +27,11 @@ function errorTable(): string {
   return markdownTable([['reason', 'gRPC code', 'retry', 'outcome', 'what to do'], ...rows]);
 }
 
-describe('README', () => {
-  const text = readFileSync(README, 'utf8');
+describe('docs/errors.md', () => {
+  const text = readFileSync(PAGE, 'utf8');
 
-  it('has the table of errors that the code has (UPDATE_README=1 writes it)', () => {
-    if (process.env['UPDATE_README'] === '1') writeFileSync(README, text.replace(BETWEEN, `$1${errorTable()}$3`));
+  it('has the table of errors that the code has (UPDATE_DOCS=1 writes it)', () => {
+    if (process.env['UPDATE_DOCS'] === '1') writeFileSync(PAGE, text.replace(BETWEEN, `$1${errorTable()}$3`));
     else expect(BETWEEN.exec(text)?.[2]).toBe(errorTable());
-  });
-
-  it('has at most 300 lines', () => {
-    expect(text.split('\n').length).toBeLessThanOrEqual(301);
   });
 });

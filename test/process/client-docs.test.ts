@@ -8,12 +8,12 @@ const ROOT = resolve(import.meta.dirname, '../..');
 const SHOW =
   "import { Level } from 'level';\nconst db = new Level('orders');\nconsole.log(await db.get('paid'));\nawait db.close();\n";
 
-describe('README', () => {
+describe('docs/client.md', () => {
   it('its snippet with a guard runs as it stands, twice, against real nodes', async () => {
-    const snippet = snippetsIn(readFileSync(join(ROOT, 'README.md'), 'utf8')).find(({ code }) =>
+    const snippet = snippetsIn(readFileSync(join(ROOT, 'docs/client.md'), 'utf8')).find(({ code }) =>
       code.includes('fence'),
     );
-    if (snippet === undefined) throw new Error('README has no block with a guard');
+    if (snippet === undefined) throw new Error('the page has no block with a guard');
     await using cluster = await ProcessCluster.started();
     await using project = await UserProject.create();
     const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
