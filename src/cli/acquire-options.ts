@@ -1,4 +1,4 @@
-/** What `acquire` and `run` ask for in the same words. */
+/** The flags that `acquire` and `run` share. */
 import { hostname, userInfo } from 'node:os';
 import type { Metadata } from '../base/api.js';
 import { MAX_SLOTS } from '../base/domain.js';
@@ -7,28 +7,28 @@ import { MAX_COOL_DOWN_MS, MAX_HOLDER_BYTES, MAX_TTL_MS, MAX_WAIT_MS } from '../
 import type { OptionSpec } from './command.js';
 import type { Input } from './input.js';
 
-/** The options behind `--ttl-ms`, whose default the commands differ in. */
+/** The shared flags. Each command declares `--ttl-ms` itself, because its default differs. */
 export const ACQUIRE_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'wait-ms',
     value: 'MS',
-    about: 'how long to wait while another holds the domain, or the cluster is not up yet (default 0)',
+    about: 'how long to wait if the domain is held or the cluster is not up yet (default 0)',
   },
   {
     flag: 'slots',
     value: 'N',
-    about: 'any one of N slots of this name; the first acquire fixes N (default 1: exclusive)',
+    about: 'use the domain as a semaphore and take one of N slots; the first acquire fixes N (default 1: exclusive)',
   },
   {
     flag: 'cool-down-ms',
     value: 'MS',
-    about: 'how long the domain stays closed if the lease expires, for resources that compare no tokens (default 0)',
+    about: 'block new grants for this long if the lease expires, for resources that cannot check tokens (default 0)',
   },
-  { flag: 'holder', value: 'NAME', about: 'shown to operators (default user@host)' },
-  { flag: 'meta', value: 'KEY=VALUE', about: 'shown to operators; may be repeated', many: true },
+  { flag: 'holder', value: 'NAME', about: 'holder name shown to operators (default user@host)' },
+  { flag: 'meta', value: 'KEY=VALUE', about: 'metadata shown to operators; may be repeated', many: true },
 ];
 
-/** What was asked for; `ttlMs` is undefined when nothing was said. */
+/** The parsed arguments of an acquire. `ttlMs` is undefined if `--ttl-ms` was not given. */
 export interface Asked {
   readonly domain: Domain;
   readonly holder: string;
@@ -45,12 +45,12 @@ export function readAsked(input: Input): Asked {
   const holder = input.text('holder') ?? `${userName()}@${hostname()}`;
   const bytes = Buffer.byteLength(holder);
   if (bytes === 0 || bytes > MAX_HOLDER_BYTES)
-    input.fault(`--holder must have 1 to ${MAX_HOLDER_BYTES} bytes; this one has ${bytes}`);
+    input.fault(`--holder must be 1 to ${MAX_HOLDER_BYTES} bytes long, not ${bytes}`);
   const metadata = new Map<string, string>();
   for (const text of input.texts('meta')) {
     const at = text.indexOf('=');
     if (at < 1) input.fault(`--meta must be KEY=VALUE, not ${JSON.stringify(text)}`);
-    else if (metadata.has(text.slice(0, at))) input.fault(`--meta names ${text.slice(0, at)} twice`);
+    else if (metadata.has(text.slice(0, at))) input.fault(`--meta sets the key ${text.slice(0, at)} twice`);
     else metadata.set(text.slice(0, at), text.slice(at + 1));
   }
   return {
@@ -64,7 +64,7 @@ export function readAsked(input: Input): Asked {
   };
 }
 
-/** In a container a user often has a number and no name. */
+/** Falls back to the user id, because a user in a container often has no name. */
 function userName(): string {
   try {
     return userInfo().username;

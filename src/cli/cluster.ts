@@ -2,20 +2,20 @@ import type { Call, Header } from '../base/api.js';
 import type { AnswerTo } from '../client/rpc/retry.js';
 import type { Observation } from '../client/watch/observe.js';
 
-/** An answer and the header that came with it. */
+/** A response and its header. */
 export interface Answered<C extends Call> {
   readonly answer: AnswerTo<C>;
   readonly header: Header | undefined;
 }
 
-/** The calls of the command line. All reject with a `FencepostError`. */
+/** The connection that commands use to call a cluster. Every call rejects with a `FencepostError` on failure. */
 export interface Cluster {
   readonly endpoints: readonly string[];
-  /** Asks any node, and others when it does not answer, until the time-out. */
+  /** Calls any node, and fails over to the others until the timeout. */
   call<C extends Call>(call: C): Promise<Answered<C>>;
-  /** Asks the node at this endpoint and no other, once. */
+  /** Calls only the node at `endpoint`, without retries. */
   ask<C extends Call>(endpoint: string, call: C): Promise<Answered<C>>;
-  /** What happens below a prefix, from a revision on, or from now. */
+  /** Streams the changes under `prefix` from revision `from`, or from now if `from` is undefined. */
   observe(prefix: string, from: bigint | undefined): AsyncIterable<Observation>;
   close(): void;
 }

@@ -3,24 +3,24 @@ import type { Io } from './io.js';
 
 /** A flag of a command. */
 export interface OptionSpec {
-  /** Without dashes. */
+  /** The name without the leading dashes. */
   readonly flag: string;
-  /** What stands behind it, e.g. `MS`; undefined for a flag without a value. */
+  /** The placeholder for the value in `--help`, such as `MS`. Undefined for a flag without a value. */
   readonly value?: string;
   readonly about: string;
-  /** May be given more than once. */
+  /** Whether the flag may be repeated. */
   readonly many?: boolean;
 }
 
-/** A command: what `--help` says of it, and what it does. */
+/** A command's help text and implementation. */
 export interface CommandSpec {
-  /** E.g. `<domain> <token>`. */
+  /** The operands in the usage line, such as `<domain> <token>`. */
   readonly operands: string;
   readonly options: readonly OptionSpec[];
-  /** Further lines of `--help`. */
+  /** Text that `--help` prints after the flags. */
   readonly notes?: string;
-  /** The exit codes, when they do not mean what they mean for the others; begins with `Exit codes:`. */
+  /** Replaces the default description of the exit codes. Must begin with `Exit codes:`. */
   readonly exitCodes?: string;
-  /** Returns the exit code. Throws `UsageFaults` or `FencepostError`; whoever runs it prints them. */
+  /** Returns the exit code. Throws a usage error or a `FencepostError`, which `runProgram` prints. */
   run(input: Input, io: Io): Promise<number>;
 }

@@ -11,7 +11,7 @@ import { grpcWatches } from '../client/watch/grpc.js';
 import { observe } from '../client/watch/observe.js';
 import type { Answered, Cluster } from './cluster.js';
 
-/** Opens a real way to a cluster. Connects at the first call, so it does not fail when no node is there. */
+/** Creates a gRPC connection to a cluster. It connects lazily, so this function succeeds even if no node is up. */
 export function connect(endpoints: readonly string[], timeoutMs: number, tls?: TlsOptions): Cluster {
   const surroundings = systemSurroundings();
   const security = securityOf(tls);

@@ -1,6 +1,6 @@
 /**
- * Preloaded into each node of `fencepost dev`. The IPC channel closes however the parent ends, also by SIGKILL. The node
- * then stops, so that it does not keep its ports and data directory from the next run.
+ * Preloaded into each node of `fencepost dev`. The IPC channel closes whenever the parent exits, even on SIGKILL. The
+ * node then stops, which frees its ports and data directory for the next run.
  */
 
 function stop(): void {

@@ -7,38 +7,38 @@ import type { Input } from './input.js';
 import type { Io } from './io.js';
 import { readTls, TLS_OPTIONS } from './tls-options.js';
 
-/** Where the nodes of `npm start` and `fencepost dev` listen. */
+/** The client addresses of the nodes that `npm start` and `fencepost dev` run. */
 export const DEFAULT_ENDPOINTS: readonly string[] = ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103'];
 
-/** Names the nodes when no flag does. */
+/** The environment variable that is used if `--endpoints` is not given. */
 export const ENDPOINTS_VARIABLE = 'FENCEPOST_ENDPOINTS';
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_TIMEOUT_MS = 3_600_000;
 
-/** A result for a program instead of a person. */
-export const JSON_OPTION: OptionSpec = { flag: 'json', about: 'one JSON document on standard output; tokens as text' };
+/** The flag for machine-readable output. */
+export const JSON_OPTION: OptionSpec = { flag: 'json', about: 'print the result as JSON, with tokens as strings' };
 
 /** The options of every command that talks to a cluster. */
 export const CLUSTER_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'endpoints',
     value: 'HOST:PORT,…',
-    about: `nodes to ask (default ${ENDPOINTS_VARIABLE}, else ${DEFAULT_ENDPOINTS.join(',')})`,
+    about: `client addresses of the nodes (default ${ENDPOINTS_VARIABLE}, else ${DEFAULT_ENDPOINTS.join(',')})`,
   },
-  { flag: 'timeout-ms', value: 'MS', about: `give up after so long (default ${DEFAULT_TIMEOUT_MS})` },
+  { flag: 'timeout-ms', value: 'MS', about: `give up after this long (default ${DEFAULT_TIMEOUT_MS})` },
   ...TLS_OPTIONS,
   JSON_OPTION,
 ];
 
-/** Where a cluster is, and how it is spoken to. */
+/** The settings for connecting to a cluster. */
 export interface Where {
   readonly endpoints: readonly string[];
   readonly timeoutMs: number;
   readonly tls: TlsOptions | undefined;
 }
 
-/** Reads {@link CLUSTER_OPTIONS}; the way to the cluster is opened by {@link withCluster}, after `finish`. */
+/** Reads {@link CLUSTER_OPTIONS}. Call `input.finish` before passing the result to {@link withCluster}. */
 export function readEndpoints(input: Input, io: Io): Where {
   const flag = input.text('endpoints');
   const variable = io.environment[ENDPOINTS_VARIABLE];
@@ -55,7 +55,7 @@ export function readEndpoints(input: Input, io: Io): Where {
   };
 }
 
-/** Opens the way to the cluster for `use`, and closes it whatever happens. */
+/** Calls `use` with a connection to the cluster, and always closes the connection. */
 export async function withCluster<T>(io: Io, where: Where, use: (cluster: Cluster) => Promise<T>): Promise<T> {
   const cluster = io.connect(where.endpoints, where.timeoutMs, where.tls);
   try {
@@ -65,10 +65,10 @@ export async function withCluster<T>(io: Io, where: Where, use: (cluster: Cluste
   }
 }
 
-/** The flag of calls that read. */
+/** The flag that lets a read skip the leader. */
 export const LOCAL_OPTION: OptionSpec = {
   flag: 'local',
-  about: 'what the answering node has applied; may be old, needs no leader',
+  about: "read the responding node's local state; needs no leader, but may be stale",
 };
 
 /** Reads {@link LOCAL_OPTION}. */

@@ -4,17 +4,17 @@ import { EXIT, type Io } from './io.js';
 import { printable, printableJson } from './printable.js';
 import { toned } from './table.js';
 
-/** What a command adds to an error. */
+/** Details that a command adds to an error report. */
 export interface More {
-  /** For `--json`, beside the error. */
+  /** Fields that `--json` prints beside `error`. */
   readonly json: Readonly<Record<string, unknown>>;
-  /** For people, behind the error, when the outcome is unknown. */
+  /** A hint that follows the error in text output if the outcome is unknown. */
   readonly ifUnknown: string;
 }
 
-/** The next step when no node answered, or something else did. */
+/** The advice to print when no node responded, or when the response did not come from a Fencepost node. */
 const WHERE =
-  'See that the nodes run (fencepost status), and that --endpoints or FENCEPOST_ENDPOINTS names their client addresses.';
+  'Check that the nodes are running (fencepost status) and that --endpoints or FENCEPOST_ENDPOINTS lists their client addresses.';
 
 /** Prints why `command` failed, and returns the exit code. */
 export function printFailure(

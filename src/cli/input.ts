@@ -1,7 +1,4 @@
-/**
- * What was typed, read so that every fault is found: the argument parser alone stops at the first. A command reads its
- * operands and options one after the other, then calls `finish`, which throws if anything was wrong.
- */
+/** Parsing and validation of a command's arguments. */
 import { domainFault, leasedDomainFault } from '../base/domain.js';
 import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } from '../base/ids.js';
 import { MAX_NOTE_BYTES } from '../base/limits.js';
@@ -9,20 +6,24 @@ import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { editDistance } from '../base/spelling.js';
 import { UsageFaults } from '../node/usage-error.js';
 
-/** The words of a command line after the command's name. */
+/** The arguments after the command's name. */
 export interface Words {
   /** Operands, and flags that the command does not know. */
   readonly rest: readonly string[];
-  /** How many at the end of `rest` stand behind `--` and are operands whatever they look like. */
+  /** How many items at the end of `rest` follow `--`. They are operands even if they look like flags. */
   readonly literal: number;
-  /** By flag name without dashes; `true` for a flag without a value. */
+  /** The flag values, keyed by name without dashes. A flag that was given without a value is `true`. */
   readonly options: Readonly<Record<string, unknown>>;
 }
 
-/** See the file's head. */
+/**
+ * Reads a command's arguments and collects every problem, where the argument parser would stop at the first. A command
+ * reads its operands and flags in turn and then calls `finish`, which throws if there was a problem. Until then, an
+ * invalid argument yields a placeholder value.
+ */
 export class Input {
   readonly #operands: string[] = [];
-  /** How many at the end of the operands stand behind `--`. */
+  /** How many of the last operands follow `--`. */
   readonly #literal: number;
   readonly #options: Readonly<Record<string, unknown>>;
   readonly #faults: string[] = [];
@@ -37,27 +38,27 @@ export class Input {
     });
   }
 
-  /** Faults so far, for a command that adds them to those of a configuration. */
+  /** The problems so far. `start` reports them together with those of the configuration. */
   get faults(): readonly string[] {
     return this.#faults;
   }
 
-  /** Adds a fault that only the command can see. */
+  /** Records a problem that the command found itself. */
   fault(text: string): void {
     this.#faults.push(text);
   }
 
-  /** Throws {@link UsageFaults} if anything was wrong, an operand too many among it. */
+  /** Throws a usage error if there was any problem, including an unread operand. */
   finish(command: string): void {
     this.refuseRest();
     if (this.#faults.length > 0)
       throw new UsageFaults(`fencepost ${command} cannot be run (fencepost ${command} --help)`, this.#faults);
   }
 
-  /** Every operand that is left is one too many. The word behind an unknown flag may be its value: not reported twice. */
+  /** Reports unread operands, unless there is a problem already: they may be the values of unknown flags. */
   refuseRest(): void {
     if (this.#faults.length > 0) return;
-    for (const word of this.#operands.splice(0)) this.#faults.push(`nothing is expected at ${JSON.stringify(word)}`);
+    for (const word of this.#operands.splice(0)) this.#faults.push(`unexpected argument ${JSON.stringify(word)}`);
   }
 
   /** The next operand, or undefined. */
@@ -65,14 +66,14 @@ export class Input {
     return this.#operands.shift();
   }
 
-  /** The next operand; a fault when there is none. */
+  /** The next operand. Records a problem if there is none. */
   operand(name: string): string {
     const word = this.#operands.shift();
     if (word === undefined) this.#faults.push(`${name} is missing`);
     return word ?? '';
   }
 
-  /** Everything behind `--`, to be read before the operands in front of it; empty when there is nothing. */
+  /** Takes all operands after `--`, if any. Call this before reading the other operands. */
   behindDashes(): readonly string[] {
     return this.#literal === 0 ? [] : this.#operands.splice(-this.#literal);
   }
@@ -106,12 +107,12 @@ export class Input {
     return this.optionalNode() ?? ('' as NodeId);
   }
 
-  /** A flag without a value. */
+  /** Whether the flag was given. */
   has(flag: string): boolean {
     return this.#options[flag] !== undefined;
   }
 
-  /** What stands behind a flag, or `true` for nothing, for whoever reports that by itself. */
+  /** The value of a flag, or `true` if it was given without one. Unlike `text`, this records no problem. */
   value(flag: string): string | true | undefined {
     const value = this.#options[flag];
     return typeof value === 'string' || value === true ? value : undefined;
@@ -157,14 +158,14 @@ export class Input {
     return id;
   }
 
-  /** The value of `--note`: why an operator changes what is not theirs. */
+  /** The value of the required `--note`: the reason for an operator's intervention. */
   note(): string {
-    if (!this.has('note')) this.#faults.push('--note is missing: it says why');
+    if (!this.has('note')) this.#faults.push('--note is missing: give a reason');
     const note = this.text('note');
     if (note === undefined) return '';
     const bytes = Buffer.byteLength(note);
     if (note.trim() === '' || bytes > MAX_NOTE_BYTES)
-      this.#faults.push(`--note must say why, in 1 to ${MAX_NOTE_BYTES} bytes; this one has ${bytes}`);
+      this.#faults.push(`--note must give a reason in 1 to ${MAX_NOTE_BYTES} bytes; this one has ${bytes}`);
     return note;
   }
 
@@ -175,14 +176,14 @@ export class Input {
     return text as Domain;
   }
 
-  /** Names the flag without a value that is attached to it, as in `--password=x` or `-px`. */
+  /** Reports an unknown flag. Omits an attached value, as in `--password=x` or `-px`, which may be a secret. */
   #unknownFlag(word: string): string {
     const meant = this.#meant(word);
     const name = word.startsWith('--') || meant !== '' ? word.replace(/=.*/s, '') : word.slice(0, 2);
     return `there is no flag ${name}${meant}`;
   }
 
-  /** `; did you mean --ttl-ms?` when a flag of the command is at most two letters away, or `--ttl` with its unit. */
+  /** Suggests a flag that is at most two edits away, or that only adds the unit, as `--ttl-ms` does to `--ttl`. */
   #meant(word: string): string {
     const typed = word.replace(/^-+/, '').split('=')[0] ?? '';
     const near = Object.keys(this.#options).find((flag) => editDistance(typed, flag) <= 2 || flag === `${typed}-ms`);

@@ -1,33 +1,33 @@
 import type { TlsOptions } from '../client/rpc/tls-files.js';
 import type { Cluster } from './cluster.js';
 
-/** How a command ends; what `$?` shows. Printed by `--help`. */
+/** The exit codes that most commands share. */
 export const EXIT = {
-  /** It was done. */
+  /** Success. */
   ok: 0,
   /** Not granted, or not live. */
   no: 1,
-  /** The command line or the configuration cannot be used; nothing was tried. */
+  /** The command line or the configuration is invalid. Nothing was changed. */
   usage: 2,
-  /** The cluster did not answer, or refused with an error. */
+  /** The cluster was unreachable or returned an error. */
   failed: 3,
 } as const;
 
-/** What a command sees of the world; tests give it another one. */
+/** A command's access to the process and the network. Tests substitute their own implementation. */
 export interface Io {
-  /** Writes `text` and a line end to standard output. */
+  /** Writes `text` and a newline to standard output. */
   out(text: string): void;
-  /** Resolves when standard output takes more. Without this wait, a slow reader lets unwritten output fill the heap. */
+  /** Resolves when standard output has drained. Without this backpressure, a slow reader would fill the heap. */
   drained?(): Promise<void>;
-  /** Writes `text` and a line end to standard error. */
+  /** Writes `text` and a newline to standard error. */
   err(text: string): void;
-  /** Hides the secrets that were typed. `err` does so by itself; a message on standard output needs this. */
+  /** Redacts secrets from the command line. `err` applies it automatically; errors on standard output must call it. */
   readonly hideSecrets?: (message: string) => string;
-  /** Whether standard output shows colours: a terminal, and nobody has set NO_COLOR. */
+  /** Whether to use colours: standard output is a terminal and NO_COLOR is not set. */
   readonly colour: boolean;
-  /** The current folder: relative paths begin there, and drivers are looked for there. */
+  /** The working directory. Relative paths and database drivers are resolved from it. */
   readonly folder: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Opens a way to the cluster; whoever calls closes it. */
+  /** Opens a connection to the cluster. The caller must close it. */
   connect(endpoints: readonly string[], timeoutMs: number, tls?: TlsOptions): Cluster;
 }

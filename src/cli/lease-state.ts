@@ -3,7 +3,7 @@ import { EXIT, type Io } from './io.js';
 import { print } from './print.js';
 import { endedJson, endedRows } from './views.js';
 
-/** Prints what became of one lease under the name of what was asked (`renewed`, `live`), and returns the exit code. */
+/** Prints the state of one lease, labelled `renewed` or `live`, and returns the exit code. */
 export function showLeaseState(io: Io, json: boolean, asked: string, lease: LeaseRef, state: LeaseState): number {
   switch (state.type) {
     case 'live':

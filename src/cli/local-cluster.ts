@@ -1,6 +1,6 @@
 /**
- * A cluster of real node processes on this machine, for `npm start` and `fencepost dev`: starts them, shows what they
- * log, says when a leader is there and what to try, stops them. Knows nothing of Raft: the nodes are `fencepost start`.
+ * Runs a local cluster for `npm start` and `fencepost dev`. Each node is a `fencepost start` process. This module
+ * starts the nodes, prints their logs, suggests commands once there is a leader, and stops the nodes.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createServer } from 'node:net';
@@ -17,22 +17,22 @@ import { isRoutine, readableLine } from './log-line.js';
 import { StartupLog } from './startup-log.js';
 import { type Cell, pairs, toned } from './table.js';
 
-/** A node to run: its file, and what stands in it. */
+/** A node's configuration file and its parsed content. */
 export interface LocalNode {
   readonly file: string;
   readonly config: NodeConfig;
 }
 
-/** How long the nodes have to stop in order, in milliseconds; then they are killed. */
+/** How long the nodes may take to shut down before they are killed, in milliseconds. */
 const STOP_MS = 20_000;
-/** How long to wait for the nodes before saying what is missing, in milliseconds. */
+/** How long to wait for a leader before reporting a problem, in milliseconds. */
 const LEADER_MS = 30_000;
-/** How long one node has to answer, in milliseconds. */
+/** The timeout of one status call, in milliseconds. */
 const ASK_MS = 1_000;
 
-/** What becomes of the data. */
+/** Whether and where the data is kept after the run. */
 export interface Keeps {
-  /** To be deleted to begin anew; undefined when the data does not outlive the run. */
+  /** The directory to delete for a fresh start, or undefined if the data is temporary. */
   readonly folder: string | undefined;
 }
 
@@ -43,7 +43,7 @@ interface Running {
   readonly ended: Promise<number>;
 }
 
-/** Runs the nodes until `stop` aborts or all have ended. Returns 0 after `stop`, else the greatest exit code. */
+/** Runs the nodes until `stop` aborts or all have exited. Returns 0 after `stop`, otherwise the highest exit code. */
 export async function runLocalCluster(
   nodes: readonly LocalNode[],
   keeps: Keeps,
@@ -72,7 +72,7 @@ export async function runLocalCluster(
   return stop.aborted ? 0 : Math.max(...codes.map((code) => (code < 0 ? 1 : code)));
 }
 
-/** Looks before anything is started, so that one message names every port that is taken. */
+/** Checks the ports before any node starts, so that one error lists every conflict. */
 async function refuseTakenPorts(nodes: readonly LocalNode[]): Promise<void> {
   const wanted = nodes.flatMap(({ file, config }) => [
     { file, address: config.clientAddress },
@@ -81,19 +81,19 @@ async function refuseTakenPorts(nodes: readonly LocalNode[]): Promise<void> {
   ]);
   const twice = wanted.flatMap(({ file, address }) => {
     const first = wanted.find((other) => other.address === address)?.file ?? file;
-    return first === file ? [] : [`${address} is that of ${first} and of ${file}`];
+    return first === file ? [] : [`${address} appears in both ${first} and ${file}`];
   });
   if (twice.length > 0)
-    throw new UsageFaults('Each node needs a clientAddress, peerAddress and httpAddress of its own in its file', twice);
+    throw new UsageFaults('Each node needs its own clientAddress, peerAddress and httpAddress', twice);
   const taken = await Promise.all(
     wanted.map(async ({ file, address }) => ((await isFree(address)) ? [] : [`${address} is in use (${file})`])),
   );
   const faults = taken.flat();
   if (faults.length === 0) return;
-  throw new UsageFaults('The nodes cannot listen; stop what does, perhaps another cluster of this kind', faults);
+  throw new UsageFaults('The nodes cannot listen; stop the process on these ports (another local cluster?)', faults);
 }
 
-/** True when `address` can be listened on now. */
+/** Whether a server can listen on `address` right now. */
 export function isFree(address: string): Promise<boolean> {
   const place = parseAddress(address);
   return new Promise((resolve) => {
@@ -113,7 +113,7 @@ function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): Run
   const main = fileURLToPath(new URL('main.js', import.meta.url));
   const preload = new URL('end-with-parent.js', import.meta.url).href;
   const child = spawn(process.execPath, ['--import', preload, main, 'start', '--config', node.file], {
-    // A node of its own group: Ctrl-C reaches this process alone, which then stops the nodes in order.
+    // A separate process group keeps Ctrl-C from reaching the node. This process then shuts the node down cleanly.
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     env: environmentWithoutSettings(io),
@@ -139,12 +139,12 @@ function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): Run
   return { node, process: child, ended };
 }
 
-/** A setting in the environment would be that of every node; the files say what each is. */
+/** Removes the `FENCEPOST_*` variables, which would override the configuration file of every node. */
 function environmentWithoutSettings(io: Io): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(io.environment).filter(([name]) => !name.startsWith('FENCEPOST_')));
 }
 
-/** Waits until every node follows a leader and prints how to go on; gives up when `over` aborts. */
+/** Waits until every node knows a leader, then prints the next steps. Returns early when `cancelled` aborts. */
 async function announce(
   running: readonly Running[],
   keeps: Keeps,
@@ -167,7 +167,7 @@ async function announce(
         return;
       }
       if (late) {
-        io.err(`No leader after ${LEADER_MS / 1_000} s; the lines above say what the nodes wait for.`);
+        io.err(`No leader after ${LEADER_MS / 1_000} s; see the log lines above.`);
         return;
       }
       await pause(100);
@@ -177,7 +177,7 @@ async function announce(
   }
 }
 
-/** True when a node follows a leader, or leads. */
+/** Whether the node knows a leader, which may be itself. */
 function serves(node: NodeStatus): boolean {
   return 'answered' in node && node.answered.answer.leader !== undefined;
 }
@@ -193,7 +193,7 @@ function whatToTry(running: readonly Running[], nodes: readonly NodeStatus[], ke
           node.config.nodeId,
           state !== undefined && serves(state)
             ? { text: `process ${process.pid ?? 'unknown'}`, tone: 'good' }
-            : { text: 'does not serve; the lines above say why', tone: 'bad' },
+            : { text: 'not ready; see the log lines above', tone: 'bad' },
         ];
       }),
       ['clients', endpoints],
@@ -203,13 +203,13 @@ function whatToTry(running: readonly Running[], nodes: readonly NodeStatus[], ke
   );
   const kill =
     running.length > 1
-      ? '\n  kill -9 PID   # the process of the node that status calls the leader; then status and acquire again'
+      ? '\n  kill -9 PID   # kill the leader that status shows, then run status and acquire again'
       : '';
   const { folder } = keeps;
   const after =
     folder === undefined
-      ? 'the data is thrown away then (keep it with --data-dir).'
-      : `the data stays, and the next run goes on with it. To begin anew, delete ${folder} after that.`;
+      ? 'the data is then deleted (use --data-dir to keep it).'
+      : `the data is kept for the next run. To start over, delete ${folder} after stopping them.`;
   return `
 ${about}
 
@@ -223,13 +223,13 @@ Ctrl-C here stops the nodes; ${after}
 `;
 }
 
-/** Asks every node to stop, waits, and kills what is left. */
+/** Sends SIGTERM to every node, and SIGKILL to those that are still running after {@link STOP_MS}. */
 async function endAll(running: readonly Running[], allEnded: Promise<number[]>, io: Io): Promise<number[]> {
   for (const one of running) one.process.kill('SIGTERM');
   const late = new AbortController();
   const timer = pause(STOP_MS, 'late' as const, { signal: late.signal }).catch(() => 'ended' as const);
   if ((await Promise.race([allEnded, timer])) === 'late') {
-    io.err(`Not stopped after ${STOP_MS / 1_000} s: killed.`);
+    io.err(`Killing the nodes that did not stop within ${STOP_MS / 1_000} s.`);
     for (const one of running) one.process.kill('SIGKILL');
   }
   late.abort();

@@ -2,10 +2,10 @@ import { printable } from './printable.js';
 import { type Tone, toned } from './table.js';
 
 const TONES: Readonly<Record<string, Tone>> = { info: 'dim', warn: 'strong', error: 'bad', audit: 'strong' };
-/** Said before the line, or the same on every one. */
+/** Fields that are printed separately or would only add noise. */
 const LEFT_OUT = new Set(['level', 'time', 'message', 'node', 'cluster']);
 
-/** Characters of fields that are shown; whoever needs them all runs `fencepost start`. */
+/** The maximum length of the printed fields, in characters. `fencepost start` prints them in full. */
 const MAX_FIELDS = 120;
 
 /** Whether a line of a node's output is a log record that reports no problem. */
@@ -14,7 +14,7 @@ export function isRoutine(line: string): boolean {
   return level === 'info' || level === 'audit';
 }
 
-/** A line of a node's log, which is JSON, for a person; any other line as it is. */
+/** Formats a JSON log record of a node for humans. Returns any other line unchanged. */
 export function readableLine(line: string, colour: boolean): string {
   const fields = fieldsOf(line);
   const level = fields.get('level');

@@ -5,10 +5,10 @@ import { runProgram } from './program.js';
 
 const words = process.argv.slice(2);
 
-/** Commands that have nothing left to do when their reader has gone, as in `fencepost watch | head`. */
+/** Commands that exit when their output pipe is closed, as in `fencepost watch | head`. */
 const ENDS_WITH_READER = ['watch', 'list', 'dev', 'start'];
 
-// Every other command finishes its work, and its exit code is its result even if nobody reads the text.
+// Every other command finishes its work, so that its exit code is meaningful even if its output is not read.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   if (ENDS_WITH_READER.includes(words[0] ?? '')) process.exit(EXIT.ok);
@@ -17,7 +17,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 // which would leave its command without renewals.
 process.stderr.on('error', () => undefined);
 
-/** A write completes after all earlier ones, and also when the pipe is closed; `drain` would never come then. */
+/** Waits for an empty write, which completes after all earlier ones. Unlike `drain`, it also fires on a closed pipe. */
 function drained(): Promise<void> {
   return new Promise((resolve) => {
     process.stdout.write('', () => {

@@ -1,14 +1,14 @@
-/** Members as commands show them. What only a leader knows is a question mark, or null, from anybody else. */
+/** Formats the member list. Only the leader knows reachability and lag; from other nodes they show as `?` or null. */
 import type { MemberView } from '../base/api.js';
 import { type Cell, table } from './table.js';
 
-/** The members, and whether a leader told of them. */
+/** The members, and whether the leader reported them. */
 export interface Members {
   readonly fromLeader: boolean;
   readonly members: readonly MemberView[];
 }
 
-/** For people. */
+/** Formats the members as a table. */
 export function memberTable({ fromLeader, members }: Members, colour: boolean): string {
   return table(
     [
@@ -31,7 +31,7 @@ export function memberTable({ fromLeader, members }: Members, colour: boolean): 
   );
 }
 
-/** For `--json`. */
+/** Formats the members for `--json`. */
 export function membersAsJson({ fromLeader, members }: Members): readonly unknown[] {
   return members.map((member) => ({
     ...member,

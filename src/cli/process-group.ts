@@ -1,7 +1,4 @@
-/**
- * A command in a process group of its own, so that a signal reaches everything it started, and so that it can be seen
- * when all of that is gone. What leaves the group (a daemon that calls setsid) is out of reach.
- */
+/** Child processes that are signalled and awaited as a group. */
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -10,18 +7,21 @@ import { setTimeout as pause } from 'node:timers/promises';
 export type CommandEnd =
   | { readonly type: 'exited'; readonly code: number }
   | { readonly type: 'signalled'; readonly signal: NodeJS.Signals }
-  /** It never ran: not found, not executable, and the like. */
+  /** The command never ran, for example because it was not found or is not executable. */
   | { readonly type: 'notStarted'; readonly error: NodeJS.ErrnoException };
 
-/** Between two looks for what a command left behind, in milliseconds; doubled from the first to the second. */
+/** The first interval between checks for leftover processes, in milliseconds. It doubles up to the maximum. */
 const FIRST_LOOK_MS = 20;
 const MAX_LOOK_MS = 500;
 
-/** See the head of the file. */
+/**
+ * Runs a command in its own process group, so that signals reach all its descendants and their exit can be detected.
+ * A process that leaves the group, such as a daemon that calls setsid, is not tracked.
+ */
 export class ProcessGroup {
-  /** Resolves when the command itself has ended; others of its group may run on. Never rejects. */
+  /** Resolves when the command itself has exited; the rest of its group may still run. Never rejects. */
   readonly ended: Promise<CommandEnd>;
-  /** The id of the command and of its group; undefined when it was not started, or when the group is gone. */
+  /** The process id, which is also the group id. Undefined if the command did not start or the group is gone. */
   #id: number | undefined;
 
   /** Starts `command` (its name or path, then its arguments) with this process's standard streams. */
@@ -30,7 +30,7 @@ export class ProcessGroup {
     const child = spawn(file, rest, { detached: true, stdio: 'inherit', env: environment });
     this.#id = child.pid;
     this.ended = new Promise((resolve) => {
-      // Not only when it could not be started: `kill` reports here too, but we never use that one.
+      // `error` also reports a failed `child.kill`, but this class never calls it, so the spawn has failed.
       child.once('error', (error) => {
         resolve({ type: 'notStarted', error });
       });
@@ -40,30 +40,30 @@ export class ProcessGroup {
     });
   }
 
-  /** Sends `signal` to all of the group; nothing happens when it is gone. */
+  /** Sends `signal` to the whole group. Does nothing if the group is gone. */
   signal(signal: NodeJS.Signals): void {
     if (this.#id === undefined) return;
     try {
       process.kill(-this.#id, signal);
     } catch (error) {
-      // ESRCH: gone. EPERM: what is left of it runs as somebody else, and only that.
+      // ESRCH: the group is gone. EPERM: all its remaining processes belong to another user.
       if (!isErrno(error, 'ESRCH') && !isErrno(error, 'EPERM')) throw error;
     }
   }
 
-  /** True when nothing of the group runs any more; from then on no signal is sent, for its id may be used again. */
+  /** Whether the whole group has exited. After that, no signal is sent, because the id may be reused. */
   isGone(): boolean {
     if (this.#id !== undefined && !runs(this.#id)) this.#id = undefined;
     return this.#id === undefined;
   }
 
-  /** Resolves once {@link isGone}. To be called after {@link ended}. */
+  /** Resolves once {@link isGone} is true. Call it after {@link ended} has resolved. */
   async untilGone(): Promise<void> {
     for (let ms = FIRST_LOOK_MS; !this.isGone(); ms = Math.min(2 * ms, MAX_LOOK_MS)) await pause(ms);
   }
 }
 
-/** Is there a process of this group that is not just waiting to be reaped? */
+/** Whether the group has a process that is not a zombie. */
 function runs(group: number): boolean {
   try {
     process.kill(-group, 0);
@@ -74,19 +74,19 @@ function runs(group: number): boolean {
 }
 
 /**
- * In a container whose first process reaps nobody, the dead stay in their group for ever. Seeing no member at all means
- * that they cannot be seen (`hidepid`), not that there is none.
+ * Whether all processes of the group are zombies. They stay in the group forever in a container whose PID 1 does not
+ * reap them. If `/proc` shows no process of the group, they are hidden (`hidepid`) and count as running.
  */
 function onlyZombies(group: number): boolean {
   const states = readdirSync('/proc').flatMap((name) => {
     if (!/^\d+$/.test(name)) return [];
     try {
-      // "pid (name) state parent group …"; the name may have anything in it, brackets too.
+      // The format is "pid (name) state parent group …". The name may contain any character, including parentheses.
       const text = readFileSync(`/proc/${name}/stat`, 'latin1');
       const [state = '', , of = ''] = text.slice(text.lastIndexOf(')') + 2).split(' ');
       return Number(of) === group ? [state] : [];
     } catch {
-      // It ended since the directory was read.
+      // The process exited after the directory was read.
       return [];
     }
   });

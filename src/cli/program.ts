@@ -1,4 +1,4 @@
-/** The `fencepost` command: which commands there are, their help, and what becomes of an error. */
+/** The `fencepost` program: its commands, its help and its error handling. */
 import { readFileSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { FencepostError } from '../client/errors.js';
@@ -10,58 +10,58 @@ import { Input } from './input.js';
 import { EXIT, type Io } from './io.js';
 import { secretHider } from './secrets.js';
 
-/** A command is loaded when it is called: `status` need not load a database. */
+/** A command. Its module is loaded on demand, so that `status`, for example, does not load a database. */
 interface Entry {
   readonly name: string;
   readonly about: string;
   load(): Promise<{ readonly spec: CommandSpec }>;
 }
 
-/** In the order of `--help`. */
+/** All commands, in the order of `--help`. */
 export const COMMANDS: readonly Entry[] = [
-  { name: 'dev', about: 'run a cluster on this machine, to try things', load: () => import('./commands/dev.js') },
+  { name: 'dev', about: 'run a local cluster for development', load: () => import('./commands/dev.js') },
   { name: 'start', about: 'run one node', load: () => import('./commands/start.js') },
-  { name: 'status', about: 'who leads, who lags, what is wrong', load: () => import('./commands/status.js') },
-  { name: 'acquire', about: 'ask for a lease and its fencing token', load: () => import('./commands/acquire.js') },
+  { name: 'status', about: 'show the leader, members and alarms', load: () => import('./commands/status.js') },
+  { name: 'acquire', about: 'acquire a lease and its fencing token', load: () => import('./commands/acquire.js') },
   { name: 'run', about: 'run a command while holding a lease', load: () => import('./commands/run.js') },
-  { name: 'renew', about: 'keep a lease alive', load: () => import('./commands/renew.js') },
-  { name: 'release', about: 'end a lease that you hold', load: () => import('./commands/release.js') },
-  { name: 'verify', about: 'is this token the current one?', load: () => import('./commands/verify.js') },
-  { name: 'get', about: 'who holds a domain, who waits', load: () => import('./commands/get.js') },
-  { name: 'list', about: 'what is held, closed or waited for', load: () => import('./commands/list.js') },
-  { name: 'watch', about: 'what happens, as it happens', load: () => import('./commands/watch.js') },
+  { name: 'renew', about: 'renew a lease', load: () => import('./commands/renew.js') },
+  { name: 'release', about: 'release a lease that you hold', load: () => import('./commands/release.js') },
+  { name: 'verify', about: 'check whether a token is current', load: () => import('./commands/verify.js') },
+  { name: 'get', about: "show a domain's holder and waiters", load: () => import('./commands/get.js') },
+  { name: 'list', about: 'list the domains that are in use', load: () => import('./commands/list.js') },
+  { name: 'watch', about: 'print lease changes as they happen', load: () => import('./commands/watch.js') },
   {
     name: 'transfer-leadership',
-    about: 'hand leadership to another node',
+    about: 'transfer leadership to another node',
     load: () => import('./commands/transfer-leadership.js'),
   },
   {
     name: 'force-release',
-    about: 'end a lease whoever holds it',
+    about: "end another holder's lease",
     load: () => import('./commands/force-release.js'),
   },
   {
     name: 'member',
-    about: 'replace a lost disk; add, remove and move members',
+    about: 'list, add, promote, remove, replace or move members',
     load: () => import('./commands/member.js'),
   },
   {
     name: 'limits',
-    about: 'show or set the limits that all nodes share',
+    about: 'show or set the cluster-wide limits',
     load: () => import('./commands/limits.js'),
   },
   {
     name: 'fence',
-    about: 'look after the fences of a resource: migrate, show, reset, doctor',
+    about: 'manage the fences of a resource: migrate, show, reset, doctor',
     load: () => import('./commands/fence.js'),
   },
-  { name: 'cert', about: 'make certificates for TLS, for development', load: () => import('./commands/cert.js') },
+  { name: 'cert', about: 'create TLS certificates for development', load: () => import('./commands/cert.js') },
 ];
 
-const EXIT_CODES = `Exit codes: 0 done; 1 not granted, or the lease is not live; 2 wrong usage or configuration (one message lists every
-fault); 3 the cluster did not answer or refused.`;
+const EXIT_CODES = `Exit codes: 0 success; 1 not granted, or the lease is not live; 2 usage or configuration error (one message lists all
+problems); 3 the cluster was unreachable or returned an error.`;
 
-/** Runs one command line, `words` without node and script. Returns the exit code; prints errors by itself. */
+/** Runs a command line and returns its exit code. `args` excludes `node` and the script. Prints expected errors. */
 export async function runProgram(words: readonly string[], given: Io): Promise<number> {
   const hideSecrets = secretHider(words, given.environment);
   const io: Io = {
@@ -87,7 +87,7 @@ export async function runProgram(words: readonly string[], given: Io): Promise<n
   }
 }
 
-/** What stands in front of `--`; behind it is somebody else's command line. */
+/** Returns the arguments before `--`. Those after it belong to the command that `run` starts. */
 function ownWords(words: readonly string[]): readonly string[] {
   const dashes = words.indexOf('--');
   return dashes < 0 ? words : words.slice(0, dashes);
@@ -101,12 +101,12 @@ async function parse(words: readonly string[], io: Io): Promise<number> {
     .version(ownVersion(), '-V, --version', 'print the version')
     .addHelpText(
       'after',
-      `\n${EXIT_CODES}\nA node run by start has further ones; see fencepost start --help.\n\nfencepost <command> --help says more. Scripts add --json: one document on standard output, tokens as text.`,
+      `\n${EXIT_CODES}\nSome commands, such as run and start, have other exit codes.\n\nSee fencepost <command> --help for details. In scripts, add --json: the result is JSON, with tokens as strings.`,
     );
   let run: (() => Promise<number>) | undefined;
   for (const entry of COMMANDS) {
     const command = quiet(program.command(entry.name), io).description(entry.about);
-    // Only the chosen command needs its flags; the others stand here for the list of commands.
+    // Only the chosen command needs its flags. The others are registered so that `--help` lists them.
     if (entry !== chosen) continue;
     const { spec } = await entry.load();
     describe(command, spec);
@@ -123,7 +123,7 @@ function ownVersion(): string {
   return (JSON.parse(text) as { readonly version: string }).version;
 }
 
-/** Throws instead of ending the process, and prints where the others print. */
+/** Makes commander throw instead of exiting, and print through `io`. */
 function quiet(command: Command, io: Io): Command {
   return command
     .exitOverride()
@@ -139,8 +139,8 @@ function quiet(command: Command, io: Io): Command {
 }
 
 /**
- * Every flag is declared so that commander accepts whatever stands there: a fault that it found itself would be the
- * only one reported. {@link Input} finds them all.
+ * Declares the flags so that commander accepts any input. Commander would stop at the first problem, whereas
+ * {@link Input} reports them all.
  */
 function describe(command: Command, spec: CommandSpec): void {
   command.usage(`[flags] ${spec.operands}`.trimEnd()).allowUnknownOption().allowExcessArguments();
@@ -161,7 +161,7 @@ function addOption(command: Command, option: OptionSpec): void {
 function inputOf(command: Command, words: readonly string[]): Input {
   const dashes = ownWords(words).length < words.length;
   const literal = dashes ? words.length - ownWords(words).length - 1 : 0;
-  // Commander leaves the dashes themselves behind an unknown flag, and only there.
+  // Commander keeps the `--` itself in `args` only if an unknown flag precedes it.
   const at = command.args.length - literal - 1;
   const rest = dashes && command.args[at] === '--' ? command.args.toSpliced(at, 1) : command.args;
   const values: Record<string, unknown> = {};

@@ -1,15 +1,15 @@
 /**
- * Hides typed secrets in messages. A database address or a key can end up anywhere on a command line, for example behind a
- * misspelt flag, and messages quote what they reject.
+ * Redacts secrets from messages. A database address or a key can end up anywhere on a command line, for example after
+ * a misspelt flag, and error messages quote the arguments that they reject.
  */
 import { printable } from './printable.js';
 
 const HIDDEN = '***';
 
-/** A secret, with the text around it that tells it from the same characters elsewhere in a message. */
+/** A secret and its surrounding text, which distinguishes it from the same characters elsewhere in a message. */
 type Found = readonly [before: string, secret: string, after: string];
 
-/** Each has the three groups of a {@link Found}. */
+/** Each pattern captures the three parts of a {@link SecretMatch}. */
 const PASSWORDS = [
   // `scheme://user:password@host`, however malformed the rest is.
   /(:(?!\/\/))(.+)(@)/s,
@@ -18,16 +18,16 @@ const PASSWORDS = [
   /((?:pass(?:word|wd|phrase)?|pwd|secret|key)=)(.+)()/is,
   /^(--(?:password|passwd|pwd))([^=].*)()/is,
 ];
-/** Flags that other tools take a secret behind. No command here has one of them. */
+/** Flags whose value is a secret in other tools. No Fencepost command has such a flag. */
 const SECRET_FLAG = /^(?:-[apPw]|--?[\w-]*(?:pass|password|passwd|passphrase|pwd|secret|auth|key))$/;
-/** An address that a space has cut off before its `@`. */
+/** The first part of an address that a space has split before its `@`. */
 const CUT_ADDRESS = /:\/\/[^@]*$/;
 /** Base64 as long as a line of a PEM file. A leading slash marks a path. */
 const BASE64 = /^(?!\/)(?=.*[a-z])(?=.*[A-Z])(?=.*\d)[A-Za-z0-9+/=\r\n]{64,}$/s;
-/** Base64 counts as a key only behind such a flag or variable, because a long domain may look the same. */
+/** Base64 counts as a key only after such a flag or variable, because a long domain may look the same. */
 const KEY_SETTING = /^(?:--|FENCEPOST_)[\w-]*(?:key|file)/i;
 
-/** Returns a function that hides the secrets among `words` and the `FENCEPOST_*` variables in a message. */
+/** Returns a function that redacts from a message the secrets in `words` and in the `FENCEPOST_*` variables. */
 export function secretHider(
   words: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
@@ -35,7 +35,7 @@ export function secretHider(
   const variables = Object.entries(environment).filter(([name]) => name.startsWith('FENCEPOST_'));
   const replacements = [...secretsIn(words), ...variables.flatMap(([name, value = '']) => secretsIn([name, value]))]
     .flatMap(replacementsFor)
-    // The longest first, so that hiding a part does not keep the whole from being found.
+    // Replace the longest first: redacting a part would keep the whole from matching.
     .sort(([a], [b]) => b.length - a.length);
   return (message) => replacements.reduce((shown, [text, hidden]) => shown.replaceAll(text, () => hidden), message);
 }
@@ -55,7 +55,7 @@ function secretsIn(words: readonly string[]): Found[] {
   return found;
 }
 
-/** Keys in PEM form, which a shell may have split into words, and in base64. Messages may quote any run of them. */
+/** Finds keys in base64 and in PEM form, which a shell may have split into words. A message may quote any fragment. */
 function keysIn(words: readonly string[]): Found[] {
   const pems = words.join(' ').match(/(?<=PRIVATE KEY-----).*?(?=-----END|$)/gs) ?? [];
   const encoded = words

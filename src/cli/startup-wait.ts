@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ErrorCode } from '../client/error-codes.js';
 import { FencepostError } from '../client/errors.js';
 
-/** What a cluster that is still starting causes. */
+/** The errors that a cluster can cause while it is starting. */
 const NOT_UP: ReadonlySet<ErrorCode> = new Set([
   'UNREACHABLE',
   'NOT_FORMED',
@@ -24,7 +24,7 @@ export class StartupWait {
     this.#waitMs = waitMs;
   }
 
-  /** What is left for the queue. Only whole seconds are deducted, so a cluster that is up sees the wait as it was typed. */
+  /** The wait left for the queue. Only whole seconds are deducted, so a running cluster gets the wait as typed. */
   leftMs(): number {
     const spentMs = Math.floor((performance.now() - this.#startedAt) / 1_000) * 1_000;
     // With 0 the request would not queue, and would be rejected as `held` instead of `wait_over`.

@@ -1,39 +1,39 @@
 /**
- * Runs a command under a lease: tells it to stop when the lease is lost or about to be, kills it when it does not, and
- * waits until nothing of it runs. The signal goes out `killAfterMs` before the lease's safe deadline, so that SIGKILL
- * comes no later than that deadline: nobody else can be granted the domain while the command still runs, unless this
- * process stood still or an operator ended the lease.
+ * Runs a command under a lease. When the lease is lost or about to be, the command gets the stop signal and later
+ * SIGKILL. The stop signal is sent `killAfterMs` before the lease's safe deadline, so SIGKILL comes no later than that
+ * deadline. The domain therefore cannot be granted again while the command runs, unless this process was paused or an
+ * operator ended the lease.
  */
 import { LeaseLostError } from '../client/errors.js';
 import type { Lease } from '../client/lease/lease.js';
 import { type CommandEnd, ProcessGroup } from './process-group.js';
 import { REASONS } from './views.js';
 
-/** What to run and how to stop it. */
+/** The command to run and the way to stop it. */
 export interface Orders {
-  /** Its name or path, then its arguments. */
+  /** The program's name or path, followed by its arguments. */
   readonly command: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
-  /** What the command gets on a loss. */
+  /** The signal that the command gets when the lease is lost. */
   readonly stopSignal: NodeJS.Signals;
-  /** From that signal to SIGKILL, in milliseconds. */
+  /** The delay between `stopSignal` and SIGKILL, in milliseconds. */
   readonly killAfterMs: number;
   /** Shows a line to the user. */
   readonly say: (text: string) => void;
-  /** Is given what passes a signal on to the command, before the command runs. */
+  /** Called once, right after the spawn, with a function that forwards a signal to the command's process group. */
   readonly forward: (send: (signal: NodeJS.Signals) => void) => void;
 }
 
-/** How it came out. */
+/** The result of a supervised run. */
 export type Outcome =
   | CommandEnd
-  /** The lease was lost, or about to be, before all of the command had ended. */
+  /** The lease was lost, or was about to be, before the whole process group had exited. */
   | { readonly type: 'lost' };
 
-/** The clocks are looked at least this often, in milliseconds. */
+/** The longest interval between two checks of the lease's deadline, in milliseconds. */
 const MAX_LOOK_MS = 1_000;
 
-/** Resolves when the command, and all that is left of its process group, is gone. */
+/** Runs the command and resolves when its whole process group has exited. */
 export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, orders: Orders): Promise<Outcome> {
   const { command, environment, stopSignal, killAfterMs, say, forward } = orders;
   const group = new ProcessGroup(command, environment);
@@ -54,19 +54,19 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, orders:
     kill = setTimeout(killNow, killAfterMs);
   };
   const lost = (): void => {
-    // It was told to stop before, because the deadline was near: now it has passed.
+    // If the stop signal was already sent because the deadline was near, no grace period is left.
     if (stopped) killNow();
     else stop(`The lease is lost: ${whyLost(lease.signal.reason)}.`);
   };
   const lookAtClocks = (): void => {
-    // Reads the clocks, and so may find the lease lost, which calls `lost`.
+    // `leftMs` reads the clocks. If the deadline has passed, it aborts the lease's signal, which calls `lost`.
     const leftMs = lease.leftMs();
     if (isStopped()) return;
     if (leftMs <= killAfterMs)
       stop(`The lease is nearly lost: no renewal was confirmed, and ${Math.floor(leftMs)} ms are left.`);
     else look = setTimeout(lookAtClocks, Math.min(leftMs - killAfterMs, MAX_LOOK_MS));
   };
-  // If this process ends by a defect of its own, nobody would renew the lease that the command relies on.
+  // If this process crashes, the lease is no longer renewed, so the command must not survive it.
   process.once('exit', killNow);
   lease.signal.addEventListener('abort', lost);
   try {
@@ -75,11 +75,10 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, orders:
     const end = await group.ended;
     if (end.type === 'notStarted') return end;
     if (!group.isGone()) {
-      if (!isStopped())
-        say('The command has ended; the lease is kept until the processes that it left behind have, too.');
+      if (!isStopped()) say('The command has exited; the lease is kept until its remaining child processes exit.');
       await group.untilGone();
     }
-    // This process may have stood still past the deadline and looked at no clock since.
+    // This process may have been paused past the deadline since the last check.
     lease.leftMs();
     return isStopped() ? { type: 'lost' } : end;
   } finally {

@@ -1,14 +1,14 @@
-/** Tables for people: columns as wide as they need to be, numbers to the right, colours only where they are shown. */
+/** Text tables with fitted column widths and optional colours. */
 import { styleText } from 'node:util';
 import { printable } from './printable.js';
 
-/** Meaning of a cell, shown as a colour. */
+/** The meaning of a cell, which selects its colour. */
 export type Tone = 'plain' | 'good' | 'bad' | 'dim' | 'strong';
 
-/** A text, with its meaning when it has one. */
+/** The content of a cell, with an optional tone. */
 export type Cell = string | { readonly text: string; readonly tone: Tone };
 
-/** A column; numbers stand to the right. */
+/** A column. Numeric columns are right-aligned. */
 export interface Column {
   readonly title: string;
   readonly numeric?: boolean;
@@ -16,18 +16,18 @@ export interface Column {
 
 const STYLES = { good: 'green', bad: 'red', dim: 'dim', strong: 'bold' } as const;
 
-/** One line of `text`, with control characters escaped, in the colour of its meaning. */
+/** Returns `text` on one line, with control characters escaped, and styled by `tone` if `colour` is true. */
 export function toned(text: string, tone: Tone, colour: boolean): string {
   const shown = printable(text);
   return colour && tone !== 'plain' ? styleText(STYLES[tone], shown, { validateStream: false }) : shown;
 }
 
-/** Lines of a table with a head; two spaces between columns, none at the end of a line. */
+/** Formats a table with a header row, two spaces between columns, and no trailing spaces. */
 export function table(columns: readonly Column[], rows: readonly (readonly Cell[])[], colour: boolean): string {
   return [...tableLines(columns, rows, colour)].join('\n');
 }
 
-/** As {@link table}, one line at a time, for tables of any length. */
+/** Like {@link table}, but yields one line at a time, so the table may be of any length. */
 export function tableLines(
   columns: readonly Column[],
   rows: readonly (readonly Cell[])[],
@@ -37,7 +37,7 @@ export function tableLines(
   return layOut(columns, [head, ...rows], colour);
 }
 
-/** Lines of `name  value`, the names dim. */
+/** Formats `name  value` lines with dimmed names. */
 export function pairs(rows: readonly (readonly [name: string, value: Cell])[], colour: boolean): string {
   const cells = rows.map(([name, value]): Cell[] => [{ text: name, tone: 'dim' }, value]);
   return [...layOut([{ title: '' }, { title: '' }], cells, colour)].join('\n');
@@ -49,7 +49,7 @@ function* layOut(columns: readonly Column[], rows: readonly (readonly Cell[])[],
     const cells = columns.map((column, at) => {
       const { text, tone } = parts(row[at]);
       const room = ' '.repeat((widths[at] ?? 0) - text.length);
-      // The padding stays outside the colour and falls away behind the last cell of a line.
+      // The padding stays outside the colour codes, so that `trimEnd` can remove it after the last cell.
       return column.numeric === true ? room + toned(text, tone, colour) : toned(text, tone, colour) + room;
     });
     yield cells.join('  ').trimEnd();

@@ -1,4 +1,4 @@
-/** The flags by which a command speaks TLS to a cluster; any of them turns it on. */
+/** The TLS flags of the commands that call a cluster. Any one of them enables TLS. */
 import { resolve } from 'node:path';
 import { tlsFaults, type TlsOptions } from '../client/rpc/tls-files.js';
 import type { OptionSpec } from './command.js';
@@ -6,19 +6,19 @@ import type { Input } from './input.js';
 import type { Io } from './io.js';
 
 const FILES = {
-  caFile: { flag: 'ca-file', variable: 'FENCEPOST_CA_FILE', about: 'use TLS, and trust nodes of these authorities' },
-  certFile: { flag: 'cert-file', variable: 'FENCEPOST_CERT_FILE', about: 'client certificate to show to the nodes' },
-  keyFile: { flag: 'key-file', variable: 'FENCEPOST_KEY_FILE', about: 'its private key' },
+  caFile: { flag: 'ca-file', variable: 'FENCEPOST_CA_FILE', about: 'use TLS and trust the CAs in this file' },
+  certFile: { flag: 'cert-file', variable: 'FENCEPOST_CERT_FILE', about: 'client certificate to present to the nodes' },
+  keyFile: { flag: 'key-file', variable: 'FENCEPOST_KEY_FILE', about: 'private key of the client certificate' },
 } as const;
 
-/** For `--help`. */
+/** The TLS flags as `--help` lists them. */
 export const TLS_OPTIONS: readonly OptionSpec[] = Object.values(FILES).map(({ flag, variable, about }) => ({
   flag,
   value: 'FILE',
   about: `${about} (default ${variable})`,
 }));
 
-/** Reads {@link TLS_OPTIONS} and checks their files; undefined when none is given. */
+/** Reads {@link TLS_OPTIONS} and validates their files. Returns undefined if none is given. */
 export function readTls(input: Input, io: Io): TlsOptions | undefined {
   const pathOf = (option: keyof TlsOptions): string | undefined => {
     const path = input.text(FILES[option].flag) ?? io.environment[FILES[option].variable];

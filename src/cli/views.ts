@@ -1,30 +1,30 @@
-/** Leases and their ends as people and programs read them. */
+/** Formats live and ended leases as text and as JSON. */
 import type { EndedView, LeaseView, NotGrantedReason, WaiterView } from '../base/api.js';
 import type { Cell } from './table.js';
 
-/** Texts for `EndedView.reason`. */
+/** The description of each `EndedView.reason`. */
 export const REASONS: Readonly<Record<EndedView['reason'], string>> = {
-  unspecified: 'over so long that the cause is forgotten',
+  unspecified: 'ended so long ago that the reason is no longer known',
   expired: 'not renewed in time',
   released: 'released by its holder',
   withdrawn: 'withdrawn by its request id',
   force_released: 'ended by an operator',
-  earlier_history: 'granted in an earlier history of this cluster',
+  earlier_history: 'granted by an earlier incarnation of this cluster',
   never_granted: 'never granted for this domain',
-  left_queue: 'dropped from the queue: nobody called for it, or its wait was over',
+  left_queue: 'dropped from the queue: its client stopped polling, or its wait timed out',
 };
 
-/** Texts for `NotGranted.reason`. */
+/** The description of each `NotGranted.reason`. */
 export const NOT_GRANTED: Readonly<Record<NotGrantedReason, string>> = {
   held: 'the domain is held by the lease below; it ends when it is released or not renewed in time',
-  wait_over: 'the domain was held for as long as --wait-ms says',
-  queue_full: 'as many as may wait for the domain do so already',
-  cool_down: 'the domain is closed for a while, because its last lease expired',
-  slots_differ: 'the name is in use with another number of slots, and that never changes; take another name',
-  recovering: 'the cluster holds grants back after a restore; repeat later',
+  wait_over: 'the domain did not become free within --wait-ms',
+  queue_full: 'the queue for this domain is full',
+  cool_down: 'the domain is in cool-down because its last lease expired',
+  slots_differ: 'the domain has a different number of slots, which cannot be changed; use another name',
+  recovering: 'the cluster is holding back grants after its bootstrap (--hold-ms); retry later',
 };
 
-/** Rows for `pairs`. */
+/** Describes a lease as rows for `pairs`. */
 export function leaseRows(lease: LeaseView): (readonly [string, Cell])[] {
   return [
     ['domain', { text: lease.domain, tone: 'strong' }],
@@ -36,7 +36,7 @@ export function leaseRows(lease: LeaseView): (readonly [string, Cell])[] {
   ];
 }
 
-/** The lease that blocks an acquire. Its token is left out: a script could take it for a grant and release that lease. */
+/** Describes the lease that blocks an acquire. Omits its token, which a script could mistake for its own grant. */
 export function holderRows(lease: LeaseView): (readonly [string, Cell])[] {
   return [
     ['held by', lease.holder],
@@ -46,7 +46,7 @@ export function holderRows(lease: LeaseView): (readonly [string, Cell])[] {
   ];
 }
 
-/** Rows for `pairs`. */
+/** Describes an ended lease as rows for `pairs`. */
 export function endedRows(ended: EndedView): (readonly [string, Cell])[] {
   return [
     ...(ended.lease === undefined
@@ -59,7 +59,7 @@ export function endedRows(ended: EndedView): (readonly [string, Cell])[] {
   ];
 }
 
-/** For `--json`. */
+/** Formats a lease for `--json`. */
 export function leaseJson(lease: LeaseView): Readonly<Record<string, unknown>> {
   return {
     domain: lease.domain,
@@ -71,12 +71,12 @@ export function leaseJson(lease: LeaseView): Readonly<Record<string, unknown>> {
   };
 }
 
-/** For `--json`. */
+/** Formats a waiter for `--json`. */
 export function waiterJson({ holder, metadata, queuedAtUnixMs }: WaiterView): Readonly<Record<string, unknown>> {
   return { holder, metadata: Object.fromEntries(metadata), queuedAtUnixMs };
 }
 
-/** For `--json`. */
+/** Formats an ended lease for `--json`. */
 export function endedJson(ended: EndedView): Readonly<Record<string, unknown>> {
   return {
     domain: ended.lease?.domain ?? null,

@@ -68,14 +68,14 @@ describe('acquire --wait-ms', () => {
   it('ends with 1 when the wait is over, and when the place was lost', async () => {
     const over = await run('acquire orders/eu --wait-ms 5', answers(QUEUED, notGranted('wait_over', LEASE)));
     expect(over.code).toBe(1);
-    expect(over.out).toContain('the domain was held for as long as --wait-ms says');
+    expect(over.out).toContain('the domain did not become free within --wait-ms');
     const left = { ...ENDED, lease: undefined, reason: 'left_queue', by: '', note: '' } as const;
     const lost = await run('acquire orders/eu --wait-ms 5 --json', answers(QUEUED, { type: 'ended', ended: left }));
     expect(lost.code).toBe(1);
     expect(JSON.parse(lost.out)).toMatchObject({ outcome: 'ended', ended: { reason: 'left_queue' } });
     const text = await run('acquire orders/eu --wait-ms 5', answers({ type: 'ended', ended: left }));
     expect(text.out).toContain('The request has left the queue');
-    expect(text.out).not.toContain('granted or withdrawn before');
+    expect(text.out).not.toContain('granted earlier or withdrawn');
   });
 });
 
@@ -120,9 +120,9 @@ describe('acquire --slots --cool-down-ms', () => {
 });
 
 it.each<[NotGrantedReason, string]>([
-  ['queue_full', 'as many as may wait for the domain do so already'],
-  ['slots_differ', 'another number of slots, and that never changes'],
-  ['recovering', 'the cluster holds grants back after a restore'],
+  ['queue_full', 'the queue for this domain is full'],
+  ['slots_differ', 'a different number of slots, which cannot be changed'],
+  ['recovering', 'the cluster is holding back grants after its bootstrap'],
 ])('a refusal because of %s says why', async (reason, why) => {
   const result = await run('acquire orders/eu --wait-ms 1000 --slots 2', answers(notGranted(reason)));
   expect(result.code).toBe(1);

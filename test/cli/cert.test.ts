@@ -43,7 +43,7 @@ describe('fencepost cert', () => {
     rmSync(join(folder, 'ca/ca-key.pem'));
     expect(await again()).toMatchObject({
       code: 2,
-      err: expect.stringContaining('ca-key.pem are no authority') as string,
+      err: expect.stringContaining('ca-key.pem are not a valid CA') as string,
     });
     expect(read('ca/ca').serialNumber).toBe(serialNumber);
   });
@@ -53,7 +53,7 @@ describe('fencepost cert', () => {
     const { code, err } = await run('cert --node n1 --node n2=a:7101 --client .. --client ca --client n2', NOTHING, {
       folder,
     });
-    expect(err).toMatch(/6 faults.*--dir.*ID=HOST.*without port.*"\.\.".*authorities.*n2 is named twice/s);
+    expect(err).toMatch(/6 faults.*--dir.*ID=HOST.*without a port.*"\.\.".*directory of the CAs.*n2 is named twice/s);
     expect([code, readdirSync(folder)]).toEqual([2, []]);
   });
 });

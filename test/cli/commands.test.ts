@@ -245,7 +245,7 @@ describe('status', () => {
   it('does not advise to start a node that failed the handshake: it runs', async () => {
     const why = 'TLS handshake failed: renew it';
     const { out } = await run('status --endpoints a:1', () => errorWith('UNREACHABLE', `a:1: ${why}`));
-    expect(out).toContain(`a:1 does not answer: ${why}\n`);
+    expect(out).toContain(`a:1 did not respond: ${why}\n`);
   });
 
   it('asks every endpoint and believes the highest term', async () => {
@@ -257,16 +257,16 @@ describe('status', () => {
 incarnation  ${'f'.repeat(32)}
 leader       n2
 
-ENDPOINT  NODE  ROLE       TERM  COMMITTED  APPLIED
-a:1       n1    follower      6          5        4
-b:2       n2    leader        7          5        4
-c:3             no answer
+ENDPOINT  NODE  ROLE         TERM  COMMITTED  APPLIED
+a:1       n1    follower        6          5        4
+b:2       n2    leader          7          5        4
+c:3             no response
 
 MEMBER  PEER ADDRESS  PART   REACHABLE  LAG  DIRECTORY
 n1      x:1           voter  no          12  none
 n2      x:2           voter  yes          0  none
 n1: disk is nearly full
-c:3 does not answer: refused; start its node, see its log, or correct the address`,
+c:3 did not respond: refused; start the node, check its log, or correct the address`,
     );
   });
 
@@ -309,19 +309,19 @@ c:3 does not answer: refused; start its node, see its log, or correct the addres
     }));
     const line = 'status --endpoints a:1,b:2,c:3';
     expect((await run(line, replies(members))).out).toContain(
-      'no leader: 1 of 3 members answer, 2 are needed; start more',
+      'no leader: 1 of 3 voters responded, 2 are needed; start more nodes',
     );
-    expect((await run(line, replies([]))).out).toContain('no leader: 1 of 3 endpoints answer');
+    expect((await run(line, replies([]))).out).toContain('no leader: 1 of 3 endpoints responded');
     expect(JSON.parse((await run(`${line} --json`, replies(members))).out)).toMatchObject({
       nodes: [{}, { endpoint: 'b:2', error: 'connection refused' }, {}],
       members: [{ reachable: null, lag: null }, {}, {}],
     });
-    expect((await run('status --help')).out).toContain('also when there are alarms');
+    expect((await run('status --help')).out).toContain('even if there are alarms');
   });
 
   it('shows the picture when nobody answers', async () => {
     const result = await run('status --endpoints a:1');
     expect(result).toMatchObject({ code: 3, err: '' });
-    expect(result.out).toContain('no node answered');
+    expect(result.out).toContain('no node responded');
   });
 });

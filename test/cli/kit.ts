@@ -1,4 +1,4 @@
-/** A command line run against a cluster that answers what the test says. */
+/** Fixtures for running a command line against a fake cluster. */
 import type { Answer, Call, Header, LeaseView } from '../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
@@ -39,7 +39,7 @@ export interface Run {
   readonly out: string;
   readonly err: string;
   readonly calls: readonly Call[];
-  /** Prefix and start of each observation. */
+  /** The prefix and start revision of each watch. */
   readonly observed: readonly (readonly [string, bigint | undefined])[];
   readonly connects: readonly (readonly [readonly string[], number])[];
   readonly closed: number;
@@ -48,10 +48,10 @@ export interface Run {
 export type Replies = (call: Call, endpoint: string | undefined) => Answer | FencepostError;
 export const NOTHING: Replies = () => errorWith('UNREACHABLE', 'nobody there');
 
-/** What an observation tells. */
+/** Produces the events of a watch. */
 export type Observed = () => AsyncIterable<Observation>;
 
-/** Runs a command line against a cluster that answers what the test says. */
+/** Runs a command line against a fake cluster whose responses come from `replies`. */
 export async function run(
   line: string,
   replies: Replies = NOTHING,

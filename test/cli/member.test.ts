@@ -61,7 +61,7 @@ n3      c:7201        voter  yes          2  ${'b'.repeat(32)}`,
     const forced = await run('member remove n3 --force', inTurn(refused, answer(true, 'n3 is gone')));
     expect(forced.code).toBe(0);
     expect(forced.calls.map((call) => call.type === 'changeMembers' && call.force)).toEqual([false, true]);
-    expect(forced.err).toContain('n2 is silent. Forced: the cluster may stand still');
+    expect(forced.err).toContain('n2 is silent. Forced: the cluster may be unavailable');
     const needless = await run('member remove n3 --force', inTurn(answer(true, 'n3 is gone')));
     expect(needless.calls).toMatchObject([{ force: false }]);
     // Who is somebody else stays so; only a member that moves need not answer yet.
@@ -85,14 +85,14 @@ n3      c:7201        voter  yes          2  ${'b'.repeat(32)}`,
   });
 
   it.each([
-    ['member', 'what to do is missing'],
-    ['member grow n4', 'member takes list, add, promote, remove, replace, set-address, not "grow"'],
+    ['member', 'the subcommand is missing'],
+    ['member grow n4', 'the subcommand must be one of list, add, promote, remove, replace, set-address, not "grow"'],
     ['member add n4', 'host:port is missing'],
     ['member add n4 d', 'the address must be HOST:PORT with a port from 1 to 65535, not "d"'],
     ['member promote', 'the node is missing'],
     ['member remove n/4', 'node "n/4" must be 1–63 characters'],
-    ['member remove n4 n5', 'nothing is expected at "n5"'],
-    ['member list --force', '--force goes with a change'],
+    ['member remove n4 n5', 'unexpected argument "n5"'],
+    ['member list --force', '--force applies only to a membership change'],
   ])('%s is refused', async (line, fault) => {
     const result = await run(line);
     expect(result).toMatchObject({ code: 2, calls: [] });

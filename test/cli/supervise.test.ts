@@ -215,9 +215,7 @@ describe('signals and what is left behind', () => {
     const run = sh(`sh -c 'echo $$ > "$DIR/inner"; exec sleep 1000' & exit 5`);
     const inner = await run.pid('inner');
     while (run.said.length === 0) await pause(5);
-    expect(run.said).toEqual([
-      'The command has ended; the lease is kept until the processes that it left behind have, too.',
-    ]);
+    expect(run.said).toEqual(['The command has exited; the lease is kept until its remaining child processes exit.']);
     expect(run.ended).toBe(false);
     process.kill(inner, 'SIGTERM');
     expect(await run.outcome).toEqual({ type: 'exited', code: 5 });

@@ -32,21 +32,21 @@ describe('usage', () => {
     ['release', ['the domain is missing', 'the token is missing']],
     ['verify a 12x', ['the token must be a positive number']],
     ['verify a 9999999999999999', ['the token must be a positive number']],
-    ['get a b', ['nothing is expected at "b"']],
-    ['status extra', ['nothing is expected at "extra"']],
+    ['get a b', ['unexpected argument "b"']],
+    ['status extra', ['unexpected argument "extra"']],
     ['get a --timeout-ms 0', ['--timeout-ms must be a whole number from 1']],
     ['acquire a --meta', ['--meta needs a value']],
-    ['acquire a --meta k=1 --meta k=2', ['--meta names k twice']],
-    ['acquire a --seen-revision 5', ['--seen-revision goes with --request-id']],
+    ['acquire a --meta k=1 --meta k=2', ['--meta sets the key k twice']],
+    ['acquire a --seen-revision 5', ['--seen-revision requires --request-id']],
     ['force-release a 5', ['--note is missing']],
     ['force-release a 5 --note', ['--note needs a value']],
-    [`force-release a 5 --note ${'x'.repeat(501)}`, ['--note must say why, in 1 to 500 bytes; this one has 501']],
+    [`force-release a 5 --note ${'x'.repeat(501)}`, ['--note must give a reason in 1 to 500 bytes; this one has 501']],
     ['limits set', ['set needs at least one of --queue-limit, --leases-per-principal, --waiters-per-principal']],
     ['limits --queue-limit 5', ['--queue-limit needs set']],
     [
       'limits change --queue-limit x --leases-per-principal 0 --prefix-quotas a=1/1,a=2/2,b,/c=1/1000000001',
       [
-        'limits takes set or nothing, not "change"',
+        'the only subcommand of limits is set, not "change"',
         '--queue-limit must be a whole number from 0 to 1000000000, not "x"',
         '--leases-per-principal must be a whole number from 1 to 1000000000, not "0"',
         '--prefix-quotas must be PREFIX=LEASES/WAITERS,… or none; "b" is not one',
@@ -57,7 +57,7 @@ describe('usage', () => {
     ],
     ['run', ['the domain is missing', 'the command is missing']],
     ['run a b', ['the command is missing']],
-    ['run a b -- c', ['nothing is expected at "b"']],
+    ['run a b -- c', ['unexpected argument "b"']],
     ['run -- a b', ['the domain is missing']],
     ['run a --bogus -- -- --bogus', ['there is no flag --bogus']],
     [
@@ -65,20 +65,23 @@ describe('usage', () => {
       [
         'there is no flag --bogus',
         'domain "a//b" must be segments',
-        '--signal must be the name of a signal, as SIGTERM, not "SIGFOO"',
-        '--kill-after-ms must be at most a third of the TTL, 5000, not 6000',
+        '--signal must be a signal name such as SIGTERM, not "SIGFOO"',
+        '--kill-after-ms must be at most a third of the TTL (5000), not 6000',
       ],
     ],
     ['transfer-leadership n/1', ['node "n/1" must be']],
     [
       'fence',
       [
-        'what to do (migrate, show, reset, doctor) is missing',
-        '--at is missing: where the fences are, as postgres://USER@HOST:PORT/DATABASE',
+        'the subcommand (migrate, show, reset, doctor) is missing',
+        '--at is missing: give the address of the resource, as postgres://USER@HOST:PORT/DATABASE',
       ],
     ],
-    ['fence shwo --at', ['fence takes migrate, show, reset, doctor, not "shwo"', '--at needs a value']],
-    ['fence show a b --at sqlite:x', ['nothing is expected at "b"']],
+    [
+      'fence shwo --at',
+      ['the subcommand must be one of migrate, show, reset, doctor, not "shwo"', '--at needs a value'],
+    ],
+    ['fence show a b --at sqlite:x', ['unexpected argument "b"']],
     [
       'fence show --at oracle:x',
       [
@@ -98,14 +101,14 @@ describe('usage', () => {
     [
       'fence reset --at sqlite:x --print --endpoints a:1',
       [
-        '--print goes with migrate',
-        '--endpoints goes with doctor',
+        '--print applies only to migrate',
+        '--endpoints applies only to doctor',
         'the domain is missing',
         'the token is missing',
         '--note is missing',
       ],
     ],
-    ['dev --nodes 2 --config-dir x', ['--nodes must be 1 or 3', '--config-dir stands alone']],
+    ['dev --nodes 2 --config-dir x', ['--nodes must be 1 or 3', '--config-dir cannot be combined']],
     [
       'start --bogus --tick-ms --cluster a/b',
       [
@@ -148,8 +151,10 @@ describe('usage', () => {
 
   it('the exit codes of a command do not contradict the general ones', async () => {
     for (const { name } of COMMANDS) expect((await run(`${name} --help`)).out.match(/Exit codes/g)).toHaveLength(1);
-    expect((await run('get --help')).out).toContain('0 answered, whether the domain is held or free');
-    expect((await run('start --help')).out).toContain('1 the data directory or the other members refuse it');
+    expect((await run('get --help')).out).toContain('0 success, whether the domain is held or free');
+    expect((await run('start --help')).out).toContain(
+      '1 the data directory was rejected, or the other members rejected this node',
+    );
   });
 
   it('--json behind -- belongs to the command that is run', async () => {
@@ -205,7 +210,7 @@ describe('errors of the cluster', () => {
 
   it.each(['UNREACHABLE', 'UNEXPECTED_ANSWER'] as const)('%s: names the next step', async (code) => {
     const { err } = await run('get a', () => errorWith(code, 'no'));
-    expect(err).toMatch(/^\w+: get: no\nSee that the nodes run \(fencepost status\), and that --endpoints/);
+    expect(err).toMatch(/^\w+: get: no\nCheck that the nodes are running \(fencepost status\) and that --endpoints/);
   });
 
   it('are a document with --json', async () => {

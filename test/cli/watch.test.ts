@@ -56,9 +56,9 @@ describe('watch', () => {
     expect(result.observed).toEqual([['orders/', undefined]]);
     expect(result.out).toBe(`${at(0n)}  granted  orders/eu  to worker-a for 15000 ms
 ${at(1n)}  queue    orders/eu  2 waiting
-${at(2n)}  ended    orders/eu  token ${at(0n)} ended by an operator (addr:10.0.0.1: stuck); handed over
+${at(2n)}  ended    orders/eu  token ${at(0n)} ended by an operator (addr:10.0.0.1: stuck); granted to the next waiter
 ${at(3n)}  ended    orders/eu  token ${at(2n)} not renewed in time`);
-    expect(result.err).toContain(`watching; all before revision ${at(0n)} is known`);
+    expect(result.err).toContain(`watching from revision ${at(0n)}`);
     expect(result.err).toContain('UNREACHABLE: watch: no node answered');
     expect([result.code, result.closed]).toEqual([3, 1]);
   });

@@ -1,5 +1,5 @@
-/** A certificate authority for development: ECDSA on P-256, which every gRPC library takes. */
-// The X.509 library needs it loaded first.
+/** A certificate authority (CA) for development. It uses ECDSA on P-256, which every gRPC library supports. */
+// The X.509 library requires this module to be loaded first.
 import 'reflect-metadata';
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto';
 import * as x509 from '@peculiar/x509';
@@ -10,21 +10,21 @@ export interface Pair {
   readonly key: string;
 }
 
-/** What a certificate is to say. */
+/** The subject and the extensions of a certificate to issue. */
 export interface Order {
   readonly commonName: string;
   readonly altNames: readonly { readonly type: 'dns' | 'ip' | 'url'; readonly value: string }[];
   readonly usages: readonly ('serverAuth' | 'clientAuth')[];
 }
 
-/** How long an issued certificate is valid, in days; an authority ten times as long. */
+/** The lifetime of an issued certificate, in days. A CA is valid ten times as long. */
 export const VALID_DAYS = 365;
 const DAY_MS = 86_400_000;
-/** Certificates begin so much earlier, for clocks that are behind, in milliseconds. */
+/** Certificates are backdated by this many milliseconds, to tolerate clocks that are behind. */
 const SKEW_MS = 3_600_000;
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
-/** A new root. Its name gets a random end, so that two in one bundle can be told apart. */
+/** Creates a root CA. Its name gets a random suffix, so that two CAs in one bundle can be told apart. */
 export async function createAuthority(name: string): Promise<Pair> {
   const keys = await newKeys();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -41,7 +41,7 @@ export async function createAuthority(name: string): Promise<Pair> {
   return pairOf(certificate, keys.privateKey);
 }
 
-/** A new key, and its certificate signed by an authority of {@link createAuthority}. */
+/** Generates a key and a certificate for it, signed by a CA from {@link createAuthority}. */
 export async function issue(authority: Pair, { commonName, altNames, usages }: Order): Promise<Pair> {
   const issuer = new x509.X509Certificate(authority.cert);
   const der = createPrivateKey(authority.key).export({ type: 'pkcs8', format: 'der' });
@@ -74,7 +74,7 @@ function validity(days: number): { notBefore: Date; notAfter: Date } {
 
 function pairOf(certificate: x509.X509Certificate, key: webcrypto.CryptoKey): Pair {
   return {
-    // With a line end, so that `cat` makes a bundle.
+    // The final newline lets `cat` join certificates into a bundle.
     cert: `${certificate.toString('pem')}\n`,
     key: KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString(),
   };

@@ -1,4 +1,4 @@
-/** The folder that `fencepost cert` fills: one below it for the authorities, and one for each node and client. */
+/** The output directory of `fencepost cert`: one subdirectory for the CAs, and one for each node and client. */
 import { createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
@@ -7,16 +7,19 @@ import { dirname, join } from 'node:path';
 import { nodeUri } from '../../base/ids.js';
 import { createAuthority, issue, type Order, type Pair } from './authority.js';
 
-/** The folder of the authorities. */
+/** The subdirectory that holds the CAs. */
 export const AUTHORITIES = 'ca';
 
-/** A node, and the host names and IP addresses by which clients call it. */
+/** A node, and the host names and IP addresses that clients use to reach it. */
 export interface NodeHosts {
   readonly name: string;
   readonly hosts: readonly string[];
 }
 
-/** Issues anew for all that are named; makes the authorities unless they are there. Rejects with an Error that names the file. */
+/**
+ * Issues new certificates for the given nodes and clients, and creates the CAs if they do not exist. Rejects with an
+ * Error that names the file.
+ */
 export async function fillFolder(dir: string, nodes: readonly NodeHosts[], clients: readonly string[]): Promise<void> {
   const ca = await authorityAt(join(dir, AUTHORITIES, 'ca'), 'Fencepost development CA');
   const peerCa = await authorityAt(join(dir, AUTHORITIES, 'peer-ca'), 'Fencepost development peer CA');
@@ -43,18 +46,18 @@ export async function fillFolder(dir: string, nodes: readonly NodeHosts[], clien
   }
 }
 
-/** Half an authority is never replaced: all that it has signed would be shut out. */
+/** Loads or creates a CA. An incomplete CA is never replaced, because that would invalidate all its certificates. */
 async function authorityAt(stem: string, name: string): Promise<Pair> {
   const [certFile, keyFile] = [`${stem}.pem`, `${stem}-key.pem`];
   if (!existsSync(certFile) && !existsSync(keyFile)) await writePair(stem, await createAuthority(name));
   try {
     const pair = { cert: await readFile(certFile, 'utf8'), key: await readFile(keyFile, 'utf8') };
     if (!new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key)))
-      throw new Error('they do not match');
+      throw new Error('the key does not match the certificate');
     return pair;
   } catch (cause) {
-    const next = 'bring them back, or delete both and issue all certificates anew';
-    throw new Error(`${certFile} and ${keyFile} are no authority (${(cause as Error).message}): ${next}`, { cause });
+    const next = 'restore them, or delete both and issue all certificates again';
+    throw new Error(`${certFile} and ${keyFile} are not a valid CA (${(cause as Error).message}): ${next}`, { cause });
   }
 }
 
@@ -63,7 +66,7 @@ async function writePair(stem: string, { cert, key }: Pair): Promise<void> {
   await replace(`${stem}.pem`, cert);
 }
 
-/** By a new file: a running node never reads half of it, and it has its mode whatever stood there. */
+/** Renames a new file into place, so a running node never reads a partial file and the old mode is not inherited. */
 async function replace(path: string, text: string, mode = 0o644): Promise<void> {
   const draft = `${path}.${randomUUID()}`;
   await mkdir(dirname(path), { recursive: true });

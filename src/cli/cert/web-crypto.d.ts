@@ -1,4 +1,4 @@
-/** The declarations of the X.509 library name the types of Web Crypto as a browser has them: global. */
+/** The type declarations of the X.509 library expect the Web Crypto types to be global, as in a browser. */
 import type { webcrypto } from 'node:crypto';
 
 declare global {

@@ -15,11 +15,11 @@ import { print } from '../print.js';
 import { StartupWait } from '../startup-wait.js';
 import { endedJson, holderRows, leaseJson, leaseRows, NOT_GRANTED, REASONS } from '../views.js';
 
-const OVER = 'This request was granted or withdrawn before, and that is over. Take a new request id.';
+const OVER = 'This request has ended: it was granted earlier or withdrawn. Use a new request id.';
 const LEFT_QUEUE =
-  'The request has left the queue: nobody called for it any more, or its wait was over. Take a new request id.';
+  'The request has left the queue: its client stopped polling, or its wait timed out. Use a new request id.';
 
-/** What stands for the TTL that the cluster is configured with. */
+/** A TTL of 0 selects the cluster's configured default. */
 const CLUSTERS_DEFAULT = 0;
 
 /** `fencepost acquire <domain>`. */
@@ -29,15 +29,19 @@ export const spec: CommandSpec = {
     {
       flag: 'ttl-ms',
       value: 'MS',
-      about: `how long the lease lives without a renewal (default: the cluster's, ${DEFAULT_TTL_MS} unless configured)`,
+      about: `how long the lease lasts without a renewal (default: the cluster's, ${DEFAULT_TTL_MS} unless configured)`,
     },
     ...ACQUIRE_OPTIONS,
-    { flag: 'request-id', value: 'UUID', about: 'repeat an earlier attempt, with the same words (default: a new one)' },
-    { flag: 'seen-revision', value: 'REV', about: 'with --request-id: the revision that the earlier attempt named' },
+    {
+      flag: 'request-id',
+      value: 'UUID',
+      about: 'retry an earlier request; pass the same arguments (default: a new id)',
+    },
+    { flag: 'seen-revision', value: 'REV', about: 'with --request-id: the seen revision of the earlier attempt' },
     ...CLUSTER_OPTIONS,
   ],
   notes:
-    'Nobody renews this lease for you: renew it with `fencepost renew` before its TTL is over, counted from before this\ncommand ran, and give its token to every resource that you change.',
+    'The lease is not renewed automatically. Run `fencepost renew` within its TTL, counted from when you started this\ncommand. Pass the token to every resource that you change.',
   async run(input, io) {
     const asked = read(input);
     const where = readEndpoints(input, io);
@@ -58,14 +62,14 @@ export const spec: CommandSpec = {
           waitMs = wait.leftMs();
           return ask();
         });
-        // One call is held for a bounded time; the place in the queue is kept by calling again.
+        // The server ends each long poll after a bounded time. Calling again keeps the queue position.
         while (outcome.type === 'queued') outcome = await ask();
         return show(requestId, outcome, seenRevision, json, io);
       } catch (error) {
         if (!(error instanceof FencepostError)) throw error;
         return printFailure(io, json, 'acquire', error, {
           json: { requestId, seenRevision: String(seenRevision) },
-          ifUnknown: `It may have been granted. To learn that, repeat with --request-id ${requestId} --seen-revision ${seenRevision}`,
+          ifUnknown: `The lease may have been granted. To find out, retry with --request-id ${requestId} --seen-revision ${seenRevision}`,
         });
       }
     });
@@ -76,17 +80,20 @@ function read(input: Input) {
   const { ttlMs = CLUSTERS_DEFAULT, ...asked } = readAsked(input);
   const requestId = input.requestId('request-id');
   const seenRevision = input.revision('seen-revision');
-  if (seenRevision !== undefined && requestId === undefined) input.fault('--seen-revision goes with --request-id');
+  if (seenRevision !== undefined && requestId === undefined) input.fault('--seen-revision requires --request-id');
   return { ...asked, ttlMs, requestId, seenRevision: seenRevision ?? ZERO_REVISION };
 }
 
-/** A new id is sent with a revision that was seen before it was made, so that a late copy of it is refused. */
+/**
+ * Reads a revision to send with a new request id. It lets the cluster reject a delayed duplicate of the request after
+ * the cluster has forgotten the id.
+ */
 async function greatestRevision(cluster: Cluster, domain: Domain): Promise<Revision> {
   try {
     const { header } = await cluster.call({ type: 'get', domain, freshness: 'local' });
     return header?.revision ?? ZERO_REVISION;
   } catch (error) {
-    // Whatever became of this call, nothing was asked for yet.
+    // No acquire has been sent yet, so the outcome is `not-done` however this read failed.
     throw error instanceof FencepostError ? retold(error, error.message, { outcome: 'not-done', cause: error }) : error;
   }
 }

@@ -14,22 +14,24 @@ const HOST_NAME = /^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/;
 export const spec: CommandSpec = {
   operands: '',
   options: [
-    { flag: 'dir', value: 'FOLDER', about: 'where the files go (required)' },
+    { flag: 'dir', value: 'FOLDER', about: 'output directory (required)' },
     {
       flag: 'node',
       value: 'ID=HOST,…',
-      about: 'a node, and the names and IP addresses by which clients call it; once for each',
+      about: 'a node, and the host names and IP addresses that clients use to reach it; may be repeated',
       many: true,
     },
-    { flag: 'client', value: 'NAME', about: 'a client, whose principal is CN=NAME; once for each', many: true },
+    { flag: 'client', value: 'NAME', about: 'a client, whose principal is CN=NAME; may be repeated', many: true },
   ],
-  notes: `Makes two authorities in FOLDER/${AUTHORITIES}, one for the client port and one for the members, and a folder for each node and
-client. Run again, it keeps the authorities and issues anew for those that are named, for ${VALID_DAYS} days. Only their owner can read
-the keys. For development: the keys of the authorities lie on the disk as they are, and nothing can be revoked.`,
-  exitCodes: 'Exit codes: 0 done; 2 wrong usage, or the folder cannot be used.',
+  notes: `Creates two CAs in FOLDER/${AUTHORITIES}, one for the client port and one for the peer port, and a directory for each node
+and client. A later run keeps the CAs and issues new certificates for the given names. Certificates are valid for
+${VALID_DAYS} days. Keys are readable only by their owner.
+
+For development only: the CA keys are stored unencrypted, and certificates cannot be revoked.`,
+  exitCodes: 'Exit codes: 0 success; 2 usage error, or the directory cannot be used.',
   async run(input, io) {
     const dir = input.text('dir') ?? '';
-    if (!input.has('dir') || input.value('dir') === '') input.fault('--dir is missing: it says where the files go');
+    if (!input.has('dir') || input.value('dir') === '') input.fault('--dir is missing: give the output directory');
     const nodes = input.texts('node').map((text) => readNode(input, text));
     const clients = input.texts('client');
     checkNames(input, [...nodes.map(({ name }) => name), ...clients]);
@@ -44,7 +46,9 @@ the keys. For development: the keys of the authorities lie on the disk as they a
     for (const { name } of nodes)
       io.out(`node ${name}\n${flags(name, 'client-', 'ca', 'server')}\n${flags(name, 'peer-', 'peer-ca', 'peer')}`);
     for (const name of clients) io.out(`client ${name}\n${flags(name, '', 'ca', 'client')}`);
-    io.out(`Valid for ${VALID_DAYS} days. Give each its own folder, and ${join(dir, AUTHORITIES)} to nobody.`);
+    io.out(
+      `Valid for ${VALID_DAYS} days. Give each node and client only its own directory. Keep ${join(dir, AUTHORITIES)} private.`,
+    );
     return EXIT.ok;
   },
 };
@@ -55,17 +59,19 @@ function readNode(input: Input, text: string): NodeHosts {
   const hosts = list?.split(',').map((host) => host.trim()) ?? [];
   for (const host of hosts)
     if (isIP(host) === 0 && !HOST_NAME.test(host))
-      input.fault(`--node ${name}: ${JSON.stringify(host)} must be a host name or an IP address, without port`);
+      input.fault(`--node ${name}: ${JSON.stringify(host)} must be a host name or an IP address, without a port`);
   return { name, hosts };
 }
 
-/** Each name becomes a folder. */
+/** Checks that every name can be used as a directory of its own. */
 function checkNames(input: Input, names: readonly string[]): void {
-  if (names.length === 0) input.fault('name at least one --node or --client');
+  if (names.length === 0) input.fault('give at least one --node or --client');
   for (const [at, name] of names.entries()) {
-    if (name === AUTHORITIES) input.fault(`${name} is the folder of the authorities: take another name`);
+    if (name === AUTHORITIES) input.fault(`${name} is reserved for the directory of the CAs: choose another name`);
     else if (!isNodeId(name) || name.startsWith('.'))
-      input.fault(`the name ${JSON.stringify(name)} must be 1–63 characters of [A-Za-z0-9._-], the first no dot`);
+      input.fault(
+        `the name ${JSON.stringify(name)} must be 1–63 characters of [A-Za-z0-9._-] and not start with a dot`,
+      );
     else if (names.indexOf(name) !== at) input.fault(`${name} is named twice`);
   }
 }

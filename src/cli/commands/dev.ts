@@ -16,25 +16,25 @@ const FIRST_HTTP_PORT = 7301;
 export const spec: CommandSpec = {
   operands: '',
   options: [
-    { flag: 'nodes', value: '1|3', about: 'how many nodes (default 3)' },
+    { flag: 'nodes', value: '1|3', about: 'number of nodes (default 3)' },
     {
       flag: 'data-dir',
       value: 'DIR',
-      about: 'keep the data here; it is used again by the next run (default: thrown away)',
+      about: 'keep the data in DIR for the next run (default: a temporary directory, deleted on exit)',
     },
-    { flag: 'config-dir', value: 'DIR', about: 'run the nodes whose JSON files are in DIR instead' },
+    { flag: 'config-dir', value: 'DIR', about: 'instead, run one node for each JSON configuration file in DIR' },
   ],
   notes:
-    'Takes the usual ports (7101–7103, 7201–7203, 7301–7303) if they are free, else others. Ctrl-C stops the nodes.',
+    'Uses the default ports (7101–7103, 7201–7203, 7301–7303) if they are free, otherwise any free ports.\nCtrl-C stops the nodes.',
   exitCodes:
-    'Exit codes: 0 stopped by a signal; 2 wrong usage, a bad configuration or a port in use; else the greatest exit code\nof the nodes, which have all ended (see fencepost start --help).',
+    'Exit codes: 0 stopped by a signal; 2 usage error, invalid configuration or a port in use. If all nodes exit by\nthemselves, the highest of their exit codes (see fencepost start --help).',
   async run(input, io) {
     const nodes = input.text('nodes') ?? '3';
     if (nodes !== '1' && nodes !== '3') input.fault(`--nodes must be 1 or 3, not ${JSON.stringify(nodes)}`);
     const dataDir = input.text('data-dir');
     const configDir = input.text('config-dir');
     if (configDir !== undefined && (dataDir !== undefined || input.has('nodes')))
-      input.fault('--config-dir stands alone: its files name the data directories and say how many nodes there are');
+      input.fault('--config-dir cannot be combined with --data-dir or --nodes: its files define the nodes');
     input.finish('dev');
     const stop = stopSignals();
     if (configDir !== undefined) {
@@ -55,7 +55,7 @@ export const spec: CommandSpec = {
   },
 };
 
-/** Aborts at the first signal that asks to stop; the second one ends this process at once, as is usual. */
+/** Aborts on the first stop signal. The same signal a second time terminates this process immediately. */
 function stopSignals(): AbortSignal {
   const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
@@ -65,7 +65,7 @@ function stopSignals(): AbortSignal {
   return stop.signal;
 }
 
-/** The nodes whose files are in `directory`; one message for the faults of all of them. */
+/** Loads the node configurations in `directory`. Reports the problems of all files in one error. */
 async function nodesIn(directory: string): Promise<LocalNode[]> {
   const faults: string[] = [];
   let names: string[] = [];
@@ -89,14 +89,14 @@ async function nodesIn(directory: string): Promise<LocalNode[]> {
   return nodes;
 }
 
-/** The nodes of the cluster under `directory`; made, with ports that are free now, if there is none yet. */
+/** Loads the cluster under `directory`. If there is none, writes its configuration first, using free ports. */
 async function nodesUnder(directory: string, count: number): Promise<LocalNode[]> {
   const configs = join(directory, 'config');
   if (existsSync(configs)) {
     const nodes = await nodesIn(configs);
     if (nodes.length !== count)
       throw new UsageFaults('The nodes cannot be run', [
-        `${directory} holds a cluster of ${nodes.length}: give --nodes ${nodes.length}, or another --data-dir`,
+        `${directory} holds a ${nodes.length}-node cluster: give --nodes ${nodes.length}, or another --data-dir`,
       ]);
     return nodes;
   }
@@ -130,7 +130,7 @@ async function nodesUnder(directory: string, count: number): Promise<LocalNode[]
   return await nodesIn(configs);
 }
 
-/** `preferred` on loopback if it is free, else a port that the system chooses. */
+/** Returns a loopback address with the port `preferred` if it is free, otherwise with a port that the OS assigns. */
 async function freeAddress(preferred: number): Promise<string> {
   const usual = `127.0.0.1:${preferred}`;
   if (await isFree(usual)) return usual;

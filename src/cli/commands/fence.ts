@@ -12,7 +12,7 @@ import type { Input } from '../input.js';
 const ACTIONS = ['migrate', 'show', 'reset', 'doctor'] as const;
 type Action = (typeof ACTIONS)[number];
 
-/** What goes with one of them only. */
+/** The flags that apply to only one subcommand. */
 const OWN_FLAGS: Readonly<Record<string, Action>> = {
   print: 'migrate',
   note: 'reset',
@@ -29,30 +29,32 @@ const MAX_DOMAIN_BYTES = 255;
 export const spec: CommandSpec = {
   operands: 'migrate | show [domain] | reset <domain> <token> | doctor',
   options: [
-    { flag: 'at', value: 'ADDRESS', about: `where the fences are: ${ADDRESS_FORMS} (required)` },
-    { flag: 'print', about: 'with migrate: the SQL on standard output; connects to nothing' },
+    { flag: 'at', value: 'ADDRESS', about: `the resource that stores the fences: ${ADDRESS_FORMS} (required)` },
+    { flag: 'print', about: 'with migrate: print the SQL instead of applying it; does not connect' },
     {
       flag: 'note',
       value: 'TEXT',
-      about: `with reset: why, kept beside the fence (required, 1–${MAX_NOTE_BYTES} bytes)`,
+      about: `with reset: the reason, stored in the fence's history (required, 1–${MAX_NOTE_BYTES} bytes)`,
     },
-    { flag: 'incarnation', value: 'ID', about: 'with reset: of the lease that has the token (default: what stands)' },
+    { flag: 'incarnation', value: 'ID', about: 'with reset: the incarnation of the new token (default: unchanged)' },
     ...CLUSTER_OPTIONS.map((option) =>
       option.flag === 'endpoints'
         ? { ...option, about: 'with doctor: compare each fence with the revision of this cluster' }
         : option,
     ),
   ],
-  notes: `migrate: makes the schema of the fences, or brings it up to date; as often as you like. Redis needs none.
-show: the fences, and what mode observe counted. A token is a count of microseconds: its date is when it was granted.
-reset: sets a fence that stands, up or down, for the one case that somebody presented a token which no cluster granted.
-  The token has to be that of the lease that was granted last; after an older one stale holders pass.
-doctor: what lets a stale write pass or keeps a successor out, and the floor for a cluster that is formed anew.
+  notes: `migrate: create or upgrade the fence schema. Safe to repeat. Redis needs no schema.
+show: list the fences and the violations counted in observe mode. Tokens follow the clock in microseconds, so each is
+  shown with the approximate time of its grant.
+reset: raise or lower an existing fence. Use it only if the resource accepted a token that no cluster granted.
+  Give the token of the most recently granted lease; an older token lets stale holders write.
+doctor: find problems that let a stale write through or block the next holder. Also prints the --floor to use when you
+  bootstrap a new cluster.
 
-The driver is yours: the package pg, better-sqlite3, mysql2, or ioredis or redis, of the project in the current folder. Keep
-passwords out of the command line where you can: pg reads PGPASSWORD and ~/.pgpass.`,
+The driver (pg, better-sqlite3, mysql2, ioredis or redis) is loaded from the project in the current directory.
+Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pgpass.`,
   exitCodes:
-    'Exit codes: 0 done, and doctor found nothing; 1 the domain has no fence, or doctor found something; 2 wrong usage;\n3 the resource or the cluster did not answer or refused, or the driver is not there.',
+    'Exit codes: 0 success, and doctor found no problem; 1 the domain has no fence, or doctor found a problem; 2 usage\nerror; 3 the resource or the cluster was unreachable or returned an error, or the driver is not installed.',
   async run(input, io) {
     const action = readAction(input);
     const resource = readResource(input);
@@ -61,7 +63,7 @@ passwords out of the command line where you can: pg reads PGPASSWORD and ~/.pgpa
     const where = readEndpoints(input, io);
     input.finish('fence');
     const json = input.has('json');
-    // `finish` has thrown when it is missing.
+    // Unreachable: `finish` throws if `--at` is missing or invalid.
     if (resource === undefined) throw new Error('no resource');
     if (action === 'migrate' && input.has('print')) return printMigration(resource.kind, io, json);
     const surroundings = { folder: io.folder, timeoutMs: where.timeoutMs };
@@ -75,24 +77,24 @@ passwords out of the command line where you can: pg reads PGPASSWORD and ~/.pgpa
 };
 
 function readAction(input: Input): Action | undefined {
-  const word = input.operand(`what to do (${ACTIONS.join(', ')})`);
+  const word = input.operand(`the subcommand (${ACTIONS.join(', ')})`);
   const action = ACTIONS.find((each) => each === word);
   if (action === undefined && word !== '') {
     // The word may be the value of an unknown flag, such as `--password`.
     const typed = input.faults.length === 0 ? `, not ${JSON.stringify(word)}` : '';
-    input.fault(`fence takes ${ACTIONS.join(', ')}${typed}`);
+    input.fault(`the subcommand must be one of ${ACTIONS.join(', ')}${typed}`);
   }
   if (action !== undefined)
     for (const [flag, owner] of Object.entries(OWN_FLAGS))
-      if (input.has(flag) && owner !== action) input.fault(`--${flag} goes with ${owner}`);
+      if (input.has(flag) && owner !== action) input.fault(`--${flag} applies only to ${owner}`);
   return action;
 }
 
 function readReset(input: Input): ResetRequest {
-  // Not every fence is of Fencepost: what stands there may be any text.
+  // A fence may belong to another issuer, so its domain need not follow Fencepost's syntax.
   const domain = input.operand('the domain');
   if (Buffer.byteLength(domain) > MAX_DOMAIN_BYTES)
-    input.fault(`the domain must have at most ${MAX_DOMAIN_BYTES} bytes`);
+    input.fault(`the domain must be at most ${MAX_DOMAIN_BYTES} bytes long`);
   const token = BigInt(input.token());
   return { domain, token, note: input.note(), incarnation: input.text('incarnation') };
 }

@@ -11,12 +11,12 @@ export const spec: CommandSpec = {
     {
       flag: 'note',
       value: 'TEXT',
-      about: `why, for the audit log and the holder (required, 1–${MAX_NOTE_BYTES} bytes)`,
+      about: `the reason, for the audit log and the holder (required, 1–${MAX_NOTE_BYTES} bytes)`,
     },
     ...CLUSTER_OPTIONS,
   ],
   notes:
-    'The holder may believe in its lease until its own deadline. The token, as `fencepost get` shows it, keeps you from\nending a lease that began after you looked.',
+    'The holder may keep acting on the lease until its local deadline. Take the token from `fencepost get`. It is\nrequired so that you cannot end a newer lease by accident.',
   async run(input, io) {
     const domain = input.leasedDomain();
     const token = input.token();

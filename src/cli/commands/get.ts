@@ -9,7 +9,7 @@ export const spec: CommandSpec = {
   operands: '<domain>',
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
   exitCodes:
-    'Exit codes: 0 answered, whether the domain is held or free (--json: lease is null when free); 2 wrong usage;\n3 the cluster did not answer or refused.',
+    'Exit codes: 0 success, whether the domain is held or free (--json: lease is null when free); 2 usage error;\n3 the cluster was unreachable or returned an error.',
   async run(input, io) {
     const domain = input.leasedDomain();
     const freshness = readFreshness(input);

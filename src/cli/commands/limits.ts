@@ -27,17 +27,17 @@ export const spec: CommandSpec = {
     ...NAMES.map((name) => ({
       flag: flagName(name).slice(2),
       value: name === 'prefixQuotas' ? 'PREFIX=LEASES/WAITERS,…|none' : 'NUMBER',
-      about: `with set: ${FIELDS[name].about.replace('when forming: ', '')}`,
+      about: `with set: ${FIELDS[name].about.replace('at bootstrap: ', '')}`,
     })),
     ...CLUSTER_OPTIONS,
   ],
   notes:
-    'Shows the limits that all nodes share, as the node that has applied most knows them. With set and at least one flag,\nchanges those that are named and leaves the others; a list of prefixes takes the place of the whole list. What is held\nand waits stays, also where a limit is now lower: only new requests are refused. Set the same in the configuration of\neach node, or it says that it is configured otherwise.',
-  exitCodes: 'Exit codes: 0 shown or set; 2 wrong usage; 3 the cluster did not answer or refused.',
+    'Shows the cluster-wide limits, as reported by the most up-to-date node.\n\nlimits set changes the limits that you give as flags and keeps the others. --prefix-quotas replaces the whole list.\nLowering a limit does not affect existing leases or waiters; only new requests are rejected. Also update the\nconfiguration of each node, or the node will report a mismatch.',
+  exitCodes: 'Exit codes: 0 success; 2 usage error; 3 the cluster was unreachable or returned an error.',
   async run(input, io) {
     const operand = input.optionalOperand();
     if (operand !== undefined && operand !== 'set')
-      input.fault(`limits takes set or nothing, not ${JSON.stringify(operand)}`);
+      input.fault(`the only subcommand of limits is set, not ${JSON.stringify(operand)}`);
     const change = readChange(input);
     const given = FLAGS.filter((flag) => input.value(flag) !== undefined);
     if (operand === 'set' && given.length === 0) input.fault(`set needs at least one of --${FLAGS.join(', --')}`);
@@ -82,7 +82,7 @@ async function show(cluster: Cluster, io: Io, json: boolean): Promise<number> {
   return EXIT.ok;
 }
 
-/** As the configuration writes them. */
+/** Formats the limits in the syntax of the flags and environment variables. */
 function texts(limits: SharedLimits): Readonly<Record<string, string>> {
   const quotas = limits.prefixQuotas.map(({ prefix, leases, waiters }) => `${prefix}=${leases}/${waiters}`);
   return {

@@ -22,16 +22,17 @@ const COLUMNS: readonly Column[] = [
 export const spec: CommandSpec = {
   operands: '[prefix]',
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
-  notes: 'Lists domains and slots that are held or closed, and names that are waited for. --json: one line for each.',
+  notes:
+    'Lists the domains and slots that are held, are in cool-down or have waiters. --json prints one line for each.',
   exitCodes:
-    'Exit codes: 0 answered, also when there is nothing; 2 wrong usage; 3 the cluster did not answer or refused.',
+    'Exit codes: 0 success, even if the list is empty; 2 usage error; 3 the cluster was unreachable or returned an error.',
   async run(input, io) {
     const prefix = input.optionalOperand() ?? '';
     const freshness = readFreshness(input);
     const where = readEndpoints(input, io);
     input.finish('list');
     return await withCluster(io, where, async (cluster) => {
-      // Rows instead of the views, which also hold up to 4 KiB of metadata each.
+      // Keep only the rows in memory: each view also holds up to 4 KiB of metadata.
       const rows: (readonly Cell[])[] = [];
       let after = '';
       do {

@@ -20,26 +20,27 @@ export const spec: CommandSpec = {
   options: [
     {
       flag: 'force',
-      about: 'also what may make the cluster stand still; says first what is in the way',
+      about: 'apply the change even if the cluster may lose quorum; prints the reason first',
     },
     ...CLUSTER_OPTIONS.filter(({ flag }) => flag !== 'timeout-ms'),
-    { flag: 'timeout-ms', value: 'MS', about: 'give up when the cluster does not answer for so long (default 10000)' },
+    { flag: 'timeout-ms', value: 'MS', about: 'give up if the cluster does not respond for this long (default 10000)' },
   ],
-  notes: `list: who is a member, as the leader sees them.
-replace: the disk of a member is lost. Start its node with an empty data directory (--form may stay), there or on another
-  machine, then replace it: the new directory gets the data and takes the place of the lost one.
-add: a new member, which learns and does not vote. Start its node first, with an empty directory and without --form.
-promote: lets it vote, once it has caught up. An even number of voters survives no more failures than one less.
-remove: takes a member out. Stop its node afterwards and delete its data directory.
-set-address: the member runs elsewhere now, with its data directory.
+  notes: `list: show the members as the leader sees them.
+replace: replace a member that has lost its disk. First start the node with an empty data directory (--form may stay
+  set), on the same machine or another. The new directory receives the data and replaces the lost one.
+add: add a learner, a member that does not vote. First start the node with an empty directory and without --form.
+promote: make a learner a voter once it has caught up. Four voters tolerate no more failures than three.
+remove: remove a member. Then stop the node and delete its data directory.
+set-address: change the address of a member that has moved with its data directory.
 
-host:port is where the other members find it (its peerAddress, port 7201). Each change goes on until it is done and says
-what it waits for. Interrupting it loses nothing: the same command goes on, as often as you like.`,
-  exitCodes: 'Exit codes: 0 done, or it was so already; 2 wrong usage; 3 the cluster did not answer or refused.',
+host:port is the member's peerAddress (usually port 7201). The command reports progress until the change is complete.
+It is safe to interrupt: run the same command again to resume.`,
+  exitCodes:
+    'Exit codes: 0 success, or the change was already made; 2 usage error; 3 the cluster was unreachable or returned an\nerror.',
   async run(input, io) {
     const change = readChange(input);
     const force = input.has('force');
-    if (change === undefined && force) input.fault('--force goes with a change');
+    if (change === undefined && force) input.fault('--force applies only to a membership change');
     const where = readEndpoints(input, io);
     input.finish('member');
     const json = input.has('json');
@@ -63,7 +64,7 @@ async function list(cluster: Cluster, io: Io, json: boolean): Promise<number> {
   return known.members.length > 0 ? EXIT.ok : EXIT.failed;
 }
 
-/** Repeats the call, which the cluster holds while there is something to wait for, until the change is done. */
+/** Repeats the call until the change is complete. The cluster long-polls each call while the change is pending. */
 async function carryOut(cluster: Cluster, change: MemberChange, force: boolean, io: Io): Promise<ChangeMembersAnswer> {
   let forced = false;
   let told = '';
@@ -74,20 +75,20 @@ async function carryOut(cluster: Cluster, change: MemberChange, force: boolean, 
       if (answer.progress !== told) io.err(printable(answer.progress));
       told = answer.progress;
     } catch (error) {
-      // Forced only where it has to be and can be, and not before the reason is on the screen.
+      // Force the change only after a rejection that `--force` can override, and print the reason first.
       if (!(error instanceof FencepostError) || !force || forced) throw error;
       if (error.code !== 'WOULD_LOSE_QUORUM' && change.type !== 'setAddress') throw error;
-      io.err(toned(`${error.message}. Forced: the cluster may stand still until that is mended`, 'bad', io.colour));
+      io.err(toned(`${error.message}. Forced: the cluster may be unavailable until this is fixed`, 'bad', io.colour));
       forced = true;
     }
   }
 }
 
 function readChange(input: Input): MemberChange | undefined {
-  const word = input.operand('what to do');
+  const word = input.operand('the subcommand');
   const action = ACTIONS.find((each) => each === word);
   if (action === undefined) {
-    if (word !== '') input.fault(`member takes ${ACTIONS.join(', ')}, not ${JSON.stringify(word)}`);
+    if (word !== '') input.fault(`the subcommand must be one of ${ACTIONS.join(', ')}, not ${JSON.stringify(word)}`);
     return undefined;
   }
   if (action === 'list') return undefined;

@@ -13,7 +13,7 @@ export const spec: CommandSpec = {
     return await withCluster(io, where, async (cluster) => {
       const { answer } = await cluster.call({ type: 'renew', leases: [lease] });
       const [result] = answer.results;
-      if (result === undefined) throw new TypeError('the answer to Renew has no result');
+      if (result === undefined) throw new TypeError('the Renew response has no result');
       return showLeaseState(io, input.has('json'), 'renewed', lease, result);
     });
   },

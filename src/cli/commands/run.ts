@@ -14,26 +14,29 @@ import { printable } from '../printable.js';
 import { type Outcome, supervise } from '../supervise.js';
 import { NOT_GRANTED } from '../views.js';
 
-/** How `run` ends when the command's own exit code does not say it. The usual ones of `env`, `timeout` and shells. */
+/** The exit codes of `run` itself. They follow the conventions of `env`, `timeout` and shells. */
 export const RUN_EXIT = {
   /** The lease was not granted. */
   notGranted: 123,
-  /** The lease was lost, or about to be, before the command had ended. */
+  /** The lease was lost, or was about to be, before the command ended. */
   lost: 124,
-  /** The cluster did not answer, or refused with an error. */
+  /** The cluster was unreachable or returned an error. */
   failed: 125,
   notExecutable: 126,
   notFound: 127,
-  /** Plus the signal's number. */
+  /** The signal number is added to this value. */
   signalled: 128,
 } as const;
 
-/** The part of the TTL that a command gets to stop when nobody says. */
+/** The default of `--kill-after-ms`, as a fraction of the TTL. */
 const DEFAULT_STOP = 1 / 5;
-/** The greatest part: a renewal is sent after a third of the TTL and must have time to be repeated. */
+/** The maximum fraction. A renewal is sent after a third of the TTL and needs time for retries. */
 const MAX_STOP = 1 / 3;
 
-/** Each would end this process and leave the command running, with nobody to renew its lease; the last two often mean "reload". */
+/**
+ * The signals that are forwarded to the command. Unhandled, they could end this process and leave the command running
+ * without renewals. Many programs treat SIGUSR1 and SIGUSR2 as "reload".
+ */
 const FORWARDED = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
 /** `fencepost run <domain> -- <command> [argument…]`. */
@@ -43,28 +46,28 @@ export const spec: CommandSpec = {
     {
       flag: 'ttl-ms',
       value: 'MS',
-      about: `how long the lease outlives its last renewal (default ${DEFAULT_TTL_MS}); it is renewed until the command ends`,
+      about: `how long the lease lasts without a renewal (default ${DEFAULT_TTL_MS}); it is renewed until the command ends`,
     },
     ...ACQUIRE_OPTIONS,
-    { flag: 'signal', value: 'NAME', about: 'what the command gets when the lease is lost (default SIGTERM)' },
+    { flag: 'signal', value: 'NAME', about: 'signal sent to the command when the lease is lost (default SIGTERM)' },
     {
       flag: 'kill-after-ms',
       value: 'MS',
-      about: 'from that signal to SIGKILL; at most a third of the TTL (default: a fifth of it)',
+      about: 'delay between that signal and SIGKILL; at most a third of the TTL (default: a fifth of the TTL)',
     },
     ...CLUSTER_OPTIONS.filter((option) => option !== JSON_OPTION),
   ],
-  notes: `The command finds the lease in FENCING_DOMAIN (with --slots the name of its slot), FENCING_TOKEN, FENCING_CLUSTER and
-FENCING_INCARNATION, and gives the token to every resource that it changes. Signals go to the command and all that it
-started (${FORWARDED.join(', ')}); the lease is released when all of that is
-gone.
+  notes: `The command receives the lease in FENCING_DOMAIN (with --slots, the slot's name), FENCING_TOKEN, FENCING_CLUSTER and
+FENCING_INCARNATION. It must pass the token to every resource that it changes. The lease is released when the command's
+whole process group has exited. These signals are forwarded to the group:
+${FORWARDED.join(', ')}.
 
-When no renewal is confirmed, the signal goes out --kill-after-ms before the lease may not be acted under any more, so
-that SIGKILL is in time. When an operator ended the lease, or this process stood still, it goes out when that is noticed.
-SIGKILL of this process leaves the command running: only a guard at the resource stops it then.`,
-  exitCodes: `Exit codes: the command's own; ${RUN_EXIT.signalled}+N when signal N ended it, or this process while it waited for the lease;
-${RUN_EXIT.notGranted} not granted; ${RUN_EXIT.lost} the lease was lost before the command had ended; ${RUN_EXIT.failed} the cluster did not answer or
-refused; ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} it was not found; ${EXIT.usage} wrong usage, nothing was run.`,
+If renewals fail, --signal is sent --kill-after-ms before the lease's safe deadline, so that SIGKILL arrives in time.
+If an operator ends the lease or this process is paused, the signal is sent as soon as the loss is detected.
+If this process gets SIGKILL, the command keeps running, and only a guard at the resource can stop its writes.`,
+  exitCodes: `Exit codes: the command's own; ${RUN_EXIT.signalled}+N signal N ended the command or the wait for the lease; ${RUN_EXIT.notGranted} not granted;
+${RUN_EXIT.lost} the lease was lost before the command ended; ${RUN_EXIT.failed} the cluster was unreachable or returned an error;
+${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} the command was not found; ${EXIT.usage} usage error, nothing was run.`,
   async run(input, io) {
     const orders = read(input);
     const { endpoints, timeoutMs: callTimeoutMs, tls } = readEndpoints(input, io);
@@ -84,7 +87,7 @@ refused; ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.no
           signals.receive = send;
         },
       });
-      // Whoever does not want to wait for an answer any more may say so.
+      // A signal lets the user skip the wait for the release.
       await Promise.race([lease.release(), signals.next()]);
       return exitCodeOf(outcome, orders.command, io);
     } catch (error) {
@@ -121,17 +124,17 @@ function read(input: Input): RunOrders {
   if (command[0] === '') input.fault('the command must not be empty');
   if (process.platform === 'win32') input.fault('run needs process groups, which Windows does not have');
   const name = input.text('signal') ?? 'SIGTERM';
-  if (!isSignal(name)) input.fault(`--signal must be the name of a signal, as SIGTERM, not ${JSON.stringify(name)}`);
+  if (!isSignal(name)) input.fault(`--signal must be a signal name such as SIGTERM, not ${JSON.stringify(name)}`);
   const killAfterMs = input.integer('kill-after-ms', 0, MAX_TTL_MS) ?? Math.floor(ttlMs * DEFAULT_STOP);
   const most = Math.floor(ttlMs * MAX_STOP);
   if (killAfterMs > most)
     input.fault(
-      `--kill-after-ms must be at most a third of the TTL, ${most}, not ${killAfterMs}; or take a longer --ttl-ms`,
+      `--kill-after-ms must be at most a third of the TTL (${most}), not ${killAfterMs}; lower it or raise --ttl-ms`,
     );
   return { ...asked, command, ttlMs, stopSignal: name as NodeJS.Signals, killAfterMs };
 }
 
-/** Undefined when a signal ended the wait. */
+/** Returns undefined if a signal interrupted the wait. */
 async function acquire(client: Client, orders: RunOrders, signals: Signals): Promise<Lease | undefined> {
   const { domain, ttlMs, waitMs, slots, coolDownMs, metadata } = orders;
   const given = new AbortController();
@@ -184,9 +187,9 @@ function isSignal(name: string): name is NodeJS.Signals {
   return Object.hasOwn(constants.signals, name);
 }
 
-/** The signals that this process gets go to whoever is to have them now. */
+/** Routes the signals of this process to the current handler. */
 class Signals {
-  /** Replaced as the work goes on. */
+  /** The current handler. Each phase (acquire, run, release) installs its own. */
   receive: (signal: NodeJS.Signals) => void = () => undefined;
   #last: NodeJS.Signals = 'SIGTERM';
   readonly #listener = (signal: NodeJS.Signals): void => {
@@ -196,7 +199,7 @@ class Signals {
 
   constructor() {
     for (const signal of FORWARDED) process.on(signal, this.#listener);
-    // Ctrl-Z would stop this process and not the command, which would run on without renewals.
+    // Ctrl-Z would suspend this process but not the command, which would keep running without renewals.
     process.on('SIGTSTP', ignore);
   }
 
@@ -207,7 +210,7 @@ class Signals {
     });
   }
 
-  /** For an end by the last signal. */
+  /** The exit code that reports termination by the last signal. */
   exitCode(): number {
     return RUN_EXIT.signalled + constants.signals[this.#last];
   }
@@ -219,5 +222,5 @@ class Signals {
 }
 
 function ignore(): void {
-  // On purpose.
+  // An empty listener disables the signal's default action.
 }

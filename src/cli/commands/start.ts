@@ -22,8 +22,8 @@ const fieldOptions = FIELD_NAMES.map((name) => {
 export const spec: CommandSpec = {
   operands: '',
   options: [{ flag: 'config', value: 'FILE', about: 'JSON file with these settings' }, ...fieldOptions],
-  notes: `Settings come from the file, then from ${environmentName('cluster')} and so on, then from flags; the later wins.`,
-  exitCodes: `Exit codes: 0 stopped in order; 1 the data directory or the other members refuse it;\n2 configuration or a port in use; 70 a defect; 74 a full disk or a failed write.`,
+  notes: `Flags override environment variables (${environmentName('cluster')} and so on), which override the file.`,
+  exitCodes: `Exit codes: 0 clean shutdown; 1 the data directory was rejected, or the other members rejected this node;\n2 invalid configuration or a port in use; 70 internal error; 74 full disk or failed write.`,
   async run(input, io) {
     const file = input.text('config');
     const flags: Partial<Record<keyof NodeConfig, string | boolean>> = {};

@@ -9,7 +9,7 @@ import { type Members, membersAsJson, memberTable } from '../members.js';
 import { printableJson } from '../printable.js';
 import { type Cell, pairs, table, toned } from '../table.js';
 
-/** What one endpoint said. */
+/** The status response of one endpoint, or the reason why there is none. */
 export type NodeStatus =
   | { readonly endpoint: string; readonly answered: Answered<GetStatusCall> }
   | { readonly endpoint: string; readonly error: string };
@@ -18,9 +18,9 @@ export type NodeStatus =
 export const spec: CommandSpec = {
   operands: '',
   options: CLUSTER_OPTIONS,
-  notes: 'Asks every endpoint.',
+  notes: 'Queries every endpoint.',
   exitCodes:
-    'Exit codes: 0 at least one endpoint knows a leader, also when there are alarms or others do not answer (scripts look\nat alarms and error in --json); 2 wrong usage; 3 none knows a leader.',
+    'Exit codes: 0 at least one endpoint knows a leader, even if there are alarms or other endpoints are down (scripts\nshould check alarms and error in --json); 2 usage error; 3 no endpoint knows a leader.',
   async run(input, io) {
     const where = readEndpoints(input, io);
     input.finish('status');
@@ -34,7 +34,7 @@ export const spec: CommandSpec = {
   },
 };
 
-/** Whom the nodes take for the leader; the node of the highest term is right. */
+/** Returns the leader that the nodes report. If they disagree, the node with the highest term wins. */
 export function leaderOf(nodes: readonly NodeStatus[]): NodeId | undefined {
   let best: GetStatusAnswer | undefined;
   for (const { answer } of answersOf(nodes))
@@ -42,27 +42,27 @@ export function leaderOf(nodes: readonly NodeStatus[]): NodeId | undefined {
   return best?.leader;
 }
 
-/** Asks one node; a node that does not answer is part of the picture, not an error. */
+/** Queries one node. A failure is returned instead of thrown, because it is part of the status. */
 export async function ask(cluster: Cluster, endpoint: string): Promise<NodeStatus> {
   try {
     return { endpoint, answered: await cluster.ask(endpoint, { type: 'getStatus' }) };
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
-    // The endpoint stands beside it.
+    // Strip the endpoint from the message, since it is printed separately.
     return { endpoint, error: text.startsWith(`${endpoint}: `) ? text.slice(endpoint.length + 2) : text };
   }
 }
 
-/** A node that fails the handshake runs, and the reason says what is wrong. */
+/** Appends advice, except after a failed TLS handshake: that node is running, and the reason names the problem. */
 function withNextStep(why: string): string {
-  return why.startsWith(HANDSHAKE_FAILED) ? why : `${why}; start its node, see its log, or correct the address`;
+  return why.startsWith(HANDSHAKE_FAILED) ? why : `${why}; start the node, check its log, or correct the address`;
 }
 
 function answersOf(nodes: readonly NodeStatus[]): Answered<GetStatusCall>[] {
   return nodes.flatMap((node) => ('answered' in node ? [node.answered] : []));
 }
 
-/** The members as the leader sees them, else as whoever answered does. */
+/** Returns the members as the leader reports them, or else as the first responding node does. */
 export function membersOf(nodes: readonly NodeStatus[]): Members {
   const answers = answersOf(nodes).map(({ answer }) => answer);
   const leading = answers.find((answer) => answer.role === 'leader');
@@ -74,7 +74,7 @@ function show(nodes: readonly NodeStatus[], leader: NodeId | undefined, io: Io):
   io.out(
     pairs(
       [
-        ['cluster', header?.cluster ?? { text: 'no node answered', tone: 'bad' }],
+        ['cluster', header?.cluster ?? { text: 'no node responded', tone: 'bad' }],
         ['incarnation', header === undefined || header.incarnation === '' ? 'none' : header.incarnation],
         ['leader', leader === undefined ? { text: 'none', tone: 'bad' } : { text: leader, tone: 'good' }],
       ],
@@ -93,7 +93,7 @@ function show(nodes: readonly NodeStatus[], leader: NodeId | undefined, io: Io):
         { title: 'applied', numeric: true },
       ],
       nodes.map((node): readonly Cell[] => {
-        if ('error' in node) return [node.endpoint, '', { text: 'no answer', tone: 'bad' }];
+        if ('error' in node) return [node.endpoint, '', { text: 'no response', tone: 'bad' }];
         const { answer } = node.answered;
         return [
           node.endpoint,
@@ -115,23 +115,23 @@ function show(nodes: readonly NodeStatus[], leader: NodeId | undefined, io: Io):
   for (const node of nodes) {
     const lines =
       'error' in node
-        ? [`${node.endpoint} does not answer: ${withNextStep(node.error)}`]
+        ? [`${node.endpoint} did not respond: ${withNextStep(node.error)}`]
         : node.answered.answer.alarms.map((alarm) => `${node.answered.answer.node}: ${alarm}`);
     for (const line of lines) io.out(toned(line, 'bad', io.colour));
   }
   if (leader === undefined) io.out(toned(noLeader(nodes, known.members), 'bad', io.colour));
 }
 
-/** How many answer and how many a leader needs. Without a member that says who belongs to it, the endpoints count. */
+/** Compares the responding voters with the quorum. Counts endpoints instead if no node reports the membership. */
 function noLeader(nodes: readonly NodeStatus[], members: readonly MemberView[]): string {
   const answering = new Set(answersOf(nodes).map(({ answer }) => answer.node));
   const voters = members.filter((member) => member.voter);
   if (voters.length === 0)
-    return `no leader: ${answering.size} of ${nodes.length} endpoints answer, and none says who the members are`;
+    return `no leader: ${answering.size} of ${nodes.length} endpoints responded, and none reported the members`;
   const up = voters.filter((member) => answering.has(member.node)).length;
   const needed = Math.floor(voters.length / 2) + 1;
-  const next = up < needed ? 'start more' : 'wait some seconds, then see what their logs say';
-  return `no leader: ${up} of ${voters.length} members answer, ${needed} are needed; ${next}`;
+  const next = up < needed ? 'start more nodes' : 'wait a few seconds, then check their logs';
+  return `no leader: ${up} of ${voters.length} voters responded, ${needed} are needed; ${next}`;
 }
 
 function asJson(nodes: readonly NodeStatus[], leader: NodeId | undefined): unknown {

@@ -7,7 +7,7 @@ import { print } from '../print.js';
 export const spec: CommandSpec = {
   operands: '[node]',
   options: CLUSTER_OPTIONS,
-  notes: 'Without a node, the voter that is furthest ahead becomes leader. No lease is shortened.',
+  notes: 'If no node is given, the most up-to-date voter becomes leader. No lease is shortened.',
   async run(input, io) {
     const to = input.optionalNode();
     const where = readEndpoints(input, io);

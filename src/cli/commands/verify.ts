@@ -6,7 +6,8 @@ import { showLeaseState } from '../lease-state.js';
 export const spec: CommandSpec = {
   operands: '<domain> <token>',
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
-  notes: 'No guard: the answer can be old when you act on it. The comparison at the resource is what protects it.',
+  notes:
+    'This does not replace a guard: the result may be stale by the time you act on it. Only a token check at the\nresource protects the resource.',
   async run(input, io) {
     const lease = { domain: input.leasedDomain(), token: input.token() };
     const freshness = readFreshness(input);

@@ -14,15 +14,15 @@ import { REASONS } from '../views.js';
 export const spec: CommandSpec = {
   operands: '[prefix]',
   options: [
-    { flag: 'from', value: 'REV', about: 'the first revision of interest (default: from now on)' },
+    { flag: 'from', value: 'REV', about: 'the first revision to show (default: only new changes)' },
     ...CLUSTER_OPTIONS.filter(({ flag }) => flag !== 'timeout-ms' && flag !== 'json'),
-    { flag: 'timeout-ms', value: 'MS', about: 'give up when no node serves for so long (default 10000)' },
-    { flag: 'json', about: 'one JSON document a line: each change, and "progress" up to where all is known' },
+    { flag: 'timeout-ms', value: 'MS', about: 'give up if no node is available for this long (default 10000)' },
+    { flag: 'json', about: 'print one JSON document per line: each change, and "progress" with the revision reached' },
   ],
   notes:
-    'Shows grants, ends and the lengths of queues of the domains that begin with the prefix, each once and in order, until it\nis interrupted. Goes on at another node by itself when one fails. To go on later: --from the last revision + 1.',
+    'Prints grants, ended leases and queue lengths for the domains under the prefix, once each and in order, until\ninterrupted. Fails over to another node automatically. To resume later, pass the last revision + 1 as --from.',
   exitCodes:
-    'Exit codes: 1 changes were missed for good: the start lies before what is kept; 2 wrong usage; 3 the cluster did not\nanswer or refused. It has no other end.',
+    'Exit codes: 1 changes were missed because they are no longer retained; 2 usage error; 3 the cluster was unreachable\nor returned an error. The command does not otherwise exit by itself.',
   async run(input, io) {
     const prefix = input.optionalOperand() ?? '';
     const bytes = Buffer.byteLength(prefix);
@@ -35,8 +35,7 @@ export const spec: CommandSpec = {
       let known: bigint | undefined;
       try {
         for await (const observation of cluster.observe(prefix, from === undefined ? undefined : BigInt(from))) {
-          if (known === undefined && !json)
-            io.err(`watching; all before revision ${observation.revision + 1n} is known`);
+          if (known === undefined && !json) io.err(`watching from revision ${observation.revision + 1n}`);
           known = observation.revision;
           show(io, json, observation);
           await io.drained?.();
@@ -89,7 +88,7 @@ function asLine(change: DomainChange, colour: boolean): string {
     case 'ended': {
       const { domain, token, ended } = change;
       const by = ended.by === '' ? '' : printable(` (${ended.by}: ${ended.note})`);
-      const next = ended.currentToken === 0n ? '' : `; handed over`;
+      const next = ended.currentToken === 0n ? '' : `; granted to the next waiter`;
       return `${at}  ${toned('ended', 'bad', colour)}    ${toned(domain, 'strong', colour)}  token ${token} ${REASONS[ended.reason]}${by}${next}`;
     }
     case 'queueChanged': {

@@ -9,19 +9,19 @@ import { dateOf, tokenText } from './views.js';
 
 interface Report {
   readonly resource: string;
-  /** Undefined where they cannot be read. */
+  /** The number of fences, or undefined if they cannot be read. */
   readonly fences: number | undefined;
   readonly cluster: ComparedCluster | undefined;
   readonly floors: readonly Floor[];
   readonly findings: readonly Finding[];
 }
 
-/** `fence doctor`: exit code 0 when there is nothing to mend. */
+/** Runs `fence doctor`. Returns 0 if it finds no problem; notes do not count. */
 export async function examine(store: FenceStore, where: Where | undefined, io: Io, json: boolean): Promise<number> {
   const { findings, readable } = await store.diagnose();
   const fences: StoredFence[] = [];
   if (readable) for await (const fence of store.fences()) fences.push(fence);
-  // After the fences, so that none of them can have been granted since.
+  // Read the revision after the fences, so that it covers every legitimate token among them.
   const cluster = where === undefined ? undefined : await clusterAt(where, io);
   const limit = greatestFloor(Date.now());
   const all = [
@@ -41,7 +41,7 @@ export async function examine(store: FenceStore, where: Where | undefined, io: I
   return all.some(({ weight }) => weight === 'fault') ? EXIT.no : EXIT.ok;
 }
 
-/** Linearizable: a follower that lags would make a poison token of a good one. */
+/** Uses a linearizable read, because the revision of a lagging follower would make a valid token look forged. */
 async function clusterAt(where: Where, io: Io): Promise<ComparedCluster> {
   return await withCluster(io, where, async (cluster) => {
     const { header } = await cluster.call({
@@ -51,7 +51,7 @@ async function clusterAt(where: Where, io: Io): Promise<ComparedCluster> {
       after: '',
       freshness: 'linearizable',
     });
-    if (header === undefined) throw new UnexpectedAnswerError('the answer does not say up to which revision it is');
+    if (header === undefined) throw new UnexpectedAnswerError('the response has no header with a revision');
     return { name: header.cluster, revision: BigInt(header.revision) };
   });
 }

@@ -1,4 +1,4 @@
-/** What the fences of a resource say of the cluster: from where a new one has to begin, and which tokens none can have granted. */
+/** Derives from a resource's fences the floor for a new cluster, and finds tokens that no cluster can have granted. */
 import { MAX_FLOOR_AHEAD_US } from '../../base/limits.js';
 import { fault } from '../../guard/admin/findings.js';
 import type { Finding, StoredFence } from '../../guard/admin/store.js';
@@ -7,30 +7,31 @@ import { tokenText } from './views.js';
 /** The cluster to compare with. */
 export interface ComparedCluster {
   readonly name: string;
-  /** Everything up to it has been applied, and it was read after the fences: they were all granted before. */
+  /** The applied revision. It was read after the fences, so no legitimate token among them is higher. */
   readonly revision: bigint;
 }
 
-/** `floor` of a cluster that is formed anew: its first token is greater. */
+/** The `floor` setting for bootstrapping a new cluster, whose first token will be higher. */
 export interface Floor {
-  /** Of the fences that it is for; undefined where nobody said. */
+  /** The issuer of the fences that this floor covers, or undefined if they record none. */
   readonly issuer: string | undefined;
   readonly floor: bigint;
 }
 
-/** A cluster whose wall clock shows `nowMs` can be formed with no greater floor, so none grants a greater token. */
+/** Returns the highest floor that a cluster accepts at the wall-clock time `nowMs`. No valid token is higher. */
 export function greatestFloor(nowMs: number): bigint {
   return BigInt(Math.floor(nowMs)) * 1_000n + BigInt(MAX_FLOOR_AHEAD_US);
 }
 
-/** Whether this is the fence of a Fencepost cluster, as far as it says. */
+/** Whether the fence may come from a Fencepost cluster. A fence without an issuer may. */
 function isOurs({ issuer }: StoredFence): boolean {
   return issuer === undefined || issuer.startsWith('fencepost:');
 }
 
 /**
- * The greatest fence of each issuer, by issuer. One that names no issuer may be of any cluster, so it counts for each. Tokens above
- * `limit` do not count: no cluster can begin above them, and {@link poisoned} names them.
+ * Returns the highest fence of each issuer, sorted by issuer. A fence without an issuer may come from any cluster, so
+ * it counts for every issuer. Tokens above `limit` are ignored: no cluster can start above them, and
+ * {@link beyondMaxFloor} reports them.
  */
 export function floorsOf(fences: readonly StoredFence[], limit: bigint): readonly Floor[] {
   const greatest = new Map<string | undefined, bigint>();
@@ -43,7 +44,7 @@ export function floorsOf(fences: readonly StoredFence[], limit: bigint): readonl
     .sort((a, b) => ((a.issuer ?? '') < (b.issuer ?? '') ? -1 : 1));
 }
 
-/** Fences that no cluster can have raised. */
+/** Reports the fences above `limit`, whose tokens no cluster can have granted. */
 export function poisoned(fences: readonly StoredFence[], limit: bigint): readonly Finding[] {
   return fences
     .filter((fence) => isOurs(fence) && fence.token > limit)
@@ -51,12 +52,12 @@ export function poisoned(fences: readonly StoredFence[], limit: bigint): readonl
       fault(
         'fence-beyond-floor',
         domain,
-        `token ${tokenText(token)} is more than ten years ahead of the clock: no cluster has granted it, and none will get above it. Set the fence to the token of the lease that was granted last: fencepost fence reset`,
+        `token ${tokenText(token)} is more than ten years ahead of the clock: no cluster granted it, and none will exceed it. Use fencepost fence reset to set the fence to the token of the most recently granted lease`,
       ),
     );
 }
 
-/** Fences of this cluster's name above its revision; not those of which {@link poisoned} has spoken. */
+/** Reports this cluster's fences that are above its revision, except those that {@link beyondMaxFloor} reports. */
 export function aboveCluster(
   fences: readonly StoredFence[],
   { name, revision }: ComparedCluster,
@@ -71,7 +72,7 @@ export function aboveCluster(
       fault(
         'fence-above-cluster',
         domain,
-        `token ${tokenText(token)} is above the revision of cluster ${name}, ${revision}: its holders are refused. Either nobody was granted it: fencepost fence reset. Or the cluster was restored or formed without what it had granted: form it anew with the floor below`,
+        `token ${tokenText(token)} is above the revision of cluster ${name}, ${revision}, so that cluster's holders are rejected. If the token was never granted, run fencepost fence reset. If the cluster has lost its earlier grants, bootstrap it again with the floor in this report`,
       ),
     );
 }

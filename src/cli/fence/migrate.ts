@@ -3,19 +3,19 @@ import { EXIT, type Io } from '../io.js';
 import { print } from '../print.js';
 import { printableJson } from '../printable.js';
 
-const NOTHING = 'nothing to apply: the first lease makes its fence';
+const NOTHING = 'nothing to apply: each fence is created on first use';
 
-/** `fence migrate --print`: what would be applied. */
+/** Runs `fence migrate --print`, which prints the migration without applying it. */
 export function printMigration(kind: ResourceKind, io: Io, json: boolean): number {
   const migration = kind.migration();
   if (json) io.out(printableJson(migration ?? { version: null, sql: '' }));
-  // Standard output is for a client of the resource.
+  // Standard output may be piped into a database client, so the message goes to standard error.
   else if (migration === undefined) io.err(`fence migrate: ${NOTHING}`);
   else io.out(migration.sql.trimEnd());
   return EXIT.ok;
 }
 
-/** `fence migrate`: applies it, and says from which version to which. */
+/** Runs `fence migrate`, and prints the schema versions before and after. */
 export async function migrate(store: FenceStore, kind: ResourceKind, io: Io, json: boolean): Promise<number> {
   const version = kind.migration()?.version;
   const before = await store.migrate();

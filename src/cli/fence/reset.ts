@@ -15,7 +15,7 @@ export async function reset(store: FenceStore, request: ResetRequest, io: Io, js
     else io.err(`fence reset: ${noFence(domain)}`);
     return EXIT.no;
   }
-  // When the one before was raised says nothing of this one.
+  // The old `raisedAt` does not apply to the new token.
   const after = { ...before, token, incarnation: request.incarnation ?? before.incarnation, raisedAt: undefined };
   print(io, json, { reset: true, domain, before: fenceJson(before), after: fenceJson(after), note }, [
     ['reset', { text: 'yes', tone: 'good' }],
@@ -27,6 +27,6 @@ export async function reset(store: FenceStore, request: ResetRequest, io: Io, js
     ['note', note],
   ]);
   if (!json && token < before.token)
-    io.err(toned(`whoever holds a token from ${token} to ${before.token} can write again`, 'bad', io.colour));
+    io.err(toned(`holders of tokens from ${token} to ${before.token} can write again`, 'bad', io.colour));
   return EXIT.ok;
 }

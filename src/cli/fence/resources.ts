@@ -6,23 +6,23 @@ import { redis } from '../../guard/redis/admin/store.js';
 import { sqlite } from '../../guard/sqlite/admin.js';
 import type { Input } from '../input.js';
 
-/** A kind more is a file more, and a word here. */
+/** To support another kind of resource, implement `ResourceKind` and add it here. */
 const KINDS: readonly ResourceKind[] = [postgres, sqlite, redis, mysql];
 
-/** How the addresses look, for `--help` and for faults. */
+/** The address formats, for `--help` and usage errors. */
 export const ADDRESS_FORMS = KINDS.map(({ form }) => form).join(', ');
 
-/** A resource that was named and not opened yet. */
+/** A resource from the command line that has not been opened yet. */
 export interface Resource {
   readonly kind: ResourceKind;
   readonly address: string;
 }
 
-/** Reads `--at`. Never repeats the address in a fault: it may hold a password. */
+/** Reads `--at`. Errors never quote the address, because it may contain a password. */
 export function readResource(input: Input): Resource | undefined {
   const address = input.text('at');
   if (address === undefined) {
-    if (!input.has('at')) input.fault(`--at is missing: where the fences are, as ${ADDRESS_FORMS}`);
+    if (!input.has('at')) input.fault(`--at is missing: give the address of the resource, as ${ADDRESS_FORMS}`);
     return undefined;
   }
   const scheme = /^([a-z][a-z0-9+.-]*):/.exec(address)?.[1];
@@ -37,7 +37,7 @@ export function readResource(input: Input): Resource | undefined {
   return undefined;
 }
 
-/** Opens the resource for `use`, and closes it whatever happens. */
+/** Calls `use` with the opened resource, and always closes the resource. */
 export async function withResource<T>(
   { kind, address }: Resource,
   surroundings: Surroundings,

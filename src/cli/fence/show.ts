@@ -20,9 +20,9 @@ export async function show(store: FenceStore, domain: string | undefined, io: Io
   return domain !== undefined && fences.length === 0 ? EXIT.no : EXIT.ok;
 }
 
-/** Why a domain is not shown or reset. */
+/** The message of `show` and `reset` for a domain without a fence. */
 export function noFence(domain: string): string {
-  return `${domain} has no fence: nobody has advanced it here; fencepost fence show lists those that have one`;
+  return `${domain} has no fence: no token has been recorded for it in this resource; fencepost fence show lists all fences`;
 }
 
 async function fencesOf(store: FenceStore, domain: string | undefined): Promise<readonly StoredFence[]> {

@@ -1,24 +1,27 @@
-/** Fences as people and programs read them. */
+/** Formats fences as text and as JSON. */
 import type { StoredFence } from '../../guard/admin/store.js';
 import type { Cell } from '../table.js';
 
-/** Tokens before this are no count of microseconds since 1970: a test's, or of another coordinator. 2000-01-01. */
+/** 2000-01-01 in microseconds since 1970. A lower token is not a timestamp: it comes from a test or another issuer. */
 const FIRST_DATE_US = 946_684_800_000_000n;
-/** Beyond the year 9999 a token is one that somebody made up. */
+/** The end of the year 9999. A higher token is not a plausible timestamp. */
 const LAST_DATE_US = 253_402_300_799_999_999n;
 
-/** When a token was granted, as ISO 8601, since revisions follow the clock; undefined when it is none of a cluster. */
+/**
+ * Returns the approximate grant time of a token in ISO 8601, since revisions follow the wall clock. Returns undefined
+ * if the token is not a plausible timestamp.
+ */
 export function dateOf(token: bigint): string | undefined {
   if (token < FIRST_DATE_US || token > LAST_DATE_US) return undefined;
   return new Date(Number(token / 1_000n)).toISOString();
 }
 
-/** For people. */
+/** Formats a token with its date. */
 export function tokenText(token: bigint): string {
   return `${token} (${dateOf(token) ?? 'no date'})`;
 }
 
-/** For `--json`. */
+/** Formats a fence for `--json`. */
 export function fenceJson(fence: StoredFence): Readonly<Record<string, unknown>> {
   return {
     domain: fence.domain,
@@ -30,7 +33,7 @@ export function fenceJson(fence: StoredFence): Readonly<Record<string, unknown>>
   };
 }
 
-/** What stands where nothing is known. */
+/** Shows a missing value as a dash. */
 export function orDash(text: string | undefined): Cell {
   return text ?? { text: '-', tone: 'dim' };
 }
