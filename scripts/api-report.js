@@ -1,6 +1,7 @@
 /**
- * `npm run check:api` compares what the package exports with the reports in `test/package/api/`, one for each entry point, so that no
- * change of the public API goes unseen; `npm run fix:api` writes them anew. Reads what `tsc` made of the sources.
+ * `npm run check:api` compares the package's exports with the reports in `test/package/api/`, one per entry point, so
+ * that no change of the public API goes unnoticed. `npm run fix:api` rewrites the reports. Both read the declaration
+ * files in `dist`.
  */
 import { join } from 'node:path';
 import { Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
@@ -27,10 +28,10 @@ const write = process.argv.includes('--write');
 const silent = { logLevel: ExtractorLogLevel.None };
 
 /**
- * What is wrong with an entry point, for people; undefined when nothing is. Faults of single declarations (not exported,
- * not documented) are printed by the extractor itself.
- * @param {string} name of the report
- * @param {string} entry in `dist`
+ * Returns the problem with an entry point, or undefined if there is none. The extractor itself prints the errors of
+ * individual declarations, such as a missing export or docstring.
+ * @param {string} name the name of the report
+ * @param {string} entry the entry point's path in `dist`, without extension
  * @returns {string | undefined}
  */
 function extract(name, entry) {
@@ -66,13 +67,13 @@ function extract(name, entry) {
   const { errorCount, apiReportChanged } = Extractor.invoke(config, {
     localBuild: write,
     messageCallback: (message) => {
-      // What it says of its own doings (which compiler it brings, that it copied a file) is nothing to act on.
+      // Suppress informational messages, such as the bundled compiler version or a copied file.
       if (message.logLevel !== ExtractorLogLevel.Error) message.handled = true;
     },
   });
-  if (errorCount > 0) return `${errorCount} declarations to mend, see above`;
+  if (errorCount > 0) return `${errorCount} declarations have errors; see above`;
   return apiReportChanged && !write
-    ? `test/package/api/${name}.api.md differs: npm run fix:api, and read the difference`
+    ? `test/package/api/${name}.api.md is out of date: run npm run fix:api and review the diff`
     : undefined;
 }
 

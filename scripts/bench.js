@@ -1,4 +1,4 @@
-/** `npm run bench [-- NAME …]`: installs, builds, prints the figures of all benchmarks, or of those that are named. */
+/** `npm run bench [-- NAME …]`: installs, builds, and runs the named benchmarks, or all of them. */
 import { build, checkNode, install } from './prepare.js';
 
 checkNode();
@@ -36,7 +36,7 @@ const BENCHES = {
 const asked = process.argv.slice(2);
 const unknown = asked.filter((name) => !(name in BENCHES));
 if (unknown.length > 0) {
-  console.error(`no benchmark is called ${unknown.join(', ')}; there are ${Object.keys(BENCHES).join(', ')}`);
+  console.error(`unknown benchmark ${unknown.join(', ')}; choose from ${Object.keys(BENCHES).join(', ')}`);
   process.exit(2);
 }
 for (const [name, bench] of Object.entries(BENCHES)) {

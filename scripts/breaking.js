@@ -14,8 +14,8 @@ const IMAGES = readdirSync(join(root, 'proto/baseline'))
   .map((name) => `proto/baseline/${name}`);
 
 /**
- * True when nothing breaks against this version.
- * @param {string} against as `buf` takes it
+ * Whether the proto files are compatible with an earlier version.
+ * @param {string} against the value for `buf breaking --against`
  * @returns {boolean}
  */
 function holds(against) {

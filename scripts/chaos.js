@@ -1,17 +1,17 @@
-/** `npm run chaos -- --minutes N [--seed S] [--nodes 3|5]`: installs, builds and runs `test/chaos` on real processes. */
+/** `npm run chaos -- --minutes N [--seed S] [--nodes 3|5]`: installs, builds, runs `test/chaos` on real processes. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, checkNode, install, root } from './prepare.js';
 
 checkNode();
 if (process.platform === 'win32') {
-  console.error('The suite stops and wakes processes by signals that Windows does not have: run it on Linux or macOS.');
+  console.error('The chaos suite needs SIGSTOP and SIGCONT, which Windows does not have. Run it on Linux or macOS.');
   process.exit(1);
 }
 install();
 build();
 const { build: bundle } = await import('vite');
-// Two folders below the root, as `src` and `dist` files are: the proto files are found from there.
+// The bundle must be two directories below the root, because the code locates the proto files by a relative path.
 const out = join(root, `node_modules/.fencepost-chaos-${process.pid}`);
 const chaos = join(root, 'test/chaos');
 await bundle({

@@ -1,6 +1,6 @@
 /**
- * `npm run check`: every check that changes nothing, all of them even when an early one finds something, so that one
- * run shows all there is to mend. `npm run fix` mends what can be mended by a tool.
+ * `npm run check`: runs every static check and continues after a failure, so that one run shows all problems.
+ * `npm run fix` corrects the lint and format problems that can be fixed automatically.
  */
 import { spawnSync } from 'node:child_process';
 import { checkNode, install, installServers, root } from './prepare.js';
@@ -9,12 +9,12 @@ const CHECKS = ['types', 'lint', 'format', 'imports', 'unused', 'proto', 'breaki
 
 checkNode();
 install();
-// For the types of the drivers.
+// The type check needs the declarations of the database drivers.
 if (!installServers()) process.exit(1);
 const failed = CHECKS.filter((check) => {
   console.log(`— ${check}`);
   const { status } = spawnSync('npm', ['run', '--silent', `check:${check}`], { cwd: root, stdio: 'inherit' });
   return status !== 0;
 });
-console.log(failed.length === 0 ? 'check: nothing found' : `check: look at ${failed.join(', ')}`);
+console.log(failed.length === 0 ? 'check: passed' : `check: failed in ${failed.join(', ')}`);
 process.exit(failed.length === 0 ? 0 : 1);

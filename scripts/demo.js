@@ -1,9 +1,9 @@
-/** `npm run demo`: installs, builds and plays `demo/play.js` on real processes. Takes about half a minute. */
+/** `npm run demo`: installs, builds and runs `demo/play.js` on real processes. Takes about half a minute. */
 import { build, checkNode, install } from './prepare.js';
 
 checkNode();
 if (process.platform === 'win32') {
-  console.error('The demo stops and wakes processes by signals that Windows does not have: run it on Linux or macOS.');
+  console.error('The demo needs SIGSTOP and SIGCONT, which Windows does not have. Run it on Linux or macOS.');
   process.exit(1);
 }
 install();

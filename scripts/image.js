@@ -1,6 +1,7 @@
 /**
- * `npm run image [-- --base-image IMAGE] [--tag NAME]`: installs, builds, and makes the image of `cluster/Dockerfile`.
- * On Linux its base is made of this machine's Node, without a registry; elsewhere it is the one that the Dockerfile names.
+ * `npm run image [-- --base-image IMAGE] [--tag NAME]`: installs, builds, and builds the image of `cluster/Dockerfile`.
+ * On Linux, the default base image is assembled from the local Node.js and needs no registry. On other systems, it is
+ * the one that the Dockerfile names.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
@@ -16,13 +17,13 @@ const LOCAL_BASE = 'fencepost-base';
 checkNode();
 const { tag, 'base-image': chosenBase } = options();
 if (spawnSync('docker', ['version']).status !== 0) {
-  console.error('No Docker engine answers `docker version`: install or start one, and see that this user may use it.');
+  console.error('`docker version` failed. Install or start Docker, and check that this user may use it.');
   process.exit(1);
 }
 install();
 build();
 
-// The user of the image must be able to enter the folders that are made here.
+// The image's user must be able to enter the directories that are created here.
 process.umask(0o022);
 const home = mkdtempSync(join(tmpdir(), 'fencepost-image-'));
 process.on('exit', () => {
@@ -36,7 +37,7 @@ if (base === undefined && process.platform === 'linux') {
   buildImage(base, join(home, 'base'), []);
 }
 
-// The root would do as the context, but nearly all of its node_modules would be sent to the engine for nothing.
+// Use a minimal build context. The repository root would send all of node_modules to the Docker engine.
 const context = join(home, 'program');
 copyProgram(root, context);
 for (const path of ['package-lock.json', 'scripts/image'])
@@ -44,7 +45,7 @@ for (const path of ['package-lock.json', 'scripts/image'])
 cpSync(join(root, 'cluster/Dockerfile'), join(context, 'Dockerfile'));
 buildImage(tag, context, base === undefined ? [] : ['--build-arg', `BASE_IMAGE=${base}`]);
 
-/** The command line; a wrong one ends this process with 2. */
+/** Parses the command line. Exits with code 2 if it is invalid. */
 function options() {
   try {
     return parseArgs({ options: { 'base-image': { type: 'string' }, tag: { type: 'string', default: 'fencepost' } } })
@@ -56,10 +57,10 @@ function options() {
 }
 
 /**
- * Builds an image and prints its size, or ends this process with what Docker said.
+ * Builds an image and prints its size. On failure, prints Docker's output and exits.
  * @param {string} name
- * @param {string} folder the context, with its Dockerfile
- * @param {readonly string[]} flags more for `docker build`
+ * @param {string} folder the build context, including its Dockerfile
+ * @param {readonly string[]} flags additional flags for `docker build`
  */
 function buildImage(name, folder, flags) {
   console.log(`Building ${name} …`);
@@ -68,7 +69,7 @@ function buildImage(name, folder, flags) {
   if (status !== 0) {
     console.error(`${stdout}${stderr}docker build of ${name} failed.`);
     if (base === LOCAL_BASE)
-      console.error('If this Node needs more than its libraries: npm run image -- --base-image node:22-slim');
+      console.error('If the local Node.js does not run in the image, try: npm run image -- --base-image node:22-slim');
     process.exit(1);
   }
   const bytes = execFileSync('docker', ['image', 'inspect', '--format', '{{.Size}}', name], { encoding: 'utf8' });

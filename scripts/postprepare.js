@@ -1,6 +1,6 @@
 /**
- * Builds `dist` after `npm ci` or `npm install` in a clone. npm installs a git URL by running `npm install` in a temporary
- * clone and packing the result without `prepack`, so this script is what gives that package its code.
+ * Builds `dist` after `npm ci` or `npm install` in a clone. npm installs a git URL by running `npm install` in a
+ * temporary clone and packing the result without `prepack`, so that package gets its code from this script.
  *
  * The usual `prepare` script does not fit. npm treats it as an install script of each `npx fencepost` in a clone, which
  * `strict-allow-scripts` in `.npmrc` rejects. npm 10 also runs it for `npm pack --ignore-scripts`.

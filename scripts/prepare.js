@@ -1,6 +1,6 @@
 /**
- * What `npm test` and `npm start` do first, so that both work in a fresh clone: check Node, install, build.
- * Runs before anything is built, hence plain JavaScript with its types in comments.
+ * The steps that let `npm test`, `npm start` and the other scripts work in a fresh clone: check Node, install, build.
+ * This file runs before anything is built, so it is plain JavaScript with JSDoc types.
  */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, readdirSync, statSync } from 'node:fs';
@@ -10,13 +10,13 @@ import { fileURLToPath } from 'node:url';
 /** The root of the repository. */
 export const root = fileURLToPath(new URL('..', import.meta.url));
 
-/** What an installation leaves behind; npm writes it last. */
+/** npm writes this file last, so it marks a complete installation. */
 const INSTALLED = 'node_modules/.package-lock.json';
 
 const COMPILER = 'node_modules/typescript/bin/tsc';
 const COMMAND = 'dist/cli/main.js';
 
-/** The compiler's records of the two projects in `src`. It writes each one after the project's output. */
+/** The build info files of the two projects in `src`. The compiler writes each one after the project's output. */
 const BUILD_RECORDS = ['dist/.tsbuild/pure.tsbuildinfo', 'dist/.tsbuild/node.tsbuildinfo'];
 
 /** The package of servers and drivers that only tests need, with a lock file of its own. */
@@ -32,8 +32,8 @@ function writtenAt(path) {
 }
 
 /**
- * Ends this process with its output untouched when a step fails.
- * @param {string} what for the message
+ * Runs a command with its output passed through. Exits this process if the command fails.
+ * @param {string} what the name of the step in the error message
  * @param {string} command
  * @param {readonly string[]} args
  */
@@ -44,12 +44,12 @@ function step(what, command, args) {
   process.exit(1);
 }
 
-/** Ends this process with one message when Node is too old to run Fencepost. */
+/** Exits with a message if Node is too old to run Fencepost. */
 export function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
   if (major > 20 || (major === 20 && minor >= 19)) return;
   console.error(
-    `Fencepost needs Node 20.19 or newer; this is ${process.versions.node}. Install a newer Node and repeat.`,
+    `Fencepost needs Node 20.19 or newer; this is ${process.versions.node}. Install a newer Node and try again.`,
   );
   process.exit(1);
 }
@@ -72,24 +72,24 @@ export function install() {
     '--ignore-scripts',
     '--no-audit',
     '--no-fund',
-    // The calling npm command passes its settings on through the environment; these must not apply here.
+    // The calling npm command exports its settings as environment variables. These two must not apply here.
     '--include=dev',
     '--dry-run=false',
   ]);
 }
 
 /**
- * The same for `test/servers`, whose packages do need their install scripts. Whether that went well: the tests that
- * want such a server are skipped otherwise, and say so.
+ * Installs the packages of `test/servers`, which do need their install scripts. Returns whether that succeeded.
+ * Otherwise the tests that need them are skipped with a message.
  * @returns {boolean}
  */
 export function installServers() {
   if (writtenAt(join(SERVERS, INSTALLED)) >= writtenAt(join(SERVERS, 'package-lock.json'))) return true;
   console.log(`Installing servers for tests (npm ci --prefix ${SERVERS}) …`);
-  // A driver is compiled where its binary cannot be downloaded; the headers that came with this Node spare another download.
+  // A driver is compiled if its binary cannot be downloaded. Using the local Node headers avoids another download.
   const prefix = join(process.execPath, '../..');
   const nodedir = existsSync(join(prefix, 'include/node/node.h')) ? { npm_config_nodedir: prefix } : {};
-  // Optimising SQLite takes the compiler minutes, and its tests wait for the disk anyway.
+  // An optimised SQLite build takes minutes, and its tests are disk-bound anyway.
   const quickly = { CFLAGS: '-O0', CXXFLAGS: '-O0' };
   const { status } = spawnSync('npm', ['ci', '--no-audit', '--no-fund'], {
     cwd: join(root, SERVERS),
@@ -100,8 +100,8 @@ export function installServers() {
 }
 
 /**
- * Compiles `src` into `dist` incrementally. The type check is optional because it is slow and does not change the output.
- * The compiler records a skipped check as pending, so a later `tsc -b` still checks every file.
+ * Compiles `src` into `dist` incrementally. The type check is optional because it is slow and does not change the
+ * output. The compiler records a skipped check as pending, so a later `tsc -b` still checks every file.
  * @param {{ readonly typeCheck?: boolean }} [options]
  */
 export function build({ typeCheck = false } = {}) {

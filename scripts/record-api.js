@@ -1,4 +1,4 @@
-/** `npm run compat:record-api -- RELEASE BUILT_CHECKOUT`: freezes the public API of a release for the compatibility tests. */
+/** `npm run compat:record-api -- RELEASE BUILT_CHECKOUT`: records a release's public API as a test baseline. */
 import { runTypeScript } from './sim/typescript.js';
 
 await runTypeScript('test/compat/api/record.ts');

@@ -1,4 +1,7 @@
-/** `npm run sim:gate [-- --quick --only NAME --max-seeds N --judges relation]`: does the simulator find what we break? */
+/**
+ * `npm run sim:gate [-- --quick --only NAME --max-seeds N --judges relation]`: runs the mutation tests, which check
+ * that the simulator detects deliberately injected bugs.
+ */
 import { runTypeScript } from './sim/typescript.js';
 
 await runTypeScript('test/sim/mutants/main.ts');

@@ -1,6 +1,6 @@
 /**
- * `npm run soak -- [--from SEED] [--only PART]`: the long versions of the tests. Every part runs, also after a
- * failure. A part that this machine cannot run fails, since a soak without it would prove less than it says.
+ * `npm run soak -- [--from SEED] [--only PART]`: runs the long versions of the tests. Every part runs, even after a
+ * failure. A part that this machine cannot run fails instead of being skipped, so that a pass covers every part.
  */
 import { spawnSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
@@ -22,7 +22,7 @@ const PARTS = new Map([
 ]);
 
 /**
- * @param {string} name of a file in this folder
+ * @param {string} name the name of a script in this directory
  * @param {string[]} args
  * @returns {number} its exit code
  */
@@ -32,7 +32,7 @@ function script(name, ...args) {
 }
 
 /**
- * Ends this process with code 2 when the arguments are wrong.
+ * Parses the command line. Exits with code 2 if it is invalid.
  * @returns {{ from: string, only: string | undefined }}
  */
 function readArguments() {

@@ -4,7 +4,7 @@ import { build, checkNode, install, root } from './prepare.js';
 checkNode();
 install();
 build();
-// The files name `.fencepost/n1` and so on: wherever npm was called, that is in the repository.
+// The configuration files use relative data directories such as `.fencepost/n1`, which belong in the repository root.
 process.chdir(root);
 process.argv.splice(2, Infinity, 'dev', '--config-dir', 'cluster/local');
 await import(new URL('../dist/cli/main.js', import.meta.url).href);

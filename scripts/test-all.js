@@ -1,4 +1,4 @@
-/** `npm run test:all [-- filter …]`: installs, builds and runs every test. A missing server is a named skip. */
+/** `npm run test:all [-- filter …]`: installs, builds and runs every test. Reports a missing server as a skip. */
 import { build, checkNode, install, installServers } from './prepare.js';
 import { vitest } from './vitest.js';
 

@@ -1,4 +1,7 @@
-/** `npm run compat:record-data -- --format N --commit COMMIT`: writes a compatibility fixture. See test/compat/README.md. */
+/**
+ * `npm run compat:record-data -- --format N --commit COMMIT`: writes a compatibility fixture.
+ * See `test/compat/README.md`.
+ */
 import { runTypeScript } from './sim/typescript.js';
 
 await runTypeScript('test/compat/writer/main.ts');

@@ -1,9 +1,9 @@
-/** Calls over a client's channel, and many leases at a time, for the benchmarks. */
+/** Benchmark helpers that call a node over the client's internal channel, and create or renew leases in bulk. */
 import { acquireOf } from './cluster.js';
 
-/** Leases of one renewal: the most that it may name. */
+/** The maximum number of leases in one Renew call. */
 export const BATCH = 1_000;
-/** Acquires under way while leases are made. */
+/** The number of acquires in flight while `fill` creates leases. */
 const IN_FLIGHT = 1_024;
 
 /**
@@ -15,7 +15,7 @@ const IN_FLIGHT = 1_024;
  * @param {Channel} channel
  * @param {any} of
  * @param {number} timeoutMs
- * @returns {Promise<any>} the answer; throws whatever else came
+ * @returns {Promise<any>} the response; rejects on any other reply
  */
 export function call(channel, of, timeoutMs = 30_000) {
   return new Promise((done, fail) => {
@@ -26,7 +26,7 @@ export function call(channel, of, timeoutMs = 30_000) {
   });
 }
 
-/** Something else came than an answer. */
+/** A call ended without a successful response. */
 class CallFailed extends Error {
   /** @param {import('../../dist/client/rpc/channel.js').Reply} reply */
   constructor(reply) {
@@ -58,8 +58,8 @@ async function grantedFor(channel, acquire) {
 }
 
 /**
- * As {@link granted}, and asks again with the same request while there is no leader: a machine that is busy with more than
- * the benchmark may cost a leader its lead, and what is made here is not what is measured.
+ * Like {@link granted}, but retries the same request while there is no leader. Other load on the machine can cause an
+ * election, and this set-up is not part of the measurement.
  * @param {Channel} channel
  * @param {string} domain
  * @param {number} ttlMs
@@ -78,7 +78,7 @@ async function grantedAtLast(channel, domain, ttlMs) {
 }
 
 /**
- * Makes leases number `from` to `to - 1` below a prefix.
+ * Acquires the domains `prefix/from` to `prefix/(to - 1)`.
  * @param {Channel} channel
  * @param {string} prefix
  * @param {number} from
@@ -99,7 +99,7 @@ export async function fill(channel, prefix, from, to, ttlMs = 86_400_000) {
 }
 
 /**
- * Renews all of them in batches. Throws unless every one is live.
+ * Renews the leases in batches. Throws unless every lease is live.
  * @param {Channel} channel
  * @param {readonly LeaseRef[]} leases
  */
@@ -110,9 +110,9 @@ export async function renewAll(channel, leases) {
 }
 
 /**
- * One renewal. Throws unless every lease is live.
+ * Sends one Renew call. Throws unless every lease is live.
  * @param {Channel} channel
- * @param {readonly LeaseRef[]} leases 1 to {@link BATCH}
+ * @param {readonly LeaseRef[]} leases 1 to {@link BATCH} leases
  */
 export async function renew(channel, leases) {
   const { results } = await call(channel, { type: 'renew', leases });

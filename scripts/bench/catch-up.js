@@ -1,23 +1,23 @@
-/** What clients notice while a fresh member is added to a cluster with many live leases and gets them all. */
+/** Measures acquire latency while a new member catches up with a cluster that has many live leases. */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openPipelineChannel } from '../../dist/client/rpc/pipeline-channel.js';
 import { call, fill, granted } from './calls.js';
 import { BenchCluster, quantile } from './cluster.js';
 
-/** Clients that acquire, release and pause, so that the machine is not full before the member comes. */
+/** The clients pause after each acquire and release, so that they do not saturate the machine by themselves. */
 const CLIENTS = 4;
 const PAUSE_MS = 10;
-/** Before each member: the machine's speed drifts, so both sides of the ratio are taken in turn. */
+/** The baseline is measured for this long before each new member, because the machine's speed drifts. */
 const BEFORE_MS = 10_000;
-/** Load that is not counted, after filling and after a removal: what they leave behind would flatter the ratio. */
+/** Unmeasured load after the fill and after each removal, whose leftover work would inflate the baseline. */
 const SETTLE_MS = 5_000;
 
 /** @typedef {import('../../dist/client/rpc/channel.js').Channel} Channel */
 
 /**
- * @param {number} count live leases
- * @param {number} runs each with a member of its own, which is removed again
+ * @param {number} count the number of live leases
+ * @param {number} runs the number of runs; each adds a new member and removes it again
  */
 export async function benchCatchUp(count = 200_000, runs = 5) {
   const cluster = await BenchCluster.start();
@@ -54,9 +54,9 @@ export async function benchCatchUp(count = 200_000, runs = 5) {
       { 'live leases': count, ...rowOf('before', before) },
       {
         'live leases': count,
-        ...rowOf('a member catches up', during),
-        'p99 to that before': (quantile(during, 0.99) / p99).toFixed(2),
-        'until it votes, median ms': Math.round(quantile(took, 0.5)),
+        ...rowOf('during catch-up', during),
+        'p99 / p99 before': (quantile(during, 0.99) / p99).toFixed(2),
+        'time to voter, median ms': Math.round(quantile(took, 0.5)),
       },
     ];
   } finally {
@@ -75,7 +75,7 @@ function rowOf(when, times) {
 }
 
 /**
- * Milliseconds that each acquire took while `work` went on.
+ * Runs acquires until `work` finishes, and returns their latencies in milliseconds.
  * @param {Channel} channel
  * @param {() => Promise<void>} work
  */
@@ -99,7 +99,7 @@ async function acquireDuring(channel, work) {
 }
 
 /**
- * Repeats the call until the change is done.
+ * Repeats the call until the membership change is complete.
  * @param {Channel} channel
  * @param {object} what
  */

@@ -1,4 +1,4 @@
-/** Real nodes for the benchmarks, and raw unary calls to them. */
+/** Node processes for the benchmarks, and raw unary calls to them. */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -17,7 +17,7 @@ import { root } from '../prepare.js';
  * @property {string} name
  * @property {string} clientAddress
  * @property {string} peerAddress
- * @property {string} file its configuration
+ * @property {string} file the path of the configuration file
  * @property {import('node:child_process').ChildProcess | undefined} child
  */
 
@@ -37,7 +37,7 @@ export class RawClient {
   /**
    * @param {import('../../dist/base/api.js').Call} call
    * @param {number} timeoutMs
-   * @returns {Promise<any>} the answer
+   * @returns {Promise<any>} the response
    */
   call(call, timeoutMs = 10_000) {
     const { path, requestSerialize, responseDeserialize } = METHOD_OF[call.type];
@@ -70,11 +70,11 @@ export class RawClient {
 export function acquireOf(domain, ttlMs = 600_000) {
   const requestId = randomUUID();
   const rest = { waitMs: 0, metadata: [], coolDownMs: 0, slots: 1, seenRevision: 0 };
-  // @ts-expect-error the brands are for code that checks: here every value is made to be right
+  // @ts-expect-error these values are valid by construction, so they skip the validation that brands them
   return { type: 'acquire', domain, requestId, holder: 'bench', ttlMs, ...rest };
 }
 
-/** See the head of the file. */
+/** A cluster of node processes on loopback, with its data in a temporary directory. */
 export class BenchCluster {
   /**
    * @param {string} home
@@ -88,9 +88,9 @@ export class BenchCluster {
   }
 
   /**
-   * Forms a cluster.
-   * @param {number} size how many nodes
-   * @param {readonly string[]} nodeOptions for Node itself
+   * Bootstraps a cluster and waits for a leader.
+   * @param {number} size the number of nodes
+   * @param {readonly string[]} nodeOptions flags for the Node.js runtime
    */
   static async start(size = 3, nodeOptions = []) {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-bench-'));
@@ -111,7 +111,7 @@ export class BenchCluster {
   }
 
   /**
-   * Starts a node that is no member yet, and waits until it answers. It is not one of {@link nodes}.
+   * Starts a node that is not a member yet, and waits until it responds. It is not added to {@link nodes}.
    * @param {string} nodeId
    */
   async newcomer(nodeId) {
@@ -136,7 +136,7 @@ export class BenchCluster {
   }
 
   /**
-   * Kills a node and waits until it is gone.
+   * Kills a node and waits for it to exit.
    * @param {BenchNode} node
    */
   async kill(node) {
@@ -147,7 +147,7 @@ export class BenchCluster {
     await gone;
   }
 
-  /** The leader, once a majority follows it. */
+  /** Waits until a majority follows one leader, and returns that node. */
   async untilLeader() {
     for (const end = Date.now() + 60_000; Date.now() < end; await sleep(20)) {
       const seen = await Promise.all(this.nodes.map((node) => statusOf(node)));
@@ -160,10 +160,10 @@ export class BenchCluster {
           return node;
       }
     }
-    throw new Error('the cluster found no leader within 60 s');
+    throw new Error('the cluster elected no leader within 60 s');
   }
 
-  /** Waits until all nodes answer and have applied the same. */
+  /** Waits until all nodes respond and report the same applied revision. */
   async untilEqual() {
     for (const end = Date.now() + 120_000; Date.now() < end; await sleep(20)) {
       const seen = await Promise.all(this.nodes.map((node) => statusOf(node)));
@@ -218,7 +218,7 @@ export function residentMiB(pid) {
 
 /**
  * @param {readonly number[]} values
- * @param {number} share 0 to 1
+ * @param {number} share the quantile, from 0 to 1
  */
 export function quantile(values, share) {
   const sorted = [...values].sort((left, right) => left - right);

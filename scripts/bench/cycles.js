@@ -1,15 +1,15 @@
-/** Unary acquire+release cycles against the leader: rate, and latency of the acquire. */
+/** Measures the rate of unary acquire+release cycles against the leader, and the latency of the acquire. */
 import { performance } from 'node:perf_hooks';
 import { acquireOf, BenchCluster, quantile, RawClient } from './cluster.js';
 
 const WARM_UP_MS = 2_000;
 const MEASURE_MS = 6_000;
 
-/** @param {readonly number[]} counts clients at a time */
+/** @param {readonly number[]} counts the numbers of concurrent clients */
 export async function benchCycles(counts = [1, 64, 256]) {
   const cluster = await BenchCluster.start();
   try {
-    // Let the compilers of nodes and client see the code before anything counts.
+    // Warm up the JIT in the nodes and the client.
     await measure(cluster, 64);
     const rows = [];
     for (const count of counts) rows.push(await measure(cluster, count));

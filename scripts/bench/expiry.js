@@ -1,7 +1,7 @@
 /**
- * Many leases that end at the same time: how long it takes until all are gone, and how calls fare meanwhile, beside the
- * same calls in quiet time before. The calls come at a fixed pace, whether or not those before are answered, so that a
- * stall counts as often as it would hit callers.
+ * Measures mass expiry: the time until all leases are gone, and call latency meanwhile, compared with a quiet period
+ * before. The load is open-loop: calls are sent at a fixed rate without waiting for earlier responses, so a stall
+ * counts once for every call that it delays.
  */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,20 +10,23 @@ import { leaderTtl } from '../../dist/replica/expiry/clock.js';
 import { call, fill, granted, renew, renewAll } from './calls.js';
 import { BenchCluster, quantile } from './cluster.js';
 
-/** Long enough for the slowest machine to make all leases of a storm before the first of them ends. */
+/** Long enough for a slow machine to create all leases of a storm before the first one expires. */
 const TTL_MS = 30_000;
-/** Between two renewals, and between two acquires, of those that are timed. */
+/** The interval between two measured renewals, and between two measured acquires. */
 const PACE_MS = 4;
-/** Renewals are of so many leases in turn: those of one go one after another, as operations on one domain do. */
+/** Renewals rotate over this many leases, because operations on one domain are serialised. */
 const KEPT = 500;
-/** When the quiet time begins, after the last renewal, and how long it is: at half the TTL the leader writes checkpoints. */
+/**
+ * The delay between the bulk renewal and the quiet period, and the length of that period. The period must end before
+ * half the TTL, when the leader writes checkpoints.
+ */
 const CALM_MS = 500;
 const QUIET_MS = 4_000;
 
 /** @typedef {import('./calls.js').Channel} Channel */
 
 /**
- * @param {number} count leases that end together
+ * @param {number} count the number of leases that expire together
  * @param {number} storms
  */
 export async function benchExpiry(count = 50_000, storms = 2) {
@@ -33,7 +36,7 @@ export async function benchExpiry(count = 50_000, storms = 2) {
   const during = new Pace(channel, 'during');
   const gone = [];
   try {
-    // Let the compilers of nodes and client see the code before anything counts.
+    // Warm up the JIT in the nodes and the client.
     await oneStorm(channel, 'warm', count, new Pace(channel, 'warm'), new Pace(channel, 'warm/during'));
     for (let storm = 0; storm < storms; storm++) {
       gone.push(await oneStorm(channel, `storm/${storm}`, count, quiet, during));
@@ -42,11 +45,11 @@ export async function benchExpiry(count = 50_000, storms = 2) {
     channel.close();
     await cluster.stop();
   }
-  const rows = [quiet.row('quiet'), during.row(`while ${count} leases end`)];
+  const rows = [quiet.row('quiet'), during.row(`while ${count} leases expire`)];
   return [
     ...rows,
     {
-      when: `all ${count} gone, after the first was due`,
+      when: `first deadline until all ${count} expired`,
       'median ms': Math.round(quantile(gone, 0.5)),
       'worst ms': Math.round(quantile(gone, 1)),
     },
@@ -59,7 +62,7 @@ export async function benchExpiry(count = 50_000, storms = 2) {
  * @param {number} count
  * @param {Pace} quiet
  * @param {Pace} during
- * @returns {Promise<number>} from the time at which the first was due until all were gone, in milliseconds
+ * @returns {Promise<number>} the time from the first deadline until all leases had expired, in milliseconds
  */
 async function oneStorm(channel, prefix, count, quiet, during) {
   const due = await armed(channel, prefix, count);
@@ -72,7 +75,7 @@ async function oneStorm(channel, prefix, count, quiet, during) {
 }
 
 /**
- * Makes leases that end together, by renewing them together. Returns when the first of them is due at the earliest.
+ * Creates leases and renews them together, so that they expire together. Returns the earliest possible deadline.
  * @param {Channel} channel
  * @param {string} prefix
  * @param {number} count
@@ -102,7 +105,7 @@ async function untilGone(channel, prefix) {
   }
 }
 
-/** Renewals, one lease at a time, and acquires of free domains, at their pace, and how long each took. */
+/** Sends single-lease renewals and acquires of free domains at a fixed rate, and records their latencies. */
 class Pace {
   /**
    * @param {Channel} channel
@@ -119,7 +122,7 @@ class Pace {
   }
 
   /**
-   * Goes on until `end` is there.
+   * Sends calls until `end` settles.
    * @param {Promise<unknown>} end
    */
   async while(end) {
@@ -155,7 +158,7 @@ class Pace {
 }
 
 /**
- * From when it was due: what this process was late with counts too.
+ * Records the latency from the scheduled send time, so that delays in this process count too.
  * @param {number} due
  * @param {number[]} times
  * @param {Promise<unknown>} action

@@ -1,9 +1,9 @@
-/** From the end of a leader to the next grant, as a client of another node sees it: killed, and stopped. */
+/** Measures the time from killing or pausing the leader to the next grant, as seen by a follower's client. */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { acquireOf, BenchCluster, quantile, RawClient } from './cluster.js';
 
-/** @param {number} runs of each kind */
+/** @param {number} runs the number of runs for each signal */
 export async function benchFailover(runs = 20) {
   const cluster = await BenchCluster.start();
   try {

@@ -1,9 +1,9 @@
-/** The part of `guards.js` on Redis, with every write synced. */
+/** The Redis subjects of `guards.js`. Every write is synced to disk. */
 import { runnerImport } from 'vite';
 import { fencedScript, redisFence } from '../../dist/guard/redis/index.js';
 
 /**
- * A connection for each driver, on one server.
+ * Starts one server and opens a connection with each driver.
  * @param {import('../../dist/guard/redis/index.js').FencedLease} lease
  * @returns {Promise<import('./guards.js').Opened>}
  */

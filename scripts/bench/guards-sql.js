@@ -1,4 +1,4 @@
-/** The part of `guards.js` on SQL databases, with fsync. */
+/** The SQL subjects of `guards.js`. Every commit is synced to disk. */
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -61,7 +61,7 @@ export async function mariadbWays(lease) {
 }
 
 /**
- * One connection: the driver is synchronous, so writers of one process never meet, and sixteen show what one does.
+ * Uses one connection. The driver is synchronous, so writers never overlap and 16 of them perform like one.
  * @param {FencedLease} lease
  * @returns {Promise<Opened>}
  */
@@ -96,7 +96,7 @@ export async function sqliteWays(lease) {
 }
 
 /**
- * The same ways for both databases; `takeOut` takes a connection out of the pool.
+ * Returns the variants that PostgreSQL and MariaDB share. `takeOut` takes a connection from the pool.
  * @param {{ readonly pool: any, readonly takeOut: () => Promise<any>, readonly fence: any, readonly rows: any,
  *   readonly update: string, readonly lease: FencedLease }} parts
  * @returns {import('./guards.js').Ways}

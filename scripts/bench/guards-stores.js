@@ -1,7 +1,7 @@
 /**
- * The part of `guards.js` on stores without transactions over many requests. Each writer has a domain of its own, because the
- * writers of one domain meet at its fence. DynamoDB Local and a fake of S3 count requests and their work on this machine; of what
- * the services cost and take, which is networks, disks and a bill, they say nothing.
+ * The subjects of `guards.js` that have no multi-request transactions. Each writer has its own domain, because writers
+ * of one domain contend for its fence. DynamoDB Local and the S3 fake show only the number of requests and their local
+ * work. They say nothing about the latency or the price of the real services.
  */
 import { runnerImport } from 'vite';
 import { dynamoFence } from '../../dist/guard/dynamodb/index.js';
@@ -66,7 +66,7 @@ export async function s3Ways(lease) {
     'fenced put': (id) => fence.run({ ...lease, domain: `bench/${id}` }, (data) => data.put('account', body)),
   };
   return {
-    subjects: [{ name: 'S3, a fake', ways, bases: { 'cost against plain': 'plain put' } }],
+    subjects: [{ name: 'S3 (fake)', ways, bases: { 'cost against plain': 'plain put' } }],
     async close() {
       s3.destroy();
       await store[Symbol.asyncDispose]();

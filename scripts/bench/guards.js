@@ -1,4 +1,4 @@
-/** What a fenced update costs against a plain one: median of the ratios of interleaved rounds. */
+/** Measures the cost of a fenced update relative to a plain one, as the median ratio over interleaved rounds. */
 import { installServers } from '../prepare.js';
 import { redisWays } from './guards-redis.js';
 import { mariadbWays, postgresWays, sqliteWays } from './guards-sql.js';
@@ -9,12 +9,12 @@ const ROUND_MS = 700;
 const LEASE = { domain: 'bench', token: 1_796_000_000_000_041n, cluster: 'bench', incarnation: 'a'.repeat(32) };
 
 /**
- * The ways to add one to a row of a resource, for each writer on a row of its own.
+ * The variants of an update, by name. Each increments the row `id`, and every writer has its own row.
  * @typedef {Readonly<Record<string, (id: number) => unknown>>} Ways
  */
 
 /**
- * `bases`: columns of ratios, each to one of the ways.
+ * A resource to measure. `bases` maps the title of each ratio column to the variant that is its baseline.
  * @typedef {{ readonly name: string, readonly ways: Ways, readonly bases: Readonly<Record<string, string>> }} Subject
  */
 
@@ -48,7 +48,7 @@ async function compared({ name, ways, bases }) {
       /** @type {Record<string, number>} */
       const rates = {};
       for (const [way, update] of Object.entries(ways)) rates[way] = await rateOf(writers, update);
-      // The first one warms up.
+      // The first round is a warm-up.
       if (round >= 0) rounds.push(rates);
     }
     for (const way of Object.keys(ways)) {
@@ -66,9 +66,9 @@ async function compared({ name, ways, bases }) {
 }
 
 /**
- * @param {number} writers each on a row of its own
+ * @param {number} writers the number of concurrent writers, each with its own row
  * @param {(id: number) => unknown} update
- * @returns {Promise<number>} a second
+ * @returns {Promise<number>} updates per second
  */
 async function rateOf(writers, update) {
   let done = 0;
@@ -76,8 +76,8 @@ async function rateOf(writers, update) {
   const write = async (/** @type {number} */ id) => {
     while (performance.now() < start + ROUND_MS) {
       const outcome = /** @type {{ status?: string } | undefined} */ (await update(id));
-      // What is refused is no update.
-      if ((outcome?.status ?? 'applied') !== 'applied') throw new Error(`an update is ${outcome?.status}`);
+      // A rejected update would distort the rate.
+      if ((outcome?.status ?? 'applied') !== 'applied') throw new Error(`an update returned ${outcome?.status}`);
       done++;
     }
   };

@@ -1,7 +1,7 @@
 /**
- * How long a freed domain is nobody's: a chain of waiters is handed through, from each holder's release to the answer that
- * the next one has it. A hand-over is one entry, as an acquire of a free domain is; a Get is a round trip without one.
- * All are timed in one run.
+ * Measures the handoff of a lease along a chain of waiters: the time from a holder's release to the next waiter's
+ * grant. The same run measures two baselines. An acquire of a free domain takes one log entry, as a handoff does.
+ * A Get is a round trip without a log entry.
  */
 import { performance } from 'node:perf_hooks';
 import { openPipelineChannel } from '../../dist/client/rpc/pipeline-channel.js';
@@ -14,7 +14,7 @@ const WARM_UP_CHAINS = 10;
 
 /** @typedef {import('./calls.js').Channel} Channel */
 
-/** @param {number} chains of {@link CHAIN} waiters each */
+/** @param {number} chains the number of chains, each with {@link CHAIN} waiters */
 export async function benchHandOver(chains = 100) {
   const cluster = await BenchCluster.start();
   const { clientAddress } = await cluster.untilLeader();
@@ -47,7 +47,7 @@ async function measure(channel, prefix, chains) {
   for (let chain = 0; chain < chains; chain++) {
     const domain = `${prefix}/${chain}`;
     handOvers.push(...(await handThrough(channel, domain)));
-    // As many of each, with nothing else under way, spread over the same time.
+    // Interleave the same number of baseline calls, with nothing else in flight.
     for (let at = 0; at < CHAIN; at++) {
       gets.push(await timed(() => call(channel, { type: 'get', domain, freshness: 'linearizable' })));
       acquires.push(await timed(() => granted(channel, `${domain}/${at}`)));
@@ -61,13 +61,13 @@ async function measure(channel, prefix, chains) {
     'Get p50 ms': quantile(gets, 0.5).toFixed(2),
     'Get p99 ms': quantile(gets, 0.99).toFixed(2),
     'free acquire p50 ms': quantile(acquires, 0.5).toFixed(2),
-    'p50 to a Get': ratio(gets),
-    'p50 to a free acquire': ratio(acquires),
+    'p50 / Get p50': ratio(gets),
+    'p50 / free acquire p50': ratio(acquires),
   };
 }
 
 /**
- * All waiters stand before the first release; each then releases as soon as it is told that it holds.
+ * Queues all waiters before the first release. Each waiter then releases as soon as it learns of its grant.
  * @param {Channel} channel
  * @param {string} domain
  */
@@ -83,7 +83,7 @@ async function handThrough(channel, domain) {
   while (left.size > 0) {
     const begin = performance.now();
     const release = call(channel, { type: 'release', lease: holder });
-    // Who is next is the queue's affair: the first to be answered.
+    // The queue decides the order, so the next holder is the first waiter to get a response.
     const { waiter, answer } = await Promise.race(
       [...left].map(async (each) => ({ waiter: each, answer: await each })),
     );

@@ -1,13 +1,13 @@
 /**
- * How much the heap of one member gains between the 100 000th and the 1 000 000th failed try, timed-out waiter and dropped
- * domain (bound: 20 MB each), after a full collection both times.
+ * Measures the heap growth of one member between the 100 000th and the 1 000 000th failed acquire, timed-out waiter
+ * and dropped domain. Both samples follow a full garbage collection. The limit is 20 MB for each kind.
  */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { build } from 'vite';
 
-/** @param {string} path from the root of the repository */
+/** @param {string} path relative to the repository root */
 const at = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
 /** @returns {Promise<object[]>} */

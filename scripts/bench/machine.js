@@ -1,4 +1,4 @@
-/** What this machine gives at this moment, to read the other figures by: a bare unary call, a sync, a synced LevelDB write. */
+/** Measures baselines for the other benchmarks: a bare unary gRPC call, an fdatasync, and a synced LevelDB write. */
 import { mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ const ECHO = {
   responseDeserialize: (/** @type {Buffer} */ bytes) => bytes,
 };
 
-/** A unary call within one process: half of it is the server's. */
+/** Times a unary call with client and server in one process, so the result includes the work of both. */
 async function echo() {
   const server = new Server();
   server.addService(

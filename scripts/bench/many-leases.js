@@ -1,11 +1,11 @@
-/** What 100 000 live leases cost: memory of a node, and how long a node takes to start and to be caught up. */
+/** Measures the cost of 100 000 live leases: the memory of each node, and the time to restart and catch up. */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { acquireOf, BenchCluster, RawClient, residentMiB } from './cluster.js';
 
 const IN_FLIGHT = 256;
 
-/** @param {number} count leases */
+/** @param {number} count the number of leases */
 export async function benchManyLeases(count = 100_000) {
   const cluster = await BenchCluster.start();
   try {
@@ -13,7 +13,7 @@ export async function benchManyLeases(count = 100_000) {
     const leader = await cluster.untilLeader();
     await fill(leader.clientAddress, count);
     await cluster.untilEqual();
-    // Two cuts later everything is in the table.
+    // Wait for two snapshots, after which all leases are in the state table on disk.
     await sleep(2_500);
     const after = memoryOf(cluster);
     const [victim] = cluster.nodes.filter((node) => node !== leader);
@@ -26,8 +26,8 @@ export async function benchManyLeases(count = 100_000) {
     return [
       {
         leases: count,
-        'MiB a node, none': before.map((each) => Math.round(each)).join(' / '),
-        'MiB a node, all live': after.map((each) => Math.round(each)).join(' / '),
+        'MiB per node, empty': before.map((each) => Math.round(each)).join(' / '),
+        'MiB per node, all live': after.map((each) => Math.round(each)).join(' / '),
         'restart of a node until caught up, ms': Math.round(restart),
       },
     ];

@@ -1,13 +1,13 @@
-/** Loaded into a node of a benchmark ahead of its program: collects its garbage when it is asked to and says what is in use. */
+/** Preloaded into a benchmark node. On each IPC message, it collects garbage and reports the memory usage. */
 
 const { gc } = /** @type {{ gc?: () => void }} */ (globalThis);
 if (gc === undefined) throw new Error('run with --expose-gc');
 
 process.on('message', () => {
-  // What a first collection finalizes is freed by a second one.
+  // The second collection frees the objects that the first one finalized.
   gc();
   gc();
   process.send?.(process.memoryUsage());
 });
-// The node ends as it would without a reader of its memory.
+// The IPC channel must not keep the node alive.
 process.channel?.unref();

@@ -1,6 +1,6 @@
 /**
- * What a live lease takes in a node: state machine, clock, request table and the table on its way to the disk, all of one
- * real node, a leader alone in its cluster. Measured after a full collection, a while after the last cut.
+ * Measures the memory per live lease in a single-node cluster. This covers the state machine, the lease timers, the
+ * request table and pending snapshot data. Each sample follows the last snapshot and a full garbage collection.
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,10 +10,10 @@ import { BenchCluster } from './cluster.js';
 
 const REPORT = new URL('memory-report.js', import.meta.url).href;
 const MIB = 1024 * 1024;
-/** From the last grant until everything is in the table: a cut is due after one second and takes less than another. */
+/** The wait for the last grant to reach a snapshot, which is due after one second and takes less than another. */
 const SETTLED_MS = 3_000;
 
-/** @param {readonly number[]} counts live leases, ascending */
+/** @param {readonly number[]} counts the numbers of live leases, ascending */
 export async function benchMemory(counts = [100_000, 1_000_000]) {
   const cluster = await BenchCluster.start(1, ['--expose-gc', '--import', REPORT]);
   const { clientAddress } = await cluster.untilLeader();
@@ -49,17 +49,17 @@ function rowOf(count, used, before, usedBefore) {
     'heap MiB': (used.heapUsed / MIB).toFixed(0),
     'external MiB': (used.external / MIB).toFixed(0),
     'RSS MiB': (used.rss / MIB).toFixed(0),
-    'heap bytes a lease, since the row above': each(used.heapUsed - usedBefore.heapUsed),
-    'RSS bytes a lease, since the row above': each(used.rss - usedBefore.rss),
+    'heap bytes per added lease': each(used.heapUsed - usedBefore.heapUsed),
+    'RSS bytes per added lease': each(used.rss - usedBefore.rss),
   };
 }
 
 /**
- * @param {BenchCluster} cluster of one node
+ * @param {BenchCluster} cluster a single-node cluster
  * @returns {Promise<NodeJS.MemoryUsage>}
  */
 async function memoryOf({ nodes: [node] }) {
-  if (node?.child === undefined) throw new Error('the node is gone');
+  if (node?.child === undefined) throw new Error('the node has exited');
   await sleep(SETTLED_MS);
   const answer = once(node.child, 'message');
   node.child.send('memory');

@@ -1,6 +1,6 @@
 /**
- * Acquire+release cycles against the leader by one client over one connection, pipelined beside unary, and renewals in
- * batches of 1 000. Every figure of a table is from one run, so that they can be compared.
+ * Compares pipelined with unary calls from one client to the leader over one connection: acquire+release cycles, and
+ * renewals in batches of 1 000. All rows come from one run, so they are comparable.
  */
 import { performance } from 'node:perf_hooks';
 import { openPipelineChannel } from '../../dist/client/rpc/pipeline-channel.js';
@@ -11,7 +11,7 @@ import { BenchCluster, quantile } from './cluster.js';
 const WARM_UP_MS = 1_500;
 const MEASURE_MS = 4_000;
 const IN_FLIGHT = [1, 16, 64, 256, 1_024];
-/** Renewals under way. */
+/** The number of Renew calls in flight. */
 const BATCHES = 8;
 
 /** @typedef {import('./calls.js').Channel} Channel */
@@ -21,7 +21,7 @@ export async function benchPipeline(counts = IN_FLIGHT) {
   const { clientAddress } = await cluster.untilLeader();
   const ways = { pipelined: openPipelineChannel(clientAddress), unary: openGrpcChannel(clientAddress) };
   try {
-    // Let the compilers of nodes and client see the code before anything counts.
+    // Warm up the JIT in the nodes and the client.
     for (const channel of Object.values(ways)) await cycles(channel, 'warm', 256);
     const rows = [];
     for (const count of counts) {
@@ -38,7 +38,7 @@ export async function benchPipeline(counts = IN_FLIGHT) {
 /**
  * @param {Channel} channel
  * @param {string} way
- * @param {number} count in flight
+ * @param {number} count the number of cycles in flight
  */
 async function cycles(channel, way, count) {
   /** @type {number[]} */

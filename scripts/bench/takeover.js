@@ -1,6 +1,6 @@
 /**
- * From the kill of a leader to the first renewal that its successor acknowledges, and until it has acknowledged one of
- * every lease: with few live leases and with many, in one run.
+ * Measures the time from killing the leader until its successor acknowledges the first renewal, and until it has
+ * renewed every lease. One run compares few live leases with many.
  */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,8 +11,8 @@ import { BenchCluster, quantile } from './cluster.js';
 /** @typedef {import('./calls.js').LeaseRef} LeaseRef */
 
 /**
- * @param {readonly number[]} counts live leases, ascending
- * @param {number} runs with each
+ * @param {readonly number[]} counts the numbers of live leases, ascending
+ * @param {number} runs the number of runs for each count
  */
 export async function benchTakeover(counts = [200, 200_000], runs = 7) {
   const cluster = await BenchCluster.start();
@@ -29,7 +29,7 @@ export async function benchTakeover(counts = [200, 200_000], runs = 7) {
     const [few] = rows;
     return rows.map((row) => ({
       ...row,
-      'median to that of the first row': (row.median / (few?.median ?? 1)).toFixed(2),
+      'median / first row': (row.median / (few?.median ?? 1)).toFixed(2),
     }));
   } finally {
     await cluster.stop();
@@ -50,7 +50,7 @@ async function measure(cluster, leases, runs) {
     const entry = cluster.nodes.find((node) => node !== leader);
     if (entry === undefined) throw new Error('three nodes expected');
     const channel = openPipelineChannel(entry.clientAddress);
-    // The connection stands, and so does that between the two nodes.
+    // Establish the connections from the client to the follower and from the follower to the leader.
     await renew(channel, leases.slice(0, 1));
     await sleep(200);
     const begin = performance.now();

@@ -1,8 +1,8 @@
-/** How workers and the play talk to the store. */
+/** The HTTP client for the demo's store. */
 
 /**
- * GET without a body, POST with one.
- * @param {string} store its URL
+ * Sends a POST if there is a body, otherwise a GET, and returns the parsed JSON response.
+ * @param {string} store the store's base URL
  * @param {string} path
  * @param {object} [body]
  * @returns {Promise<any>}

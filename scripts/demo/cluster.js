@@ -10,7 +10,7 @@ const NODES = ['n1', 'n2', 'n3'];
 const LEADER_MS = 60_000;
 
 /**
- * Forms a cluster and waits for its leader.
+ * Bootstraps a cluster and waits for its leader.
  * @param {string} directory
  */
 export async function startCluster(directory) {
@@ -35,7 +35,7 @@ export async function startCluster(directory) {
   const nodes = new Map(NODES.map((node, at) => [node, startNode(/** @type {string} */ (files[at]))]));
   const client = connect({ endpoints, holder: 'demo' });
 
-  /** The name of the node that leads, once one does. */
+  /** Waits for a leader and returns its name. */
   const leader = async () => {
     const giveUpAt = performance.now() + LEADER_MS;
     while (performance.now() < giveUpAt) {
@@ -50,7 +50,7 @@ export async function startCluster(directory) {
     endpoints,
     client,
     leader,
-    /** Kills the leader as a power cut would, and gives its name. */
+    /** Kills the leader with SIGKILL and returns its name. */
     async killLeader() {
       const name = await leader();
       const node = nodes.get(name);

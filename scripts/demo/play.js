@@ -1,6 +1,7 @@
 /**
- * The play. Worker A holds a lease and is stopped past its end, B takes over, the leader is killed, C takes over,
- * A wakes and writes what it had computed. Once with a guard at the store, once without. Exit code 0 only if every claim held.
+ * The demo scenario. Worker A holds a lease and is paused until it expires. B takes over, the leader is killed, and C
+ * takes over. A then resumes and writes its stale result. The scenario runs once with a guard at the store and once
+ * without. The exit code is 0 only if every check passes.
  */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +13,7 @@ import { startCluster } from './cluster.js';
 import { removeAtEnd, startProgram } from './processes.js';
 
 const TTL_MS = 3_000;
-/** How long A's computation takes when nobody stops it, in milliseconds: enough for the signal to find it there. */
+/** The duration of A's simulated computation, in milliseconds. It must be long enough for SIGSTOP to arrive. */
 const COMPUTING_MS = 2_000;
 
 const startedAt = performance.now();
@@ -45,10 +46,10 @@ title('Three nodes, a store, and workers that pay from one account');
 const store = startProgram('store.js', [join(directory, 'store')]);
 const [{ port }, cluster] = await Promise.all([store.next('listening'), startCluster(directory)]);
 const url = `http://127.0.0.1:${port}`;
-tell(`three nodes run, ${await cluster.leader()} leads; the store listens on ${url}`);
+tell(`three nodes are running and ${await cluster.leader()} is the leader; the store listens on ${url}`);
 
 /**
- * The balance of an account; sets it first when one is given.
+ * Returns the balance of an account. Sets it first if `value` is given.
  * @param {string} key
  * @param {string} [value]
  * @returns {Promise<string>}
@@ -83,12 +84,12 @@ async function play(mode, domain) {
   const computed = await order(a, { do: 'pay', amount: 10, pauseMs: COMPUTING_MS }, 'computed');
   a.child.kill('SIGSTOP');
   tell(
-    `A has read ${computed.before}, looked at its lease (held: ${computed.believes}), is about to write ${computed.after} …`,
+    `A has read ${computed.before}, has checked its lease (held: ${computed.believes}), and is about to write ${computed.after} …`,
   );
-  tell('… and is stopped (SIGSTOP). It cannot renew, and cannot know that it stands still');
+  tell('… when it is paused (SIGSTOP). It cannot renew its lease and does not know that it is paused');
 
   const grantB = await order(b, { do: 'acquire', ttlMs: TTL_MS }, 'acquired');
-  tell(`A's lease ran out, B holds ${domain} under token ${grantB.token}`);
+  tell(`A's lease has expired; B holds ${domain} under token ${grantB.token}`);
   claim(BigInt(grantB.token) > BigInt(grantA.token), "B's token is greater than A's");
   const paidB = await order(b, { do: 'pay', amount: 30 }, 'paid');
   claim(paidB.outcome.status === 'applied', `B pays 30: ${paidB.outcome.status}, balance ${await balance(domain)}`);
@@ -97,32 +98,34 @@ async function play(mode, domain) {
   const killedAt = performance.now();
   tell(`the leader ${killed} is killed (kill -9)`);
   const still = await cluster.client.get(domain);
-  tell(`${await cluster.leader()} leads; it answered ${Math.round(performance.now() - killedAt)} ms after the kill`);
-  claim(still.lease?.token === BigInt(grantB.token), "B's lease has survived its leader");
+  tell(
+    `${await cluster.leader()} is the new leader; it responded ${Math.round(performance.now() - killedAt)} ms after the kill`,
+  );
+  claim(still.lease?.token === BigInt(grantB.token), "B's lease has survived the leader change");
   await order(b, { do: 'release' }, 'released');
 
   const grantC = await order(c, { do: 'acquire', ttlMs: TTL_MS }, 'acquired');
   tell(`B released; C holds ${domain} under token ${grantC.token}`);
-  claim(BigInt(grantC.token) > BigInt(grantB.token), "C's token, from another leader, is greater still");
+  claim(BigInt(grantC.token) > BigInt(grantB.token), "C's token, from the new leader, is greater than B's");
   const paidC = await order(c, { do: 'pay', amount: 20 }, 'paid');
   claim(paidC.outcome.status === 'applied', `C pays 20: ${paidC.outcome.status}, balance ${await balance(domain)}`);
 
-  tell(`A wakes (SIGCONT) and writes ${computed.after} at once, under token ${grantA.token}`);
+  tell(`A resumes (SIGCONT) and immediately writes ${computed.after} under token ${grantA.token}`);
   a.child.kill('SIGCONT');
   const paidA = await wokenA;
   const end = await balance(domain);
   if (guarded) {
     claim(
       paidA.outcome.status === 'stale',
-      `the store refuses A: ${paidA.outcome.status}, its fence is at ${paidA.outcome.fence}`,
+      `the store rejects A's write: ${paidA.outcome.status}, its fence is at ${paidA.outcome.fence}`,
     );
     claim(paidA.outcome.fence === grantC.token, "the fence is C's token");
     claim(end === '50', `the balance is ${end}: 100 − 30 − 20`);
   } else {
-    claim(paidA.outcome.status === 'applied', `nobody looks at the token: ${paidA.outcome.status}`);
-    claim(end === '90', `the balance is ${end}, not 50: the payments of B and C are gone`);
+    claim(paidA.outcome.status === 'applied', `the store does not check A's token: ${paidA.outcome.status}`);
+    claim(end === '90', `the balance is ${end}, not 50: the payments of B and C are lost`);
   }
-  claim(paidA.state === 'lost', "now that it runs, A's client knows as well: the lease is lost");
+  claim(paidA.state === 'lost', "A's client now also knows that the lease is lost");
   await order(c, { do: 'release' }, 'released');
   for (const worker of [a, b, c]) worker.end();
   return killed;
@@ -131,7 +134,7 @@ async function play(mode, domain) {
 title('With a guard at the store');
 const killed = await play('guarded', 'accounts/guarded');
 
-tell(`${killed} is started again with its data, so that the next leader may be killed too`);
+tell(`${killed} restarts with its data, so that the cluster can survive losing the next leader`);
 cluster.restart(killed);
 await caughtUp(killed);
 
@@ -139,7 +142,7 @@ title('The same without the guard: the lease alone protects nothing');
 await play('plain', 'accounts/plain');
 
 /**
- * Waits until a restarted node has applied what the others have.
+ * Waits until a restarted node has caught up with the others.
  * @param {string} name
  */
 async function caughtUp(name) {
@@ -154,8 +157,8 @@ async function caughtUp(name) {
 
 console.log(
   failed === 0
-    ? '\nEvery claim held. A lease keeps honest workers apart; the token, compared at the resource, keeps the data right.'
-    : `\n${failed} claims did not hold.`,
+    ? '\nAll checks passed. A lease keeps running workers apart; only the token check at the resource stops a paused one.'
+    : `\n${failed} checks failed.`,
 );
 await cluster.client.close();
 process.exit(failed === 0 ? 0 : 1);

@@ -1,4 +1,4 @@
-/** Processes of the demo: started here, and all gone when the demo ends, however it ends. */
+/** Starts the demo's child processes, and kills them when the demo exits. */
 import { fork, spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -10,7 +10,7 @@ const running = new Set();
 const directories = [];
 
 /**
- * Has a directory removed at the end.
+ * Registers a directory for removal on exit.
  * @param {string} path
  */
 export function removeAtEnd(path) {
@@ -28,14 +28,14 @@ function watched(child) {
 }
 
 process.on('exit', () => {
-  // A stopped process takes SIGKILL too.
+  // SIGKILL also ends a paused process.
   for (const child of running) child.kill('SIGKILL');
   for (const directory of directories) rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
 });
 for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM'])) process.on(signal, () => process.exit(130));
 
 /**
- * Starts a program of this folder that answers one message with one.
+ * Forks a script in this directory that communicates by IPC messages.
  * @param {string} file
  * @param {readonly string[]} args
  */
@@ -55,7 +55,7 @@ export function startProgram(file, args) {
   return {
     child,
     /**
-     * The next message of this type.
+     * Resolves with the next message of this type.
      * @param {string} wanted
      * @returns {Promise<any>}
      */
@@ -67,7 +67,7 @@ export function startProgram(file, args) {
 }
 
 /**
- * Starts a node of the cluster. What it logs is shown only when it ends by itself.
+ * Starts a cluster node. Its log is shown only if it exits unexpectedly.
  * @param {string} configFile
  */
 export function startNode(configFile) {
@@ -79,13 +79,13 @@ export function startNode(configFile) {
       log = (log + bytes.toString()).slice(-4_000);
     });
   child.once('exit', (code) => {
-    if (code !== null) console.error(`A node ended by itself with exit code ${code}. The end of its log:\n${log}`);
+    if (code !== null) console.error(`A node exited unexpectedly with code ${code}. The end of its log:\n${log}`);
   });
   return watched(child);
 }
 
 /**
- * Free ports on loopback.
+ * Returns free loopback ports.
  * @param {number} count
  * @returns {Promise<number[]>}
  */
@@ -105,7 +105,7 @@ export async function freePorts(count) {
       await new Promise((resolve) => {
         server.close(resolve);
       });
-      if (address === null || typeof address === 'string') throw new Error('no port was given');
+      if (address === null || typeof address === 'string') throw new Error('no port was assigned');
       return address.port;
     }),
   );

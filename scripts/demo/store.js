@@ -1,8 +1,8 @@
 /**
- * A small store behind HTTP, in a process of its own: balances in LevelDB. `/guarded/…` compares tokens, `/plain/…` does
- * what most services do with the token of a lock: nothing.
+ * A small HTTP store that keeps account balances in LevelDB and runs in its own process. `/guarded/…` checks fencing
+ * tokens. `/plain/…` ignores them, as most services do.
  *
- *     POST /guarded/open    {lease}                  raise the fence, then read
+ *     POST /guarded/open    {lease}                  raises the fence; call it before reading
  *     POST /guarded/write   {lease, key, value}
  *     POST /plain/write     {key, value}
  *     GET  /KEY
@@ -24,7 +24,7 @@ const fence = levelFence(db);
  */
 async function answer(method, path, body) {
   if (method === 'GET') return { value: (await db.get(path.slice(1))) ?? null };
-  // A token is text in JSON: it has more digits than some parsers keep.
+  // Tokens are strings in JSON, because some parsers would round such large numbers.
   const lease = body.lease === undefined ? undefined : { ...body.lease, token: BigInt(body.lease.token) };
   switch (path) {
     case '/guarded/open':

@@ -1,6 +1,6 @@
 /**
- * A worker: holds the lease of an account, reads its balance, computes the new one, and writes it. Does one thing for
- * each message that it is sent, so that the play decides when.
+ * A worker that acquires an account's lease, reads the balance, computes a new one and writes it. It performs one step
+ * per IPC message, so that `play.js` controls the timing.
  */
 import { connect } from 'fencepost';
 import { askStore } from './ask.js';
@@ -19,7 +19,7 @@ function say(message) {
   });
 }
 
-/** What the store needs of the lease. */
+/** The lease fields that the store's guard needs. */
 function credentials() {
   if (lease === undefined) throw new Error('no lease');
   const { token, cluster, incarnation } = lease;
@@ -31,7 +31,7 @@ async function act(order) {
   switch (order.do) {
     case 'acquire':
       lease = await client.acquire(domain, { ttlMs: order.ttlMs ?? 3_000, waitMs: 20_000 });
-      // Raise the fence before the first look at the data.
+      // Raise the fence before the first read, so that an earlier holder cannot write after it.
       if (guarded) await askStore(store, '/guarded/open', { lease: credentials() });
       return { type: 'acquired', token: lease.token.toString() };
     case 'pay': {
@@ -40,8 +40,8 @@ async function act(order) {
       const believes = lease.isHeld();
       const after = before - (order.amount ?? 0);
       await say({ type: 'computed', before, after, believes });
-      // Between the look at the lease and the write anything can happen: a collection of garbage, a swap, a
-      // suspended machine. No check in this process can see a pause that comes after it.
+      // Garbage collection, swapping or a suspended machine can pause the process between the lease check and the
+      // write. No check in this process can detect a pause that comes after it.
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, order.pauseMs ?? 0);
       const write = { key: encodeURIComponent(domain), value: String(after) };
       const outcome = guarded
@@ -53,12 +53,12 @@ async function act(order) {
       await lease?.release();
       return { type: 'released' };
     default:
-      throw new Error(`${order.do} is nothing that a worker does`);
+      throw new Error(`unknown worker command ${order.do}`);
   }
 }
 
 process.on('message', (/** @type {any} */ order) => {
   act(order).then(say, (error) => say({ type: 'error', message: String(error?.message ?? error) }));
 });
-// Without the play there is nothing to do.
+// Exit together with the parent process.
 process.on('disconnect', () => process.exit());

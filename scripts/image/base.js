@@ -1,13 +1,13 @@
-/** A base image that needs no registry: the Node that runs this file and its shared libraries, on `scratch`. Linux only. */
+/** A base image that needs no registry: the running Node.js and its shared libraries, on `scratch`. Linux only. */
 import { chmodSync, cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** A glibc before 2.34 loads these at the first look-up of a name. */
+/** Before version 2.34, glibc loads these libraries lazily, at the first name lookup. */
 const RESOLVERS = ['libnss_files.so.2', 'libnss_dns.so.2', 'libresolv.so.2'];
 
 /**
- * Writes its build context.
- * @param {string} context an empty folder
+ * Writes the build context of the base image.
+ * @param {string} context an empty directory
  */
 export async function writeBaseContext(context) {
   const files = join(context, 'files');
@@ -20,7 +20,7 @@ export async function writeBaseContext(context) {
 }
 
 /**
- * What the dynamic linker has loaded for Node and LevelDB, itself included.
+ * Returns the shared libraries that Node.js and LevelDB need, including the dynamic linker.
  * @returns {Promise<string[]>} paths
  */
 async function sharedLibraries() {

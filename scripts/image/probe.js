@@ -1,6 +1,6 @@
 /**
- * `fencepost-probe /livez|/readyz`, the health check of an image that has no curl: prints what the node in this
- * container answers, and ends with 0 for status 200, else with 1. The engine limits its time.
+ * `fencepost-probe /livez|/readyz`: the health check for the image, which has no curl. It prints the response of the
+ * node in this container, and exits with 0 for status 200 and with 1 otherwise. The container engine sets the timeout.
  */
 import { get } from 'node:http';
 
@@ -9,6 +9,6 @@ get(`http://${address}${process.argv[2] ?? '/livez'}`, { agent: false }, (respon
   process.exitCode = response.statusCode === 200 ? 0 : 1;
   response.pipe(process.stdout);
 }).on('error', (error) => {
-  console.error(`no answer at FENCEPOST_HTTP_ADDRESS (${address}): ${error.message}`);
+  console.error(`no response from FENCEPOST_HTTP_ADDRESS (${address}): ${error.message}`);
   process.exitCode = 1;
 });

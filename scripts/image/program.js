@@ -1,16 +1,16 @@
-/** Which files of a built repository the `fencepost` command needs when it runs. */
+/** Selects the files of a built repository that the `fencepost` command needs at run time. */
 import { cpSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 
-/** `src/guard` for the SQL that `fencepost fence` prints. */
+/** `src/guard` contains the SQL files of `fencepost fence`. */
 const OWN = ['LICENSE', 'package.json', 'dist', 'proto', 'src/guard'];
-/** What only compilers, debuggers and checks read. */
+/** Files that only compilers, debuggers and checks read. */
 const UNUSED = /\.([cm]?ts|map|cc|h)$|^dist.\.tsbuild$|^proto.baseline$/;
 
 /**
- * Copies the program with the packages that it depends on, as the lock file names them; none that serves development.
- * @param {string} from the root of a repository that is installed and built
- * @param {string} to made where it does not exist
+ * Copies the program and the production dependencies in the lock file.
+ * @param {string} from the root of an installed and built repository
+ * @param {string} to the target directory, which is created if necessary
  */
 export function copyProgram(from, to) {
   /** @type {unknown} */

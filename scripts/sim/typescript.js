@@ -1,16 +1,16 @@
-/** Runs a TypeScript module of the tests, which Node alone cannot load. */
+/** Runs a TypeScript module from `test/`, which Node cannot load by itself. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkNode, install, root } from '../prepare.js';
 
 /**
- * Calls the module's `main(arguments, say)` and ends this process with the exit code that it resolves to: 2 when the
- * arguments cannot be followed.
+ * Calls the module's `main(args, say)` and uses its result as the exit code of this process. The exit code is 2 if
+ * the arguments are invalid.
  * @param {string} path relative to the root
  */
 export async function runTypeScript(path) {
   checkNode();
-  // Only in a fresh clone: a copy of the repository may share its packages with others that are at work.
+  // Install only in a fresh clone. A copy of the repository may share its node_modules with running processes.
   if (!existsSync(join(root, 'node_modules/vite'))) install();
   process.chdir(root);
   const { runnerImport } = await import('vite');
