@@ -1,7 +1,7 @@
 /**
- * A guard for an embedded LevelDB (`level`, `classic-level`): the fence and the data lie in one database, and change in
- * one synced batch. LevelDB has no comparison of its own; but one process owns the directory, so a mutex in that process
- * is enough. Every writer of the guarded data has to come through here.
+ * A guard for an embedded LevelDB (`level`, `classic-level`). Fences and data share one database and change in one
+ * synced batch. LevelDB has no conditional writes, but only one process can open the directory, so a mutex in that
+ * process makes the check and the write atomic. Every write to the guarded data must go through the guard.
  *
  * @packageDocumentation
  */
@@ -17,16 +17,16 @@ export type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
 export type { WorkTimeOptions } from './core/timeout.js';
 
 /**
- * How a guarded operation ends on LevelDB: a put needs no row to be there, and runs follow one another, so neither
- * `missing` nor `retry` occurs. Failures of the database itself are thrown.
+ * The outcome of a guarded operation on LevelDB. `missing` does not occur, because a put needs no existing row. `retry`
+ * does not occur, because runs are serialised. Database errors are thrown.
  */
 export type LevelOutcome<T> = Applied<T> | Stale | Rejected;
 
-/** Text keys and values, whatever the database's own encodings are. */
+/** Encoding options for string keys and values. They override the database's default encodings. */
 export interface TextEncodings {
-  /** Of keys. */
+  /** Encodes keys as UTF-8. */
   readonly keyEncoding: 'utf8';
-  /** Of values. */
+  /** Encodes values as UTF-8. */
   readonly valueEncoding: 'utf8';
 }
 
@@ -35,79 +35,83 @@ export type LevelOperation<K, V> =
   | ({ type: 'put'; key: K; value: V } | { type: 'del'; key: K })
   | ({ type: 'put'; key: string; value: string } & TextEncodings);
 
-/** What the guard needs of the database: an opened `Level` or `ClassicLevel`, or a sublevel of one, fits. */
+/** The part of a database that the guard uses. An open `Level` or `ClassicLevel`, or a sublevel, implements it. */
 export interface LevelDatabase<K, V> {
-  /** The value at a key, in the database's own encodings. */
+  /** Reads a value with the database's default encodings. */
   get(key: K): Promise<V | undefined>;
-  /** The text at a key: for fences. */
+  /** Reads a string value. The guard reads fences this way. */
   get(key: string, options: TextEncodings): Promise<string | undefined>;
-  /** All of them, or none; durable when it resolves. */
+  /** Applies all operations or none. They are durable when the promise resolves. */
   batch(operations: LevelOperation<K, V>[], options: { sync: true }): Promise<void>;
 }
 
-/** The data, as the work of one `run` sees it. Unusable when the run is over. */
+/** The handle through which the work of one `run` reads and writes data. It throws once the run has ended. */
 export interface FencedData<K, V> {
-  /** What was stored before this run; what the run itself has put is not there yet. Undefined when there is nothing. */
+  /** Reads the value stored before this run, or undefined if there is none. This run's own changes are not visible. */
   get(key: K): Promise<V | undefined>;
-  /** To be stored when the work is done. */
+  /** Adds a put to the batch that is written after the work. Throws a TypeError if `key` starts with `!fencepost!`. */
   put(key: K, value: V): void;
-  /** To be removed when the work is done. */
+  /** Adds a delete to the batch. Throws a TypeError if `key` starts with `!fencepost!`. */
   del(key: K): void;
 }
 
-/** Reads and gathers changes; they are written together, or not at all. */
+/** The work of one guarded operation. It reads data and collects changes, which the guard writes atomically. */
 export type LevelWork<K, V, T> = (data: FencedData<K, V>) => Promise<T> | T;
 
-/** A tenure that has raised its fence: from here on no lower token is accepted, so what it reads stays true. */
+/**
+ * A tenure: the time under one token, started by {@link LevelFence.open}. The fence has been raised, so no earlier
+ * holder can change the data that this holder reads.
+ */
 export interface Tenure<K, V> {
-  /** Whose fence it raised. */
+  /** The domain of the opened lease. */
   readonly domain: string;
-  /** Where the fence stands at least. */
+  /** The token of the opened lease. The fence is at least this high. */
   readonly token: bigint;
-  /** As {@link LevelFence.run} under the lease that was opened. */
+  /** Calls {@link LevelFence.run} with the opened lease. */
   run<T>(work: LevelWork<K, V, T>): Promise<LevelOutcome<T>>;
 }
 
-/** A guard over one database. */
+/** A guard for one LevelDB database. */
 export interface LevelFence<K, V> {
   /**
-   * Begins a tenure: raises the fence to the lease's token before anything is read. Do this first; without it a
-   * predecessor may still write between your first read and your first write.
+   * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
+   * can still write between your first read and your first write.
    */
   open(lease: FencedLease): Promise<LevelOutcome<Tenure<K, V>>>;
   /**
-   * Checks and raises the fence, runs `work`, and writes the fence and all changes in one synced batch. When the
-   * lease is stale or rejected, `work` is not called. When `work` throws, nothing is written, and `run` throws
-   * the same. Runs of one database follow one another. An operation on several domains takes a lease of each: all fences
-   * are checked and raised, or none.
+   * Checks the fence, runs `work`, and writes the raised fence and all changes in one synced batch. If the lease is
+   * stale or rejected, `work` is not called. If `work` throws or exceeds `workTimeoutMs`, nothing is written and `run`
+   * rejects. Runs on one database are serialised. With several leases, one per domain, all fences are checked and
+   * raised, or none.
    */
   run<T>(lease: FencedLease | readonly FencedLease[], work: LevelWork<K, V, T>): Promise<LevelOutcome<T>>;
-  /** The fence of a domain, undefined when nobody has written under it. For operators. */
+  /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
-   * For operators: from now on the fence of this domain takes tokens of the cluster `cluster`, and no others. It
-   * stays where it is, so the new cluster's tokens have to be greater (form it with a floor). False when there is no fence.
+   * Operator command: makes the domain's fence accept tokens from `cluster` only. The fence keeps its token, so
+   * bootstrap the new cluster with a floor above that token. Resolves to false if the domain has no fence.
    */
   allowIssuer(domain: string, cluster: string): Promise<boolean>;
   /**
-   * For operators: sets the fence to what this lease says, also lower than it stands. For one case: somebody presented a
-   * token that the cluster never granted, and shut the domain for all to come. It has to be the lease that was granted
-   * last; after an older one stale holders pass.
+   * Operator command: sets the fence to this lease, even if that lowers the fence or the stored fence is damaged. Use
+   * it when a token that the cluster never granted has locked all holders out of the domain. Pass the most recently
+   * granted lease; an older one lets stale holders write again.
    */
   reset(lease: FencedLease): Promise<void>;
 }
 
-/** Fences have keys of their own, as if in a sublevel of this name, so that deleting data does not touch them. */
+/** Fences have their own keys, laid out like a sublevel named `fencepost`, so deleting data does not remove them. */
 const PREFIX = '!fencepost!';
 const PREFIX_BYTES = encodeUtf8(PREFIX);
 const TEXT: TextEncodings = { keyEncoding: 'utf8', valueEncoding: 'utf8' };
 
-/** One for each database of this process, however many guards are made of it. */
+/** One mutex per database, shared by all guards of that database in this process. */
 const mutexes = new WeakMap<object, Mutex>();
 
 /**
- * A guard over an opened database. The fences lie in it, under keys that begin with `!fencepost!`: do not `clear()` the
- * whole database, and do not write there.
+ * Creates a guard for an open database. The guard stores fences in that database under keys that start with
+ * `!fencepost!`. Do not write to those keys, and do not `clear()` the whole database. Throws a TypeError if
+ * `workTimeoutMs` is out of range.
  */
 export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptions = {}): LevelFence<K, V> {
   const workTimeoutMs = workTimeoutOf(options);
@@ -142,7 +146,7 @@ export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptio
         stop();
         const domains = leases.map(({ domain }) => domain).join(', ');
         return new Error(
-          `the guarded work on ${domains} was not done within workTimeoutMs = ${workTimeoutMs}: nothing was written`,
+          `the guarded work on ${domains} did not finish within workTimeoutMs = ${workTimeoutMs}: nothing was written`,
         );
       });
       operations.push(...verdict.raised.map(({ domain, fence }) => put(domain, fence)));
@@ -176,7 +180,7 @@ export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptio
   };
 }
 
-/** A sublevel shares the mutex of the database that it lies in. */
+/** A sublevel shares the mutex of its root database. */
 function mutexOf(db: object): Mutex {
   const root = 'db' in db && typeof db.db === 'object' && db.db !== null ? db.db : db;
   const mutex = mutexes.get(root) ?? new Mutex();
@@ -184,7 +188,7 @@ function mutexOf(db: object): Mutex {
   return mutex;
 }
 
-/** Runs the work with a handle that gathers into `operations`; `stop` ends the handle. */
+/** Runs `work` with a handle that appends changes to `operations`. `stop` invalidates the handle. */
 function gathering<K, V, T>(
   db: LevelDatabase<K, V>,
   operations: LevelOperation<K, V>[],
@@ -192,11 +196,11 @@ function gathering<K, V, T>(
 ): { readonly result: Promise<T>; readonly stop: () => void } {
   let open = true;
   const check = (): void => {
-    if (!open) throw new Error('the run of this handle is over: nothing is read or written through it any more');
+    if (!open) throw new Error('the run of this handle has ended: use the handle only inside the work');
   };
   const change = (operation: { type: 'put'; key: K; value: V } | { type: 'del'; key: K }): void => {
     check();
-    if (isFenceKey(operation.key)) throw new TypeError(`keys that begin with ${PREFIX} are those of the fences`);
+    if (isFenceKey(operation.key)) throw new TypeError(`keys that begin with ${PREFIX} are reserved for fences`);
     operations.push(operation);
   };
   const data: FencedData<K, V> = {
@@ -233,7 +237,7 @@ function encode({ token, issuer, incarnation }: Fence): string {
   return JSON.stringify({ token: token.toString(), issuer, incarnation });
 }
 
-/** A fence that cannot be read is no missing fence: nothing may pass. */
+/** Throws for a damaged fence. Treating it as absent would let a stale holder write. */
 function decode(text: string, key: string): Fence {
   let stored: unknown;
   try {
@@ -259,6 +263,6 @@ function decode(text: string, key: string): Fence {
     }
   }
   throw new Error(
-    `the fence at key ${key} is damaged: restore the database, or write the greatest token that was accepted by hand`,
+    `the fence at key ${key} is damaged: restore the database, or call reset with the most recently granted lease`,
   );
 }

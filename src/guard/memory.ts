@@ -1,12 +1,12 @@
 /**
- * A guard for what one process owns and no store protects: a value in memory, an open file, a device behind a serial
- * line. The owner stands in front of it as a small server; callers send domain, token, cluster and incarnation with
- * every request, and the owner acts only through this guard.
+ * A guard for a resource that one process owns and no store protects, such as a value in memory, an open file or a
+ * serial device. The owning process acts as a small server. Callers send domain, token, cluster and incarnation with
+ * every request, and the owner accesses the resource only through this guard.
  *
- * The fences lie in the memory of the process and are lost with it. That is right for what is lost with it too, or for
- * what has nobody else who could touch it while the process is down and is opened anew by the next holder. What outlives
- * the process needs a guard whose fence does: after a restart this one takes the first token that comes, a stale one
- * also.
+ * Fences are kept in memory and are lost with the process. After a restart the guard accepts the first token that
+ * arrives, even a stale one. That is safe if the resource's state is also lost, or if nothing else can access the
+ * resource while the process is down and the next holder reinitialises it. State that outlives the process needs a
+ * guard with a durable fence.
  *
  * @packageDocumentation
  */
@@ -20,71 +20,77 @@ export type { Fence } from './core/fence.js';
 export type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
 export type { WorkTimeOptions } from './core/timeout.js';
 
-/** How a guarded operation ends here: neither `missing` nor `retry` occurs. What the work throws is thrown. */
+/** The outcome of an in-process operation. `missing` and `retry` do not occur. Errors of the work are thrown. */
 export type MemoryOutcome<T> = Applied<T> | Stale | Rejected;
 
 /**
- * Carries out one effect on the resource, and resolves or rejects as it does. Throws, and does nothing, when the run is
- * over. `signal` aborts when the time of the run is up: an effect that can be cut short listens to it.
+ * Runs one effect on the resource and settles with its result. If the run has ended, rejects without calling `effect`.
+ * `signal` aborts when the run times out; a cancellable effect should listen to it.
  */
 export type Act<R> = <T>(effect: (resource: R, signal: AbortSignal) => Promise<T> | T) => Promise<T>;
 
-/** What one run does: thinks, and acts on the resource through `act` alone. */
+/** The work of one guarded operation. It must access the resource only through `act`. */
 export type MemoryWork<R, T> = (act: Act<R>) => Promise<T> | T;
 
-/** A tenure that has raised its fence: from here on no lower token is accepted, so what it reads stays true. */
+/**
+ * A tenure: the time under one token, started by {@link MemoryFence.open}. The fence has been raised, so no earlier
+ * holder can change the state that this holder reads.
+ */
 export interface MemoryTenure<R> {
-  /** Whose fence it raised. */
+  /** The domain of the opened lease. */
   readonly domain: string;
-  /** Where the fence stands at least. */
+  /** The token of the opened lease. The fence is at least this high. */
   readonly token: bigint;
-  /** As {@link MemoryFence.run} under the lease that was opened. */
+  /** Calls {@link MemoryFence.run} with the opened lease. */
   run<T>(work: MemoryWork<R, T>): Promise<MemoryOutcome<T>>;
 }
 
-/** A guard in front of one resource of this process. */
+/** A guard for one resource of this process. */
 export interface MemoryFence<R> {
   /**
-   * Begins a tenure: raises the fence to the lease's token before anything is read. Do this first; without it a
-   * predecessor may still write between your first read and your first write.
+   * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
+   * can still write between your first read and your first write.
    */
   open(lease: FencedLease): Promise<MemoryOutcome<MemoryTenure<R>>>;
   /**
-   * Checks and raises the fence, then runs `work`. When the lease is stale or rejected, `work` is not called. Runs of one
-   * domain follow one another; those of different domains do not wait for each other, so that a holder that hangs is in
-   * nobody else's way. An operation on several domains takes a lease of each: all are checked and raised, or none. It has its
-   * turn in one domain after the other, and keeps what it has while it waits for the next.
+   * Checks and raises the fence, then runs `work`. If the lease is stale or rejected, `work` is not called. Runs of one
+   * domain are serialised. Runs of different domains are concurrent, so a hung holder does not block other domains.
+   * With several leases, one per domain, all fences are checked and raised, or none. Such a run locks its domains one
+   * by one and keeps each lock while it waits for the next.
    *
-   * Nothing is undone when `work` throws: what has to happen whole goes into one `act`. When the work is not done within
-   * the time limit, `run` rejects and `act` begins nothing more. An effect that has begun cannot be taken back, so the
-   * domain's next run waits for its end: give effects on a device that may hang a limit of their own.
+   * Nothing is rolled back if `work` throws, so put steps that must happen together into one `act`. If `work` exceeds
+   * `workTimeoutMs`, `run` rejects and `act` starts no further effects. The domain's next run still waits for effects
+   * in flight, because they cannot be undone. Give effects on a device that may hang their own timeout.
    */
   run<T>(lease: FencedLease | readonly FencedLease[], work: MemoryWork<R, T>): Promise<MemoryOutcome<T>>;
-  /** The fence of a domain, undefined when nobody has acted under it since the process began. For operators. */
+  /** Returns the fence of a domain, or undefined if the domain has had none since the process started. */
   fence(domain: string): Fence | undefined;
   /**
-   * For operators: from now on the fence of this domain takes tokens of the cluster `cluster`, and no others. It
-   * stays where it is, so the new cluster's tokens have to be greater (form it with a floor). False when there is no fence.
+   * Operator command: makes the domain's fence accept tokens from `cluster` only. The fence keeps its token, so
+   * bootstrap the new cluster with a floor above that token. Returns false if the domain has no fence.
    */
   allowIssuer(domain: string, cluster: string): boolean;
   /**
-   * For operators: sets the fence to what this lease says, also lower than it stands. For one case: somebody presented a
-   * token that the cluster never granted, and shut the domain for all to come. It has to be the lease that was granted
-   * last; after an older one stale holders pass.
+   * Operator command: sets the fence to this lease, even if that lowers the fence. Use it when a token that the cluster
+   * never granted has locked all holders out of the domain. Pass the most recently granted lease; an older one lets
+   * stale holders write again.
    */
   reset(lease: FencedLease): void;
 }
 
-/** One domain. Kept for as long as the process runs: a fence that is forgotten lets the stale holder pass. */
+/** The state of one domain. It is never evicted, because a forgotten fence would let a stale holder write. */
 interface Place {
   readonly mutex: Mutex;
   fence: Fence | undefined;
 }
 
-/** Of each resource, however many guards are made of it. */
+/** The domains of each resource, shared by all guards of that resource. */
 const places = new WeakMap<object, Map<string, Place>>();
 
-/** A guard in front of `resource`, which is handed out only within {@link Act}: keep no other way to it. */
+/**
+ * Creates a guard for `resource`. The guard exposes the resource only inside {@link Act}; do not access it through any
+ * other reference. Throws a TypeError if `workTimeoutMs` is out of range.
+ */
 export function memoryFence<R extends object>(resource: R, options: WorkTimeOptions = {}): MemoryFence<R> {
   const limitMs = workTimeoutOf(options);
   const known = places.get(resource) ?? new Map<string, Place>();
@@ -103,14 +109,15 @@ export function memoryFence<R extends object>(resource: R, options: WorkTimeOpti
   ): Promise<MemoryOutcome<T>> => {
     const verdict = admitAll(leases, (domain) => placeOf(domain).fence);
     if (verdict.status !== 'admitted') return verdict;
-    // Before the work, because the effects cannot be undone: a fence too high refuses the stale, one too low does not.
+    // Raise before the work, because effects cannot be undone. If failed work left the fence low, a stale holder could
+    // act after those effects. A fence raised without effects is harmless.
     for (const { domain, fence } of verdict.raised) placeOf(domain).fence = fence;
     const value = await inTime(turn.run(work), limitMs, () => {
       turn.giveUp();
       const domains = leases.map(({ domain }) => domain).join(', ');
       return new Error(
-        `the guarded work on ${domains} was not done within workTimeoutMs = ${limitMs}: no further effect begins, and ` +
-          'what had begun may still come to its end; the next run waits for that',
+        `the guarded work on ${domains} did not finish within workTimeoutMs = ${limitMs}: no further effect starts. ` +
+          'Effects in flight may still complete, and the next run waits for them',
       );
     });
     return { status: 'applied', value, earlierIncarnation: verdict.earlierIncarnation };
@@ -123,7 +130,7 @@ export function memoryFence<R extends object>(resource: R, options: WorkTimeOpti
     const leases = leasesOf(given);
     const mutexes = leases.map(({ domain }) => placeOf(domain).mutex);
     const turn = new Turn(resource);
-    // The caller is answered when its time is up, whatever its effects do; its successor waits for them.
+    // The caller's promise settles at the timeout, but the locks are held until all effects in flight have ended.
     return new Promise((resolve, reject) => {
       const whole = inTurn(mutexes, async () => {
         await admitted(leases, turn, work).then(resolve, reject);
@@ -156,13 +163,13 @@ export function memoryFence<R extends object>(resource: R, options: WorkTimeOpti
   };
 }
 
-/** Runs `work` with all of them held; they are taken in the order given, which is the same for everybody. */
+/** Runs `work` while holding all mutexes. Every caller passes them in domain order, which prevents deadlock. */
 function inTurn(mutexes: readonly Mutex[], work: () => Promise<void>): Promise<void> {
   const [first, ...others] = mutexes;
   return first === undefined ? work() : first.run(() => inTurn(others, work));
 }
 
-/** The effects of one run. */
+/** Tracks the effects of one run. */
 class Turn<R> {
   readonly #resource: R;
   readonly #abort = new AbortController();
@@ -181,19 +188,19 @@ class Turn<R> {
     }
   }
 
-  /** Nothing begins any more; what has begun is told. */
+  /** Blocks new effects and aborts the signal of the effects in flight. */
   giveUp(): void {
     this.#open = false;
-    this.#abort.abort(new Error('the time of the guarded run is up'));
+    this.#abort.abort(new Error('the guarded run timed out'));
   }
 
-  /** Resolves when no effect is in progress. Nothing may begin any more when this is called. */
+  /** Resolves when no effect is in flight. Call it only after new effects have been blocked. */
   async quiet(): Promise<void> {
     await Promise.allSettled(this.#running);
   }
 
   async #act<T>(effect: (resource: R, signal: AbortSignal) => Promise<T> | T): Promise<T> {
-    if (!this.#open) throw new Error('the run of this handle is over: nothing is done through it any more');
+    if (!this.#open) throw new Error('the run of this handle has ended: call `act` only inside the work');
     const running = (async () => effect(this.#resource, this.#abort.signal))();
     this.#running.add(running);
     try {

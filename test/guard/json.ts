@@ -1,4 +1,4 @@
-/** `value` as a reader of JSON logs sees it. Throws if a bigint is in the way. */
+/** Returns `value` after a JSON round trip. Throws if it contains a bigint that `toJSON` does not convert. */
 export function viaJson(value: unknown): unknown {
   return JSON.parse(JSON.stringify(value));
 }

@@ -1,9 +1,9 @@
-/** A process that is killed in the middle of a guarded operation. */
+/** Kills a child process in the middle of a guarded operation. */
 import { spawn } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
 import { join } from 'node:path';
 
-/** The address of a built module, for `import` in such a process. */
+/** Returns the file URL of a module in `dist`, for the child to import. */
 export function builtModule(path: string): string {
   return pathToFileURL(join(process.cwd(), 'dist', path)).href;
 }
@@ -20,7 +20,7 @@ export async function killedInside(script: string, ...args: string[]): Promise<v
         resolve();
       });
       child.once('exit', () => {
-        reject(new Error('the child ended before it had checked'));
+        reject(new Error('the child exited before it had checked the fence'));
       });
     });
   } finally {

@@ -133,7 +133,7 @@ function put(domain: string, item: string, value: string, between: Between): Lev
 const LEVELDB: GuardSubject = {
   name: 'LevelDB',
   create: () => LevelStore.create(),
-  skips: { 'write without a lease': 'the guard sees only what passes through it' },
+  skips: { 'write without a lease': 'the guard cannot see writes that bypass it' },
 };
 
 describeConformance(LEVELDB);

@@ -135,7 +135,7 @@ describe('a tenure', () => {
   });
 });
 
-describe('issuer and incarnation (S8)', () => {
+describe('issuer and incarnation', () => {
   test('a greater token of another incarnation is accepted and reported, once', async () => {
     await put(lease(5), 'a');
     expect(await put(lease(6, RESTORED), 'b')).toMatchObject({
@@ -327,8 +327,8 @@ describe('the handle', () => {
     await fence.run(lease(5), (data) => {
       kept = data;
     });
-    expect(() => kept?.put('x', 'late')).toThrow('is over');
-    await expect(kept?.get('x')).rejects.toThrow('is over');
+    expect(() => kept?.put('x', 'late')).toThrow('has ended');
+    await expect(kept?.get('x')).rejects.toThrow('has ended');
   });
 
   test('work that hangs is given up, and does not keep a successor out', async () => {

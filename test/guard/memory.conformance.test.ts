@@ -55,9 +55,9 @@ const MEMORY: GuardSubject = {
   skips: {
     'crash between check and commit': ENDS,
     restart: ENDS,
-    'lost response': 'a call within a process has no answer that could be lost',
-    'passage of time': 'no fence is ever taken out of memory',
-    'write without a lease': 'the guard sees only what passes through it',
+    'lost response': 'an in-process call has no response to lose',
+    'passage of time': 'fences are never evicted from memory',
+    'write without a lease': 'the guard cannot see writes that bypass it',
   },
 };
 

@@ -210,7 +210,7 @@ describe('work that takes too long', () => {
     expect((await next).status).toBe('applied');
     wake();
     await Promise.resolve();
-    await expect(late).rejects.toThrow('is over');
+    await expect(late).rejects.toThrow('has ended');
     expect(device.done).toEqual(['next']);
   });
 
@@ -227,8 +227,8 @@ describe('work that takes too long', () => {
       }),
     );
     const next = impatient().run(lease(6), (act) => act(({ done }) => done.push('next')));
-    await expect(hanging).rejects.toThrow('the next run waits for that');
-    expect(told).toMatchObject({ message: 'the time of the guarded run is up' });
+    await expect(hanging).rejects.toThrow('the next run waits for them');
+    expect(told).toMatchObject({ message: 'the guarded run timed out' });
     expect(fence.fence('plotter')?.token).toBe(5n);
     effect.end();
     expect((await next).status).toBe('applied');
@@ -247,7 +247,7 @@ describe('the handle', () => {
     await fence.run(lease(5), (act) => {
       kept = act;
     });
-    await expect(kept?.(({ done }) => done.push('late'))).rejects.toThrow('is over');
+    await expect(kept?.(({ done }) => done.push('late'))).rejects.toThrow('has ended');
     expect(device.done).toEqual([]);
   });
 

@@ -1,4 +1,4 @@
-/** Stores for the kit behind a service: in the memory of the service, and in a LevelDB that it owns. */
+/** The stores behind a test service: one in the service's memory and one in a LevelDB that the service owns. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,14 +9,14 @@ import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
 import { levelFence } from '../../src/guard/leveldb.js';
 import { memoryFence } from '../../src/guard/memory.js';
 
-/** What a request asks for: `value` in this item of every lease's domain, or nothing in it. */
+/** A requested change to this item in every lease's domain. An undefined `value` deletes the item. */
 export interface Change {
   readonly item: string;
   readonly value: string | undefined;
   readonly between: Between;
 }
 
-/** What a service owns, behind the guard of its kind. */
+/** The store of a service, together with its guard. */
 export interface ServedStore {
   open(lease: FencedLease): Promise<Outcome<unknown>>;
   run(leases: readonly FencedLease[], change: Change): Promise<Outcome<unknown>>;
@@ -25,9 +25,9 @@ export interface ServedStore {
   allowIssuer(domain: string, cluster: string): unknown;
   reset(lease: FencedLease): unknown;
   close(): Promise<void>;
-  /** Only where the data outlive the process. */
+  /** Set only if the data outlives the process. */
   readonly directory?: string;
-  /** LevelDB drops what may go when it compacts. */
+  /** Forces a LevelDB compaction, which drops deleted and overwritten data. */
   compact?(): Promise<void>;
 }
 
@@ -76,7 +76,7 @@ export async function levelStore(directory: string): Promise<ServedStore> {
   };
 }
 
-/** One in a folder of its own, which {@link discard} deletes. */
+/** Creates a LevelDB store in a temporary directory, which {@link discard} deletes. */
 export async function freshLevelStore(): Promise<ServedStore> {
   return levelStore(await mkdtemp(join(tmpdir(), 'fencepost-conformance-')));
 }

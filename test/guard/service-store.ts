@@ -1,26 +1,26 @@
-/** A store for the kit behind a service that is reached over a network: every guarded operation is a call of its client. */
+/** A conformance kit store behind a network service. Every guarded operation is a call to that service. */
 import type { Between, GuardedStore } from '../../src/guard/conformance/index.js';
 import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
 import type { HttpService } from './http/frameworks.js';
 import { builtModule, killedInside } from './killed.js';
 import { discard, levelStore, type ServedStore } from './served-store.js';
 
-/** A service that listens, and its client. Addresses are a path and a query. */
+/** A running service and its client. An address is a URL path with a query. */
 export interface Reached extends AsyncDisposable {
-  /** A call under these leases. */
+  /** Makes a fenced call with these leases. */
   call(leases: readonly FencedLease[], address: string): Promise<Outcome<unknown>>;
-  /** A call that presents none. Throws when it is refused. */
+  /** Makes a call without a lease. Throws if the service rejects it. */
   plainly(address: string): Promise<unknown>;
 }
 
-/** A kind of network. */
+/** A protocol over which the service is called: HTTP or gRPC. */
 export interface Transport {
   start(service: HttpService): Promise<Reached>;
-  /** A program for {@link killedInside}: a service on a LevelDB that stops within its guarded work. */
+  /** A program for {@link killMidOperation}: a service on LevelDB that hangs inside its guarded work. */
   readonly crash: string;
 }
 
-/** How such a program begins. */
+/** The common start of the `crash` programs. */
 export const CRASH_BEGINS = `
   import { ClassicLevel } from 'classic-level';
   import { levelFence } from '${builtModule('guard/leveldb.js')}';
@@ -36,7 +36,7 @@ export class ServiceStore implements GuardedStore {
   readonly maxJump = 631_152_000_000_000n;
   readonly #transport: Transport;
   readonly #refusesEarly: boolean;
-  /** By the number in the request: the service awaits what its client wants awaited. */
+  /** The `between` hook of each write in flight, keyed by the request's `gate` parameter. The service awaits it. */
   readonly #gates = new Map<string, Between>();
   #store: ServedStore;
   #service: Reached | undefined;
@@ -125,7 +125,7 @@ export class ServiceStore implements GuardedStore {
   }
 
   get #reached(): Reached {
-    if (this.#service === undefined) throw new Error('the service is not there');
+    if (this.#service === undefined) throw new Error('the service is not running');
     return this.#service;
   }
 
@@ -167,9 +167,9 @@ function addressOf(path: string, domains: readonly string[], query: Query): stri
   return `${path}?${all.toString()}`;
 }
 
-/** Of a service whose store is its memory. */
+/** The cases skipped for a service that keeps its data in memory. */
 export const IN_PROCESS_SKIPS = {
   'crash between check and commit': 'fences and data are lost together with the process',
   restart: 'fences and data are lost together with the process',
-  'passage of time': 'no fence is ever taken out of memory',
+  'passage of time': 'fences are never evicted from memory',
 } as const;

@@ -1,16 +1,16 @@
-/** The conformance kit as tests of this repository. */
+/** Registers the conformance kit as Vitest tests. */
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { conformanceCases, type ConformanceOptions, type GuardSubject } from '../../src/guard/conformance/index.js';
 import { viaJson } from './json.js';
 
-/** Only a broken run takes so long. */
+/** Only a hung case reaches this limit. */
 const LIMIT_MS = 180_000;
 
 /**
- * Every case is a test; for one that the guard skips, that its users are told so, and why. Fewer `rounds` of the race are for
- * stores whose clients are slow.
+ * Registers one test per case. For a skipped case, the test checks that `docs/guards/custom.md` lists the case with the
+ * same reason. A store with a slow client can lower `rounds`.
  */
 export function describeConformance(subject: GuardSubject, options: ConformanceOptions = {}): void {
   describe(`conformance of ${subject.name}`, () => {
@@ -18,7 +18,7 @@ export function describeConformance(subject: GuardSubject, options: ConformanceO
     for (const { name, skipped, run } of conformanceCases(subject, { limitMs: LIMIT_MS, ...options })) {
       if (skipped === undefined) it(name, run, LIMIT_MS + 1_000);
       else
-        it(`${name}: not shown, and the documentation says why`, () => {
+        it(`${name}: is skipped, and the documentation gives the reason`, () => {
           expect(readme).toContain(`| ${subject.name} | ${name} | ${skipped} |`);
         });
     }

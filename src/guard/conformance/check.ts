@@ -1,8 +1,8 @@
-/** Leases, expectations and pauses that the cases share. */
+/** Leases, assertions and pauses shared by the conformance cases. */
 import type { FencedLease, Outcome, Rejected } from '../core/types.js';
 import type { Between, GuardedStore } from './subject.js';
 
-/** Most cases have one domain with one item. */
+/** Most cases use this domain and one item. */
 export const DOMAIN = 'conformance/a';
 export const OTHER_DOMAIN = 'conformance/b';
 export const ITEM = 'item';
@@ -12,14 +12,14 @@ export const OTHER_CLUSTER = 'elsewhere';
 const INCARNATION = 'a'.repeat(32);
 export const OTHER_INCARNATION = 'b'.repeat(32);
 
-/** So often a guard may say `retry` to one operation. Nothing here gives it cause for more. */
+/** How many `retry` outcomes one operation may return. No case creates enough contention to justify more. */
 const MAX_RETRIES = 100;
 
 export function leaseOf(token: bigint | number, more: Partial<FencedLease> = {}): FencedLease {
   return { domain: DOMAIN, token: BigInt(token), cluster: CLUSTER, incarnation: INCARNATION, ...more };
 }
 
-/** For messages. */
+/** Formats a value, including bigints and errors, for a failure message. */
 export function show(value: unknown): string {
   return JSON.stringify(value, (_, part: unknown) =>
     typeof part === 'bigint' ? `${part}n` : part instanceof Error ? part.message : part,
@@ -32,7 +32,9 @@ export function check(condition: boolean, message: string): void {
 
 export const NOTHING: Between = () => Promise.resolve();
 
-/** Long enough for what is not held up to come to its end; nothing is concluded when it does not, in milliseconds. */
+/**
+ * Time for an unblocked operation to finish, in milliseconds. No case draws a conclusion if the operation takes longer.
+ */
 const GRACE_MS = 100;
 
 export function sleep(ms: number): Promise<void> {
@@ -41,7 +43,7 @@ export function sleep(ms: number): Promise<void> {
   });
 }
 
-/** Waits until `work` ends, but not for long. */
+/** Waits until `work` settles, for at most {@link GRACE_MS}. */
 export async function forAWhile(work: Promise<unknown>): Promise<void> {
   const ended = work.then(
     () => undefined,
@@ -50,7 +52,7 @@ export async function forAWhile(work: Promise<unknown>): Promise<void> {
   await Promise.race([ended, sleep(GRACE_MS)]);
 }
 
-/** Does it again while the guard says `retry`, as its callers may. */
+/** Repeats the operation while the guard returns `retry`, as a real caller may. */
 export async function outcomeOf<T>(operation: () => Promise<Outcome<T>>): Promise<Outcome<T>> {
   for (let tries = 0; ; tries++) {
     const outcome = await operation();
@@ -59,7 +61,7 @@ export async function outcomeOf<T>(operation: () => Promise<Outcome<T>>): Promis
   }
 }
 
-/** The operations of a store, each with what is expected of it. */
+/** Runs operations on a store and asserts their outcomes. */
 export class Actor {
   readonly store: GuardedStore;
 
@@ -75,28 +77,28 @@ export class Actor {
     return applied(await this.write(lease, value, item), `a write under token ${lease.token}`).earlierIncarnation;
   }
 
-  /** The write is refused as stale, and the data stay. */
+  /** Asserts that a write is stale and leaves the data unchanged. */
   async refuses(lease: FencedLease, fence: bigint, item = ITEM): Promise<void> {
     const before = await this.store.read(lease.domain, item);
     stale(await this.write(lease, `stale ${lease.token}`, item), fence, `a write under token ${lease.token}`);
     await this.holds(before, item, lease.domain);
   }
 
-  /** The write is rejected for this reason, and the data stay. */
+  /** Asserts that a write is rejected for `reason` and leaves the data unchanged. */
   async rejects(lease: FencedLease, reason: Rejected['reason']): Promise<void> {
     const before = await this.store.read(lease.domain, ITEM);
     const outcome = await this.write(lease, 'rejected');
     const what = `a write under token ${lease.token} of cluster ${lease.cluster}, incarnation ${lease.incarnation}`;
     check(
       outcome.status === 'rejected' && outcome.reason === reason,
-      `${what} ended as ${show(outcome)}; it has to be rejected for its ${reason}`,
+      `${what} ended as ${show(outcome)}; expected rejected, with reason ${reason}`,
     );
     await this.holds(before);
   }
 
   async holds(value: string | undefined, item = ITEM, domain = DOMAIN): Promise<void> {
     const found = await this.store.read(domain, item);
-    check(found === value, `${domain} ${item} holds ${show(found)}; it has to hold ${show(value)}`);
+    check(found === value, `${domain} ${item} contains ${show(found)}; expected ${show(value)}`);
   }
 
   async opens(lease: FencedLease): Promise<{ write(value: string, between?: Between): Promise<Outcome<unknown>> }> {
@@ -106,20 +108,20 @@ export class Actor {
   }
 }
 
-/** The outcome, which has to be this one. */
+/** Asserts that the outcome is `applied`, and returns it. */
 export function applied<T>(outcome: Outcome<T>, what: string): Extract<Outcome<T>, { readonly status: 'applied' }> {
   if (outcome.status === 'applied') return outcome;
-  throw new Error(`${what} ended as ${show(outcome)}; it has to be applied`);
+  throw new Error(`${what} ended as ${show(outcome)}; expected applied`);
 }
 
 export function stale(outcome: Outcome<unknown>, fence: bigint, what: string): void {
   check(
     outcome.status === 'stale' && outcome.fence === fence,
-    `${what} ended as ${show(outcome)}; it has to be stale, with fence ${fence}`,
+    `${what} ended as ${show(outcome)}; expected stale, with fence ${fence}`,
   );
 }
 
-/** Holds a write up between its check and its commit. */
+/** Pauses a write between its check and its commit. */
 export class Gate {
   isOpen = false;
   readonly #reached: Promise<void>;
@@ -146,12 +148,13 @@ export class Gate {
     this.#open();
   }
 
-  /** Waits until `write` is here. */
+  /** Waits until `write` reaches the gate. Throws if the write ends first. */
   async reached(write: Promise<unknown>): Promise<void> {
     const ended = write.then(
       (outcome) => {
         throw new Error(
-          `a write ended as ${show(outcome)} and never awaited \`between\`. If the guard runs no work between its check and its commit, skip this case and say so`,
+          `a write ended as ${show(outcome)} and never awaited \`between\`. If the guard runs no work between its ` +
+            'check and its commit, skip this case with that reason',
         );
       },
       (error: unknown) => {
@@ -162,9 +165,9 @@ export class Gate {
   }
 }
 
-/** A method that the case needs. Throws when the store lacks it. */
+/** Returns an optional member of the store that a case needs. Throws if the store lacks it. */
 export function must<K extends keyof GuardedStore>(store: GuardedStore, name: K): NonNullable<GuardedStore[K]> {
   const value = store[name];
-  if (value === undefined) throw new Error(`the store has no \`${name}\`: add it, or skip this case and say why`);
+  if (value === undefined) throw new Error(`the store has no \`${name}\`: add it, or skip this case with a reason`);
   return (typeof value === 'function' ? value.bind(store) : value) as NonNullable<GuardedStore[K]>;
 }

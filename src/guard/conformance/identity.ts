@@ -1,4 +1,4 @@
-/** Cases of what a token is: a number of 64 bits, of one cluster, in one of its histories. */
+/** Cases about the identity of a token: its 64 bits, its issuer and its incarnation. */
 import {
   Actor,
   applied,
@@ -31,7 +31,7 @@ export async function boundary(store: GuardedStore): Promise<void> {
   await actor.applies(leaseOf(middle + 1n), '2^53 + 1');
   await actor.refuses(leaseOf(middle), middle + 1n);
   await actor.applies(leaseOf(middle + 1n), '2^53 + 1 again');
-  // In another domain, where it is no jump.
+  // Use another domain, because the first token of a domain is exempt from the jump limit.
   const other = (token: bigint) => leaseOf(token, { domain: OTHER_DOMAIN });
   await actor.applies(other(last - 1n), '2^63 - 2');
   await actor.applies(other(last), '2^63 - 1');
@@ -79,10 +79,10 @@ export async function greaterIncarnation(store: GuardedStore): Promise<void> {
   const { incarnation } = leaseOf(5);
   check(
     earlier === incarnation,
-    `the first write after a restore reported ${show(earlier)} as the incarnation before; it was ${show(incarnation)}`,
+    `the first write of a new incarnation reported earlierIncarnation ${show(earlier)}; expected ${show(incarnation)}`,
   );
   const again = await actor.applies(restored(6), 'c');
-  check(again === undefined, `the second write after a restore reported an earlier incarnation, ${show(again)}`);
+  check(again === undefined, `the second write of a new incarnation reported an earlier incarnation, ${show(again)}`);
   await actor.refuses(leaseOf(5), 6n);
   await actor.rejects(leaseOf(6), 'incarnation');
   await actor.holds('c');
@@ -102,7 +102,7 @@ export async function issuerAllowed(store: GuardedStore): Promise<void> {
   const moved = (token: number) => leaseOf(token, { cluster: OTHER_CLUSTER, incarnation: OTHER_INCARNATION });
   await actor.applies(leaseOf(5), 'a');
   await must(store, 'allowIssuer')(DOMAIN, OTHER_CLUSTER);
-  // The fence stays where it was.
+  // Changing the issuer must not lower the fence.
   await actor.refuses(moved(4), 5n);
   await actor.applies(moved(6), 'b');
   await actor.rejects(leaseOf(7), 'issuer');
@@ -118,16 +118,16 @@ export async function withoutLease(store: GuardedStore): Promise<void> {
     } catch {
       passed = false;
     }
-    check(!passed, `a write without a lease, ${when}, was carried out`);
+    check(!passed, `a write without a lease succeeded ${when}`);
   };
   must(store, 'writeWithoutLease');
-  await attempt('before anybody had one');
+  await attempt('before any guarded write');
   await actor.holds(undefined);
-  // Over the connections of guarded writes, also of such that were refused.
+  // A pooled connection must not keep the lease of an earlier guarded write, whether applied or stale.
   await actor.applies(leaseOf(6), 'mine');
-  await attempt('after a guarded one');
+  await attempt('after a guarded write');
   await actor.refuses(leaseOf(5), 6n);
-  await attempt('after a stale one');
+  await attempt('after a stale write');
   const tenure = await actor.opens(leaseOf(6));
   await attempt('within a tenure');
   applied(await tenure.write('mine again'), 'a write of the tenure under token 6');

@@ -1,6 +1,7 @@
 /**
- * A conformance kit for guards, whatever their store and its layout: named cases of what makes a guard one. It needs no
- * test runner; give its cases to the one that you have.
+ * A conformance kit for guards: named test cases that every guard must pass, whatever its store and data layout. The
+ * kit does not depend on a test runner. Register {@link conformanceCases} with your own, or call
+ * {@link checkConformance}.
  *
  * @packageDocumentation
  */
@@ -14,33 +15,33 @@ export { CASE_NAMES } from './subject.js';
 export type { Between, CaseName, GuardedStore, GuardSubject, SubjectTenure } from './subject.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
-/** For {@link conformanceCases}. */
+/** Options of {@link conformanceCases} and {@link checkConformance}. */
 export interface ConformanceOptions {
-  /** How many rounds two holders race; 1 or more. Default: 1 000. */
+  /** Number of rounds in the case `two holders racing`; an integer of at least 1. Default: 1 000. */
   readonly rounds?: number;
-  /** Of the pauses in the race, 32 bits; a failure names it. Default: 1. */
+  /** 32-bit seed for the pauses in the case `two holders racing`. A failure reports the seed. Default: 1. */
   readonly seed?: number;
-  /** How long one case may take, in milliseconds: one that hangs fails then. Default: 120 000. */
+  /** Time limit of one case in milliseconds, from 1 to 2^31 − 1. A case that exceeds it fails. Default: 120 000. */
   readonly limitMs?: number;
 }
 
-/** One thing that a guard has to do. */
+/** One test case, bound to the guard under test. */
 export interface ConformanceCase {
-  /** What it is called; the same in every version of this kit. */
+  /** The name of the case. Names are stable across versions of the kit. */
   readonly name: CaseName;
-  /** Why it is not run; undefined when it is. */
+  /** The reason from {@link GuardSubject.skips}, or undefined if the case is not skipped. */
   readonly skipped: string | undefined;
-  /** Runs it on a store of its own. Throws, saying what went wrong, when the guard fails, and when the case is skipped. */
+  /** Runs the case on a fresh store. Rejects with a descriptive error if the guard fails or the case is skipped. */
   readonly run: () => Promise<void>;
 }
 
-/** How a case ended. */
+/** The result of one case, as returned by {@link checkConformance}. */
 export interface ConformanceResult {
-  /** Of the case. */
+  /** The name of the case. */
   readonly name: CaseName;
-  /** Tells the ends apart. */
+  /** Whether the case passed, failed or was skipped. */
   readonly status: 'passed' | 'failed' | 'skipped';
-  /** What went wrong, or why it was skipped; undefined when it passed. */
+  /** The failure message or the reason for the skip. Undefined if the case passed. */
   readonly reason: string | undefined;
 }
 
@@ -77,17 +78,17 @@ const RUNS: Record<CaseName, Run> = {
 };
 
 /**
- * The cases for this guard, all of them, in the order of {@link CASE_NAMES}; those that it skips too, with its reason.
- * Throws a TypeError when it skips what is no case or gives no reason, and for options out of range.
+ * Returns all cases for a guard in the order of {@link CASE_NAMES}, including the skipped ones. Throws a TypeError if
+ * `subject.skips` names an unknown case or has a blank reason, or if an option is out of range.
  */
 export function conformanceCases(subject: GuardSubject, options: ConformanceOptions = {}): readonly ConformanceCase[] {
   const { rounds = 1_000, seed = 1, limitMs = 120_000 } = options;
   const skips: Readonly<Record<string, string | undefined>> = subject.skips ?? {};
   const faults = Object.entries(skips).flatMap(([name, reason]) => {
-    if (!(name in RUNS)) return [`skips ${name}, which is no case`];
-    return reason?.trim() === '' ? [`skips ${name} for no reason`] : [];
+    if (!(name in RUNS)) return [`skips ${name}, which is not a known case`];
+    return reason?.trim() === '' ? [`skips ${name} without a reason`] : [];
   });
-  if (!Number.isSafeInteger(rounds) || rounds < 1) faults.push(`rounds must be an integer from 1, not ${rounds}`);
+  if (!Number.isSafeInteger(rounds) || rounds < 1) faults.push(`rounds must be a positive integer, not ${rounds}`);
   if (!Number.isSafeInteger(seed)) faults.push(`seed must be an integer, not ${seed}`);
   if (!Number.isSafeInteger(limitMs) || limitMs < 1 || limitMs > 2 ** 31 - 1)
     faults.push(`limitMs must be an integer from 1 to 2^31 - 1, not ${limitMs}`);
@@ -114,7 +115,10 @@ export function conformanceCases(subject: GuardSubject, options: ConformanceOpti
   });
 }
 
-/** Runs every case of this guard, one after another, also when one fails. For a report, or where there is no test runner. */
+/**
+ * Runs all cases for a guard in sequence and returns their results. A failed case does not stop the run. Use this for a
+ * report, or where there is no test runner. Rejects with a TypeError for the same input as {@link conformanceCases}.
+ */
 export async function checkConformance(
   subject: GuardSubject,
   options: ConformanceOptions = {},
@@ -139,7 +143,7 @@ async function within(limitMs: number, work: Promise<void>): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
-      reject(new Error(`not done within ${limitMs} ms: the guard or its store hangs, or tries for ever`));
+      reject(new Error(`timed out after ${limitMs} ms: the guard or its store hangs, or retries forever`));
     }, limitMs);
   });
   try {

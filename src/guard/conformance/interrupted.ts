@@ -1,8 +1,8 @@
-/** Cases in which an operation is held up, fails, or dies between its check and its commit. */
+/** Cases in which an operation pauses, fails or crashes between its check and its commit. */
 import { applied, Actor, check, forAWhile, Gate, ITEM, leaseOf, must, outcomeOf, show, stale } from './check.js';
 import type { GuardedStore } from './subject.js';
 
-/** A holder raises and writes; its predecessor's write comes while that is under way. */
+/** The previous holder writes while the new holder's write, which raises the fence, is in flight. */
 export async function staleBehindRaise(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
   await actor.applies(leaseOf(5), 'before');
@@ -12,9 +12,9 @@ export async function staleBehindRaise(store: GuardedStore): Promise<void> {
   const late = settled(actor.write(leaseOf(5), 'late'));
   await forAWhile(late);
   gate.open();
-  applied(await raising, 'the write under token 6, which raised');
+  applied(await raising, 'the write under token 6, which raised the fence');
   await late;
-  // Whether the late one was before the raise or was refused: nothing of it is left.
+  // The late write may be ordered before the raise or be stale. Either way its value must not remain.
   await actor.holds('new');
   await actor.refuses(leaseOf(5), 6n);
 }
@@ -28,7 +28,7 @@ export async function raiseDuringFirstWrite(store: GuardedStore): Promise<void> 
   await raiseDuringWrite(store, undefined);
 }
 
-/** A holder stands between its check and its commit; its successor begins its tenure. */
+/** The successor calls `open` while the previous holder is paused between its check and its commit. */
 async function raiseDuringWrite(store: GuardedStore, before: string | undefined): Promise<void> {
   const actor = new Actor(store);
   const gate = new Gate();
@@ -42,7 +42,7 @@ async function raiseDuringWrite(store: GuardedStore, before: string | undefined)
   await forAWhile(opening);
   gate.open();
   const [outcome, six] = await Promise.all([settled(old), opening]);
-  // Either the successor waits for the write, or the write is refused at its commit.
+  // Either the successor waits for the write, or the write fails at its commit.
   if (opened.first || outcome.status !== 'applied') {
     const what = 'a write under token 5 that was checked before the fence was raised to 6, and committed after it,';
     check(outcome.status !== 'applied', `${what} ended as applied`);
@@ -60,17 +60,18 @@ export async function failedWork(store: GuardedStore): Promise<void> {
   const failing = settled(
     actor.write(leaseOf(6), 'torn', ITEM, () => {
       awaited = true;
-      return Promise.reject(new Error('the work fails, as the case wants it'));
+      return Promise.reject(new Error('failure injected by the conformance kit'));
     }),
   );
   const outcome = await failing;
   check(
     awaited,
-    '`between` was never awaited. If the guard runs no work between its check and its commit, skip this case and say so',
+    '`between` was never awaited. If the guard runs no work between its check and its commit, skip this case with ' +
+      'that reason',
   );
-  check(outcome.status === 'thrown', `a write whose work failed ended as ${show(outcome)}; it has to throw`);
+  check(outcome.status === 'thrown', `a write whose work failed ended as ${show(outcome)}; expected it to throw`);
   await actor.holds('before');
-  // No lock is left behind.
+  // The failed write must not leave a lock behind.
   await actor.applies(leaseOf(6), 'after');
   await actor.refuses(leaseOf(5), 6n);
 }
@@ -79,7 +80,7 @@ export async function crash(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
   await actor.applies(leaseOf(5), 'before');
   await must(store, 'writeAndCrash')(leaseOf(6), ITEM, 'torn');
-  // Both or neither. A fence that was raised for nothing does no harm.
+  // If the data survived, the raised fence must have survived too. A raised fence without the data is harmless.
   if ((await store.read(leaseOf(6).domain, ITEM)) === 'torn') await actor.refuses(leaseOf(5), 6n);
   else await actor.holds('before');
   await actor.applies(leaseOf(6), 'after');
@@ -91,7 +92,10 @@ export async function lostResponse(store: GuardedStore): Promise<void> {
   await actor.applies(leaseOf(5), 'before');
   const outcome = await settled(must(store, 'writeLosingResponse')(leaseOf(6), ITEM, 'sent'));
   const honest = ['applied', 'retry', 'thrown'].includes(outcome.status);
-  check(honest, `a write that was carried out, and whose answer was lost, ended as ${show(outcome)}: it met itself`);
+  check(
+    honest,
+    `a write whose response was lost ended as ${show(outcome)}: the guard mistook its own write for a conflict`,
+  );
   await actor.holds('sent');
   await actor.refuses(leaseOf(5), 6n);
   await actor.applies(leaseOf(6), 'again');
@@ -110,13 +114,13 @@ export async function passageOfTime(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
   await actor.applies(leaseOf(6), 'mine');
   await must(store, 'age')();
-  // The data may be gone, if that is what the store does with them; the fence may not.
+  // The store may expire the data, but never the fence.
   const late = await actor.write(leaseOf(5), 'late');
   stale(late, 6n, 'a write under token 5, long after one under 6');
   applied(await outcomeOf(() => store.open(leaseOf(6))), 'open under token 6, long after its write');
 }
 
-/** The outcome, or that it threw. */
+/** Returns the outcome of `work`, or the status `thrown` if it rejects. */
 async function settled<T extends { readonly status: string }>(
   work: Promise<T>,
 ): Promise<T | { readonly status: 'thrown'; readonly error: unknown }> {

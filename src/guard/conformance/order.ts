@@ -1,4 +1,4 @@
-/** Cases of the order of tokens, one operation after another. */
+/** Cases about the order of tokens, with operations run in sequence. */
 import { applied, Actor, check, DOMAIN, ITEM, leaseOf, must, OTHER_DOMAIN, outcomeOf, show, stale } from './check.js';
 import type { GuardedStore } from './subject.js';
 
@@ -6,7 +6,7 @@ export async function firstWrite(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
   await actor.holds(undefined);
   const earlier = await actor.applies(leaseOf(5), 'first');
-  check(earlier === undefined, `the first write of all reported an earlier incarnation, ${show(earlier)}`);
+  check(earlier === undefined, `the first write of a domain reported an earlier incarnation, ${show(earlier)}`);
   await actor.holds('first');
 }
 
@@ -32,7 +32,7 @@ export async function staleToken(store: GuardedStore): Promise<void> {
   await actor.applies(leaseOf(6), 'mine');
   await actor.refuses(leaseOf(5), 6n);
   await actor.refuses(leaseOf(1), 6n);
-  // What was refused has not lowered the fence.
+  // The stale writes must not have lowered the fence.
   await actor.refuses(leaseOf(5), 6n);
   stale(await outcomeOf(() => store.open(leaseOf(5))), 6n, 'open under token 5');
 }
@@ -41,7 +41,7 @@ export async function tenure(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
   await actor.applies(leaseOf(5), 'old');
   const six = await actor.opens(leaseOf(6));
-  // Raised before the first write: what the new holder reads now stays true.
+  // `open` raises the fence before the first write, so the previous holder cannot invalidate the new holder's reads.
   await actor.refuses(leaseOf(5), 6n);
   applied(await six.write('six'), 'a write of the tenure under token 6');
   await actor.holds('six');
@@ -60,7 +60,7 @@ export async function deleteAndCreate(store: GuardedStore): Promise<void> {
   await actor.holds('mine');
   applied(await remove(6), 'a removal under token 6');
   await actor.holds(undefined);
-  // A store that remembers the item may say stale or missing; one that holds a late value has lost its fence.
+  // The fence must outlive the item. A store that accepts this write has deleted the fence with the data.
   const late = await actor.write(leaseOf(5), 'late');
   check(late.status === 'stale', `a write under token 5, after 6 had removed the item, ended as ${show(late)}`);
   await actor.holds(undefined);
@@ -102,13 +102,13 @@ export async function severalDomains(store: GuardedStore): Promise<void> {
   };
   applied(await move(5, 7, 'first'), 'a write under token 5 of one domain and 7 of the other');
   await both('first');
-  stale(await move(9, 6, 'late'), 7n, 'a write under a good token of one domain and a stale one of the other');
+  stale(await move(9, 6, 'late'), 7n, 'a write under a valid token of one domain and a stale one of the other');
   await both('first');
-  stale(await move(4, 9, 'late'), 5n, 'a write under a stale token of one domain and a good one of the other');
+  stale(await move(4, 9, 'late'), 5n, 'a write under a stale token of one domain and a valid one of the other');
   await both('first');
-  // Named in both orders: a guard that locks as they come would block itself.
+  // The leases come in both orders, so a guard that locks domains in the order given deadlocks.
   const many = await Promise.all(Array.from({ length: 10 }, (_, at) => move(9, 9, `move ${at}`, at % 2 === 1)));
-  for (const outcome of many) applied(outcome, 'one of several writes of both domains at once');
+  for (const outcome of many) applied(outcome, 'one of several concurrent writes to both domains');
   const [here, there] = [await store.read(DOMAIN, ITEM), await store.read(OTHER_DOMAIN, ITEM)];
   check(here === there, `one mutation of two domains left ${show(here)} in one and ${show(there)} in the other`);
   await actor.refuses(leaseOf(8), 9n);

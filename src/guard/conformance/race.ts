@@ -1,10 +1,10 @@
-/** Two holders of one domain that race, round after round, with pauses that follow from a seed. */
+/** The case in which two holders of one domain race for many rounds, with seeded random pauses. */
 import { createRandom, nextInt, type Random } from '../../base/random.js';
 import type { Outcome } from '../core/types.js';
 import { Actor, applied, check, ITEM, leaseOf, outcomeOf, show, sleep } from './check.js';
 import type { Between, GuardedStore } from './subject.js';
 
-/** What the loser of a round tries to write. */
+/** Number of writes that the holder of the lower token attempts in each round. */
 const LOSER_WRITES = 3;
 
 export async function race(store: GuardedStore, rounds: number, seed: number): Promise<void> {
@@ -12,7 +12,7 @@ export async function race(store: GuardedStore, rounds: number, seed: number): P
   const actor = new Actor(store);
   for (let round = 0; round < rounds; round++) {
     try {
-      // Each has its own stream, or their order would mix their pauses.
+      // Each holder has its own random stream. With a shared one, scheduling would decide which holder gets a pause.
       await raceOnce(actor, 2 * round + 1, createRandom(nextInt(random, 0, 2 ** 32 - 1)), random);
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
@@ -32,7 +32,7 @@ async function raceOnce(actor: Actor, token: number, losers: Random, winners: Ra
       const late = opened;
       const outcome = await operation();
       const allowed = late ? ['stale'] : ['applied', 'stale'];
-      const when = late ? ', begun after its successor had opened,' : '';
+      const when = late ? ', started after its successor had opened,' : '';
       check(allowed.includes(outcome.status), `${what} under token ${low.token}${when} ended as ${show(outcome)}`);
     };
     await attempt('open', () => outcomeOf(() => actor.store.open(low)));
@@ -45,7 +45,7 @@ async function raceOnce(actor: Actor, token: number, losers: Random, winners: Ra
     await pause();
     const tenure = await actor.opens(high);
     opened = true;
-    // What it reads after it has opened stays true until it writes itself.
+    // After `open`, only this holder's own writes may change the value.
     const seen = await actor.store.read(high.domain, ITEM);
     await pause();
     await actor.holds(seen);
@@ -61,7 +61,7 @@ async function raceOnce(actor: Actor, token: number, losers: Random, winners: Ra
   await actor.holds(`${token + 1}:2`);
 }
 
-/** Nothing, a turn of the loop, or up to two milliseconds. */
+/** Returns a function that pauses at random: not at all, for one event loop turn, or for up to 2 ms. */
 function pausing(random: Random): Between {
   return async () => {
     const choice = nextInt(random, 0, 9);

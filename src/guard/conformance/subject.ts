@@ -1,7 +1,7 @@
-/** What the author of a guard writes to have it tested: a store behind the guard, in whatever layout. */
+/** The interfaces that the author of a guard implements to run the conformance kit. */
 import type { FencedLease, Outcome } from '../core/types.js';
 
-/** The cases, in their order. */
+/** The names of all conformance cases, in the order in which they run. */
 export const CASE_NAMES = [
   'first write',
   'equal token',
@@ -36,69 +36,71 @@ export const CASE_NAMES = [
 export type CaseName = (typeof CASE_NAMES)[number];
 
 /**
- * Awaited once within a guarded write, after the fence was checked and before anything is committed, if the guard runs
- * the caller's work there. When it rejects the write has to be given up, and to reject too.
+ * A hook with which the kit pauses or fails a guarded write. If the guard runs the caller's work between the fence
+ * check and the commit, the write must await the hook there once. If the hook rejects, the write must abort and reject.
  */
 export type Between = () => Promise<void>;
 
-/** A tenure, as the guard's `open` gives it. */
+/** A tenure returned by the guard's `open`, adapted for the kit. */
 export interface SubjectTenure {
-  /** As {@link GuardedStore.write}, under the lease that was opened, through whatever `open` gave. */
+  /** Like {@link GuardedStore.write}, but through the handle that the guard's `open` returned. */
   write(item: string, value: string, between: Between): Promise<Outcome<unknown>>;
 }
 
 /**
- * A store behind the guard: small texts, each an item of a domain. Items need not exist before they are written. The
- * optional methods are for what not every store can show; a case that needs one that is absent has to be skipped with a
- * reason ({@link GuardSubject.skips}). Outcomes are handed on as the guard gave them; failures are thrown.
+ * A store behind the guard under test. The store holds short strings, addressed by domain and item name. An item need
+ * not exist before it is written. Methods return the guard's outcome unchanged and throw on failures.
+ *
+ * Not every store can implement the optional members. A case that needs an absent member fails, unless
+ * {@link GuardSubject.skips} lists the case with a reason.
  */
 export interface GuardedStore {
-  /** Begins a tenure: the guard's `open`. */
+  /** Starts a tenure by calling the guard's `open`. */
   open(lease: FencedLease): Promise<Outcome<SubjectTenure>>;
-  /** One guarded operation that stores `value`, whether there is a value already or not. */
+  /** Creates or overwrites the item with `value` in one guarded operation. */
   write(lease: FencedLease, item: string, value: string, between: Between): Promise<Outcome<unknown>>;
-  /** What is committed, read past the guard. Undefined when there is nothing. */
+  /** Reads the committed value, bypassing the guard. Resolves to undefined if the item does not exist. */
   read(domain: string, item: string): Promise<string | undefined>;
-  /** Ends what {@link GuardSubject.create} began. */
+  /** Releases the resources that {@link GuardSubject.create} allocated. */
   close(): Promise<void>;
 
-  /** One guarded operation that removes the item. */
+  /** Removes the item in one guarded operation. */
   remove?(lease: FencedLease, item: string): Promise<Outcome<unknown>>;
-  /** One guarded operation that stores `value` in this item of every lease's domain. */
+  /** Stores `value` in this item of every lease's domain, in one guarded operation. */
   writeAll?(leases: readonly FencedLease[], item: string, value: string): Promise<Outcome<unknown>>;
   /**
-   * As {@link write}, by a process or a connection that is killed after the fence was checked and before the end of the
-   * operation. Resolves when it is gone and the store serves again.
+   * Like {@link write}, but kills the writing process or connection after the fence check and before the operation
+   * ends. Resolves when the writer is gone and the store is available again.
    */
   writeAndCrash?(lease: FencedLease, item: string, value: string): Promise<void>;
   /**
-   * As {@link write}, and the answer of the store to what carries it out is lost once, after it was carried out. What the
-   * guard makes of that; it may throw.
+   * Like {@link write}, but drops the store's response once, after the store has applied the write. Returns the outcome
+   * that the guard then reports. The guard may also throw.
    */
   writeLosingResponse?(lease: FencedLease, item: string, value: string): Promise<Outcome<unknown>>;
-  /** Goes on with the same data as a new process would: nothing of the guard that was in memory is there any more. */
+  /** Simulates a process restart: keeps the stored data and discards the guard's in-memory state. */
   restart?(): Promise<void>;
-  /** Lets happen what the store does in time: its clock runs on by a year, or it expires, evicts, compacts what it may. */
+  /** Simulates the passage of time: advances the store's clock by a year, or forces expiry, eviction and compaction. */
   age?(): Promise<void>;
   /**
-   * The greatest step from the fence to a token that the guard takes, as this store is set up: 1 000 or more. The first
-   * token of a domain is no step.
+   * The largest distance from the fence to a token that the guard accepts, as configured for this store; at least
+   * 1 000. The limit does not apply to the first token of a domain.
    */
   readonly maxJump?: bigint;
-  /** The operator's command that sets the fence to what this lease says. */
+  /** The operator command that sets the fence to this lease, even if that lowers the fence. */
   reset?(lease: FencedLease): Promise<void>;
-  /** The operator's command that gives the domain to the tokens of another cluster. */
+  /** The operator command that makes the domain's fence accept the tokens of another cluster. */
   allowIssuer?(domain: string, cluster: string): Promise<void>;
-  /** A write by a client that presents no lease, over the same connections as the guarded ones. Throws when it is refused. */
+  /** Writes without a lease, over the same connections as guarded writes. Throws if the store rejects the write. */
   writeWithoutLease?(domain: string, item: string, value: string): Promise<void>;
 }
 
 /** A guard under test. */
 export interface GuardSubject {
-  /** For messages. */
+  /** The name of the guard in failure messages. */
   readonly name: string;
-  /** A store with nothing in it, for one case. */
+  /** Creates an empty store. The kit calls this once for each case that it runs. */
   create(): Promise<GuardedStore>;
-  /** Cases that make no sense for this guard, and for each why. The report has them. */
+  /** The cases that do not apply to this guard, each with a reason. The results include the reasons. */
   readonly skips?: Partial<Record<CaseName, string>>;
 }

@@ -1,9 +1,12 @@
-/** The fences of the DynamoDB guard as items of a table, and the actions of a transaction that compare and raise them. */
+/** The DynamoDB guard's fence items, and the transaction actions that check and raise them. */
 import { serializable } from '../../base/json.js';
 import { type Fence, fenceOf, isToken } from '../core/fence.js';
 import type { FencedLease } from '../core/types.js';
 
-/** The part of a client that the guard uses. `DynamoDB` of `@aws-sdk/client-dynamodb` 3 fits; `W` is its `TransactWriteItem`. */
+/**
+ * The part of a DynamoDB client that the guard uses. The class `DynamoDB` of `@aws-sdk/client-dynamodb` 3 implements
+ * it, with `TransactWriteItem` as `W`.
+ */
 export interface DynamoClient<W> {
   /** Reads one item. */
   getItem(input: {
@@ -11,22 +14,22 @@ export interface DynamoClient<W> {
     readonly Key: Record<string, { S: string }>;
     readonly ConsistentRead: boolean;
   }): Promise<{ readonly Item?: object | undefined }>;
-  /** Carries out all actions, or none; the same token again within ten minutes is the same transaction. */
+  /** Applies all actions or none. Requests with the same token within ten minutes count as one transaction. */
   transactWriteItems(input: {
     readonly TransactItems: W[] | undefined;
     readonly ClientRequestToken?: string | undefined;
   }): Promise<unknown>;
 }
 
-/** Which table an action is on. */
+/** The part of a transaction action that names its table. */
 export interface DynamoAction {
   /** The name of the table, or its ARN. */
   readonly TableName: string | undefined;
 }
 
-/** One action of a transaction, as far as the guard looks into it: one of these. */
+/** One action of a transaction, reduced to the fields that the guard reads. Exactly one field is set. */
 export interface DynamoWrite {
-  /** Asks for something, and changes nothing. */
+  /** Checks a condition without changing the item. */
   readonly ConditionCheck?: DynamoAction | undefined;
   /** Writes a whole item. */
   readonly Put?: DynamoAction | undefined;
@@ -36,22 +39,22 @@ export interface DynamoWrite {
   readonly Delete?: DynamoAction | undefined;
 }
 
-/** Some of these are reserved words in DynamoDB. */
+/** Expressions need placeholders, because some attribute names are reserved words in DynamoDB. */
 const NAMES = { '#token': 'token', '#issuer': 'issuer', '#incarnation': 'incarnation' };
 const STANDS = '#token = :token and #issuer = :issuer and #incarnation = :incarnation';
 
-/** An attribute as DynamoDB has it; numbers are text, so all their digits are there. */
+/** A DynamoDB attribute value. Numbers travel as strings, so a token keeps all its digits. */
 type Attribute = { readonly S: string } | { readonly N: string };
 
 function attributesOf({ token, issuer, incarnation }: Fence): Record<string, Attribute> {
   return { token: { N: token.toString() }, issuer: { S: issuer }, incarnation: { S: incarnation } };
 }
 
-/** That the fence is this one, undefined for none. */
+/** The condition that the stored fence equals `fence`, or that no fence exists if `fence` is undefined. */
 function conditionOf(fence: Fence | undefined): object {
   const common = { ReturnValuesOnConditionCheckFailure: 'ALL_OLD', ExpressionAttributeNames: NAMES };
   if (fence === undefined) {
-    // The key: an item without a token is a damaged fence, and nothing to write over.
+    // Test the key, not the token: an item without a token is a damaged fence and must not be overwritten.
     const names = { '#domain': 'domain' };
     return { ...common, ConditionExpression: 'attribute_not_exists(#domain)', ExpressionAttributeNames: names };
   }
@@ -59,28 +62,28 @@ function conditionOf(fence: Fence | undefined): object {
   return { ...common, ConditionExpression: STANDS, ExpressionAttributeValues: Object.fromEntries(values) };
 }
 
-/** Stores `fence`; with `seen`, only over that. */
+/** The action that stores `fence`. With `seen`, it succeeds only if the stored fence still equals `seen.fence`. */
 export function storing(table: string, domain: string, fence: Fence, seen?: { readonly fence: Fence | undefined }) {
   const item = { domain: { S: domain }, ...attributesOf(fence) };
   return { Put: { TableName: table, Item: item, ...(seen === undefined ? {} : conditionOf(seen.fence)) } };
 }
 
-/** Lets the transaction pass only where the fence stands at this lease already; changes nothing. */
+/** The action that fails the transaction unless the stored fence already matches this lease. */
 export function standing(table: string, lease: FencedLease) {
   const key = { domain: { S: lease.domain } };
   return { ConditionCheck: { TableName: table, Key: key, ...conditionOf(fenceOf(lease)) } };
 }
 
-/** Reads a fence back. Throws, with every fault, when the item is none: nothing is guessed. */
+/** Parses a fence item. Throws an error that lists every problem if the item is not a valid fence. */
 export function fenceIn(table: string, domain: string, item: unknown): Fence | undefined {
   if (item === undefined) return undefined;
   const fields = item as Readonly<Record<string, { readonly S?: unknown; readonly N?: unknown } | undefined>>;
   const { token, issuer, incarnation } = fields;
   const faults: string[] = [];
   const digits = token?.N;
-  if (!isToken(digits)) faults.push('token is no number from 1 to 2^63 - 1');
-  if (typeof issuer?.S !== 'string' || issuer.S === '') faults.push('issuer is no text');
-  if (typeof incarnation?.S !== 'string') faults.push('incarnation is no text');
+  if (!isToken(digits)) faults.push('token is not a number from 1 to 2^63 - 1');
+  if (typeof issuer?.S !== 'string' || issuer.S === '') faults.push('issuer is not a non-empty string');
+  if (typeof incarnation?.S !== 'string') faults.push('incarnation is not a string');
   if (faults.length === 0) {
     return serializable({
       token: BigInt(digits as string),
@@ -89,12 +92,12 @@ export function fenceIn(table: string, domain: string, item: unknown): Fence | u
     });
   }
   throw new Error(
-    `the item ${domain} of table ${table} is no fence: ${faults.join('; ')}. Nothing was changed. Set it right with reset, and ` +
-      'the lease that was granted last',
+    `the item ${domain} of table ${table} is not a valid fence: ${faults.join('; ')}. Nothing was changed. ` +
+      'Call reset with the most recently granted lease',
   );
 }
 
-/** Why each action of a cancelled transaction was not carried out; undefined for every other error. */
+/** Returns the cancellation reason of each action of a cancelled transaction, or undefined for any other error. */
 export function reasonsOf(error: unknown): readonly { readonly Code?: string; readonly Item?: unknown }[] | undefined {
   if (!(error instanceof Error) || error.name !== 'TransactionCanceledException') return undefined;
   if (!('CancellationReasons' in error) || !Array.isArray(error.CancellationReasons)) return undefined;

@@ -1,12 +1,15 @@
 /**
- * A guard for DynamoDB: the fences are items of a table of their own, and each guarded operation is one transaction, which
- * checks that the fence stands where the guard believes, raises it where it has to, and carries out the writes. No item that
- * a TTL or a delete takes away has a fence in it.
+ * A guard for DynamoDB. Each guarded operation is one transaction that checks the fence, raises it if necessary and
+ * applies the writes. Fences are items in a separate table, so deleting or expiring data never removes a fence. A
+ * transaction is a single request, so a paused holder blocks no other holder and the work needs no time limit.
  *
- * Not protected: writes past the guard, `BatchWriteItem` among them; reads; global tables, where the last writer wins across
- * regions and a fence holds in its own region only (those with strong consistency across regions refuse transactions, so
- * everything here throws); a table that is restored, whose fences are lower; two processes under one token, which nothing
- * orders. A transaction is one request, so nobody waits for a holder that stands still, and there is no limit of time.
+ * Not protected:
+ *
+ * - Reads, and writes that bypass the guard, including `BatchWriteItem`.
+ * - Global tables. The last writer wins across regions, so a fence is effective only in its own region. Tables with
+ *   multi-region strong consistency reject transactions, so every guarded write throws there.
+ * - A table restored from a backup, whose fences may be lower than before.
+ * - Two processes that share one token. The guard does not order their writes.
  *
  * @packageDocumentation
  */
@@ -21,73 +24,84 @@ export type { DynamoAction, DynamoClient, DynamoWrite } from './fences.js';
 export type { Fence } from '../core/fence.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
-/** For {@link dynamoFence}. */
+/** Options of {@link dynamoFence}. */
 export interface DynamoFenceOptions {
-  /** The table of the fences: its partition key is `domain`, a string; no sort key, no TTL. Nothing else lies in it. */
+  /**
+   * The table that stores the fences and nothing else. Its partition key must be the string attribute `domain`. It must
+   * have no sort key and no TTL.
+   */
   readonly table: string;
 }
 
 /**
- * The writes of one operation. Only a guard makes one, so code that takes it cannot be called with a client. Unusable when the
- * work is over.
+ * Collects the writes of one guarded operation. Only the guard creates this handle, so a function that takes it cannot
+ * be called with a plain client by mistake. The handle throws once the work has ended.
  */
 export interface FencedWrites<W> {
   /**
-   * Adds a put, update, delete or condition check to the transaction. When a condition of yours does not hold, nothing is
-   * changed, and the outcome is `missing`. DynamoDB takes 100 in all, the fences included, and no item twice. Throws a
-   * TypeError for the table of the fences.
+   * Adds a put, update, delete or condition check to the transaction. If the action's own condition fails, nothing is
+   * changed and the outcome is `missing`. DynamoDB allows 100 actions per transaction, including one for each fence,
+   * and only one action per item. Throws a TypeError if the action targets the fence table.
    */
   write(action: W): void;
 }
 
-/** Gathers what is to be written. It is called once, before anything is compared, under a stale lease too: no other effect. */
+/**
+ * The work of one guarded operation, which collects the writes. The guard calls it once, before it checks the fence and
+ * thus even for a stale lease, so it must have no other side effects.
+ */
 export type DynamoWork<W, T> = (data: FencedWrites<W>) => Promise<T> | T;
 
-/** A tenure that has raised its fence: from here on no lower token is accepted, so what it reads stays true. */
+/**
+ * A tenure: the time under one token, started by {@link DynamoFence.open}. The fence has been raised, so no earlier
+ * holder can change the data that this holder reads.
+ */
 export interface DynamoTenure<W> {
-  /** Whose fence it raised. */
+  /** The domain of the opened lease. */
   readonly domain: string;
-  /** Where the fence stands at least. */
+  /** The token of the opened lease. The fence is at least this high. */
   readonly token: bigint;
-  /** As {@link DynamoFence.run} under the lease that was opened. */
+  /** Calls {@link DynamoFence.run} with the opened lease. */
   run<T>(work: DynamoWork<W, T>): Promise<Outcome<T>>;
 }
 
-/** A guard over tables of one account and region. */
+/** A guard for the DynamoDB tables of one account and region. */
 export interface DynamoFence<W> {
   /**
-   * Begins a tenure: raises the fence to the lease's token before anything is read. Do this first, and then read with
-   * `ConsistentRead`; without it a predecessor may still write between your first read and your first write.
+   * Starts a tenure by raising the fence to the lease's token. Call this first, then read with `ConsistentRead`.
+   * Otherwise the previous holder can still write between your first read and your first write.
    */
   open(lease: FencedLease): Promise<Outcome<DynamoTenure<W>>>;
   /**
-   * Runs `work`, and carries out what it gathered together with the check of the fence, in one transaction that raises the
-   * fence where it is lower. When `work` throws, nothing is sent. An operation on several domains takes a lease of each:
-   * all are checked and raised, or none. Where other transactions are in the way it is sent anew, up to five times; then the
-   * outcome is `retry`. Without writes it only raises the fence.
+   * Runs `work`, then sends its writes in one transaction that also checks and raises the fence. If `work` throws,
+   * nothing is sent. If `work` adds no writes, `run` only checks and raises the fence. With several leases, one per
+   * domain, all fences are checked and raised, or none. After a conflict with other transactions, the guard resends the
+   * transaction up to five times and then returns `retry`.
    *
-   * An answer that is lost the client asks for again under the same request token, which DynamoDB carries out once. When the client
-   * gives up, nobody knows: it throws, and you look. Throws also what DynamoDB says otherwise.
+   * If a response is lost, the AWS client retries with the same request token, and DynamoDB applies the transaction
+   * once. If the client gives up, `run` throws and the result is unknown: read the data before you retry. Other
+   * DynamoDB errors are rethrown.
    */
   run<T>(lease: FencedLease | readonly FencedLease[], work: DynamoWork<W, T>): Promise<Outcome<T>>;
-  /** The fence of a domain, undefined when nobody has written under it. For operators. */
+  /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
-   * For operators: from now on the fence of this domain takes tokens of the cluster `cluster`, and no others. It
-   * stays where it is, so the new cluster's tokens have to be greater (form it with a floor). False when there is no fence.
+   * Operator command: makes the domain's fence accept tokens from `cluster` only. The fence keeps its token, so
+   * bootstrap the new cluster with a floor above that token. Resolves to false if the domain has no fence.
    */
   allowIssuer(domain: string, cluster: string): Promise<boolean>;
   /**
-   * For operators: sets the fence to what this lease says, also lower than it stands. For one case: somebody presented a
-   * token that the cluster never granted, and shut the domain for all to come. It has to be the lease that was granted
-   * last; after an older one stale holders pass.
+   * Operator command: sets the fence to this lease, even if that lowers the fence or the stored fence is damaged. Use
+   * it when a token that the cluster never granted has locked all holders out of the domain. Pass the most recently
+   * granted lease; an older one lets stale holders write again.
    */
   reset(lease: FencedLease): Promise<void>;
 }
 
 /**
- * A guard through `new DynamoDB(…)` of `@aws-sdk/client-dynamodb`. It needs the rights `dynamodb:GetItem`, `PutItem` and
- * `ConditionCheckItem` on the table of the fences, and yours on the tables of the data.
+ * Creates a guard that uses `client`, a `new DynamoDB(…)` from `@aws-sdk/client-dynamodb`. The client needs the
+ * permissions `dynamodb:GetItem`, `dynamodb:PutItem` and `dynamodb:ConditionCheckItem` on the fence table, and the
+ * permissions for your own writes on the data tables. Throws a TypeError if `table` is not a non-empty string.
  */
 export function dynamoFence<W extends DynamoWrite>(
   client: DynamoClient<W>,
@@ -95,9 +109,12 @@ export function dynamoFence<W extends DynamoWrite>(
 ): DynamoFence<W> {
   if (typeof table !== 'string' || table === '') throw new TypeError('table must be the name of a table');
 
-  /** Which of the fences were not as believed, or why nothing was done; undefined when all was. Throws other errors. */
+  /**
+   * Sends the fence actions and the writes as one transaction. Returns undefined on success. After a failed condition
+   * or a conflict, returns the details, with the stored item of each fence that differed. Rethrows other errors.
+   */
   const transact = async (actions: readonly object[], writes: readonly W[]) => {
-    // What the guard builds fits what every client takes; that is seen by its tests, with the real types.
+    // The guard's own actions are valid for every client. The tests check this against the SDK's real types.
     const items = [...(actions as readonly W[]), ...writes];
     try {
       await client.transactWriteItems({ TransactItems: items, ClientRequestToken: randomUUID() });
@@ -123,7 +140,8 @@ export function dynamoFence<W extends DynamoWrite>(
   const run = async <T>(given: FencedLease | readonly FencedLease[], work: DynamoWork<W, T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
     const { value, writes } = await gathered(table, work);
-    // Mostly it stands already; where it does not, the transaction says so.
+    // Assume that each fence already matches its lease, which is the common case. If one differs, the cancelled
+    // transaction returns the stored fence.
     const seen = new Map(leases.map((lease) => [lease.domain, fenceOf(lease) as Fence | undefined]));
     if (writes.length === 0) for (const { domain } of leases) seen.set(domain, await read(domain));
 
@@ -147,13 +165,14 @@ export function dynamoFence<W extends DynamoWrite>(
       }
       const isMoved = fences.some((now) => now !== undefined);
       if (isMoved || isConflict) return { status: 'again', cause, last: false };
-      // It was throttled, say: then nobody has looked at the fence.
+      // A fence action was not evaluated, for example because of throttling. The lease may be stale, so `missing`
+      // could be wrong.
       if (!isJudged) throw cause;
       return { status: 'missing' };
     };
 
     const first = await attempt();
-    // The fence was not as believed, which is how every raise begins: now it is known, and there is nobody to wait for.
+    // Every raise starts with a wrong assumption about the fence. That is not contention, so retry without a pause.
     return first.status === 'again' ? repeated(attempt) : first;
   };
 
@@ -177,7 +196,7 @@ export function dynamoFence<W extends DynamoWrite>(
         return { status: 'applied', value: true, earlierIncarnation: undefined };
       });
       if (outcome.status === 'applied') return outcome.value;
-      throw new Error(`the fence of ${domain} was raised by others again and again: it was not moved`);
+      throw new Error(`the fence of ${domain} kept changing concurrently, so its issuer was not changed: try again`);
     },
     async reset(lease) {
       checkLease(lease);
@@ -187,12 +206,12 @@ export function dynamoFence<W extends DynamoWrite>(
   };
 }
 
-/** Of a table that is given by its name or its ARN. */
+/** Returns the table name, given either the name or the table's ARN. */
 function nameIn(table: string): string {
   return table.slice(table.lastIndexOf('/') + 1);
 }
 
-/** What the work returned, and what it wants to have written. */
+/** Runs `work` and returns its result together with the writes that it added. */
 async function gathered<W extends DynamoWrite, T>(
   table: string,
   work: DynamoWork<W, T>,
@@ -200,11 +219,11 @@ async function gathered<W extends DynamoWrite, T>(
   const writes: W[] = [];
   let isOpen = true;
   const write = (action: W): void => {
-    if (!isOpen) throw new Error('the work of this run is over: nothing is added to it any more');
+    if (!isOpen) throw new Error('the work of this run has ended: add all writes before the work returns');
     const { ConditionCheck: check, Put: put, Update: update, Delete: remove } = action;
     const names = [check, put, update, remove].flatMap((each) => each?.TableName ?? []);
     if (names.some((name) => nameIn(name) === nameIn(table))) {
-      throw new TypeError(`${table} is the table of the fences: only the guard writes to it`);
+      throw new TypeError(`${table} is the fence table: only the guard may write to it`);
     }
     writes.push(action);
   };

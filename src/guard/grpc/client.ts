@@ -1,16 +1,19 @@
-/** The client's side: calls under a lease, and their ends as outcomes. */
+/** The client side: sends leases with calls and converts call statuses to outcomes. */
 import { InterceptingCall, type Interceptor, type Metadata, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import type { FencedLease, Outcome } from '../core/types.js';
 import { EARLIER_KEY, fencingMetadata, OUTCOME_KEY, setFencing } from './metadata.js';
 import { outcomeFrom } from './status.js';
 
-/** An interceptor that presents these leases with every call, of any kind. Throws as {@link fencingMetadata} does. */
+/**
+ * Creates a client interceptor that adds these leases to every call, unary or streaming. Throws a TypeError for the
+ * same input as {@link fencingMetadata}.
+ */
 export function fencingInterceptor(leases: FencedLease | readonly FencedLease[]): Interceptor {
   fencingMetadata(leases);
   return (options, nextCall) =>
     new InterceptingCall(nextCall(options), {
       start(metadata, listener, next) {
-        // The caller may use the same metadata for calls under other leases, or under none.
+        // Copy the metadata, because the caller may reuse it for calls with other leases or with none.
         const own = metadata.clone();
         setFencing(own, leases);
         next(own, listener);
@@ -18,17 +21,19 @@ export function fencingInterceptor(leases: FencedLease | readonly FencedLease[])
     });
 }
 
-/** What a unary method of a generated client returns. */
+/** The call object that a unary method of a generated client returns. */
 export interface UnaryCall {
-  /** Emits the status of the call, when it has ended. */
+  /** Registers a listener for the final status of the call. */
   on(event: 'status', listener: (status: StatusObject) => void): unknown;
 }
 
 /**
- * One unary call under these leases: `invoke` makes it, with the metadata and the callback that it is given. It is sent once.
- * Resolves to the outcome that the service's guard gave. Rejects with the call's own error for any other end (what is
- * not said to be refused may have been carried out), and with an Error when the call succeeded without a guard.
- * Throws as {@link fencingMetadata} does.
+ * Makes one unary call with these leases and resolves to the outcome from the service's guard. `invoke` must start the
+ * call with the metadata and the callback that it receives. The call is not retried.
+ *
+ * Rejects with the call's own error if that error is not a guard outcome. Unless the status code says otherwise, the
+ * service may have applied the call. Rejects with an Error if the call succeeded but no guard confirmed it. Throws a
+ * TypeError for the same input as {@link fencingMetadata}.
  */
 export function fencedCall<T>(
   leases: FencedLease | readonly FencedLease[],
@@ -40,7 +45,7 @@ export function fencedCall<T>(
     const call = invoke(metadata, (error, value) => {
       ended = { error, value };
     });
-    // Comes last, and has the trailers of a success too.
+    // The status event follows the callback. Unlike the callback, it also carries the trailers of a successful call.
     call.on('status', ({ metadata: trailers }) => {
       if (ended?.error != null) {
         const refused = outcomeFrom(ended.error);
@@ -49,8 +54,8 @@ export function fencedCall<T>(
         return;
       }
       if (trailers.get(OUTCOME_KEY)[0] !== 'applied') {
-        const what = `without ${OUTCOME_KEY}: the service does not say that a guard applied it`;
-        reject(new Error(`the call succeeded ${what}. It was carried out unguarded, or it needs no lease`));
+        const what = `without ${OUTCOME_KEY}: the service did not confirm that a guard applied it`;
+        reject(new Error(`the call succeeded ${what}. Either it ran unguarded, or it needs no lease`));
         return;
       }
       const earlier = trailers.get(EARLIER_KEY)[0];

@@ -1,11 +1,12 @@
 /**
- * Fencing for gRPC services on `@grpc/grpc-js`: metadata for a lease, a client that sends them and reads the ends of calls as
- * outcomes, and handlers that hand the lease to a guard.
+ * Fencing for gRPC services on `@grpc/grpc-js`: metadata that carries leases, client helpers that send the metadata and
+ * return outcomes, and handler wrappers that pass the leases to a guard.
  *
- * The handler's wrapper compares nothing in one step with a change, because it makes none. It reads the lease that a call
- * presents and refuses what cannot pass; the guard of the store that is changed (`guard.run(leases, work)`) decides. A stream
- * is judged at its start; each message that changes something is for the guard again. Reads are not fenced, and the metadata
- * are no credentials: authenticate the callers.
+ * The wrapper alone protects nothing, because it cannot check the fence atomically with a write. It parses the leases
+ * of a call and rejects calls that cannot succeed. The guard of the store (`guard.run(leases, work)`) makes the final
+ * decision. A stream is checked when it starts, and each message that changes data must go through the guard again.
+ *
+ * Reads are not fenced. The metadata is not a credential, so authenticate the callers.
  *
  * @packageDocumentation
  */

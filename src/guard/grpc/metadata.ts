@@ -1,21 +1,27 @@
-/** Leases as metadata of a gRPC call: plain text, one value of each key for each lease. */
+/** Encodes leases as gRPC metadata in plain ASCII. Each key has one value per lease. */
 import { Metadata } from '@grpc/grpc-js';
 import { leasesOf } from '../core/fence.js';
 import { type Fact, FACTS, type Field } from '../core/request-leases.js';
 import type { FencedLease } from '../core/types.js';
 
-/** Metadata of the service's answer to what a guard has applied, in its trailers. */
+/** The trailer with which a service confirms that a guard applied the call. */
 export const OUTCOME_KEY = 'fencing-outcome';
-/** UTF-8: the fence may have it from a client of another kind, and what was applied must not fail for its characters. */
+/**
+ * The trailer for `earlierIncarnation`, in UTF-8. A client of another protocol may have stored any characters in the
+ * fence, and they must not make an applied call fail.
+ */
 export const EARLIER_KEY = 'fencing-earlier-incarnation-bin';
 
-/** What a value may hold: printable ASCII; the comma separates, and blanks around a value are lost on the way. */
+/** A valid value: printable ASCII without commas, which separate values, or outer spaces, which transport strips. */
 const VALUE = /^(?:[\x21-\x2b\x2d-\x7e](?:[\x20-\x2b\x2d-\x7e]*[\x21-\x2b\x2d-\x7e])?)?$/;
 
 /**
- * Metadata of a call under these leases: `fencing-domain`, `fencing-token`, `fencing-cluster` and `fencing-incarnation`. Throws a
- * TypeError, with every fault, when one is no lease, when there is none, when two are of one domain, and when a cluster or an
- * incarnation is not printable ASCII without commas and without blanks at its ends.
+ * Returns call metadata for these leases: `fencing-domain`, `fencing-token`, `fencing-cluster` and
+ * `fencing-incarnation`.
+ *
+ * Throws a TypeError that lists the problems if a lease is invalid, the list is empty, or two leases have the same
+ * domain. Also throws one unless each cluster name and incarnation is printable ASCII without commas and without
+ * leading or trailing spaces.
  */
 export function fencingMetadata(leases: FencedLease | readonly FencedLease[]): Metadata {
   const metadata = new Metadata();
@@ -23,23 +29,23 @@ export function fencingMetadata(leases: FencedLease | readonly FencedLease[]): M
   return metadata;
 }
 
-/** Sets them in metadata that has more. */
+/** Sets the fencing keys in existing metadata. */
 export function setFencing(metadata: Metadata, leases: FencedLease | readonly FencedLease[]): void {
   const given = leasesOf(leases);
   const faults = FACTS.filter((fact) => given.some((lease) => !VALUE.test(`${lease[fact]}`)));
   if (faults.length > 0) {
-    throw new TypeError(`not a lease for gRPC: ${faults.join(' and ')} must be printable ASCII without commas`);
+    throw new TypeError(`invalid lease for gRPC: ${faults.join(' and ')} must be printable ASCII without commas`);
   }
   for (const fact of FACTS) metadata.set(keyOf(fact), given.map((lease) => `${lease[fact]}`).join(','));
 }
 
-/** The part of the library's `Metadata` that is read here. */
+/** The part of the grpc-js `Metadata` class that this module reads. */
 export interface IncomingMetadata {
-  /** The values of a key, which may each be several, separated by commas. */
+  /** Returns the values of a key. One entry may contain several values, separated by commas. */
   get(key: string): readonly (string | Uint8Array)[];
 }
 
-/** The keys of a call, each with its values. */
+/** Extracts the fencing keys of a call with their values. */
 export function fieldsOf(metadata: IncomingMetadata): Record<Fact, Field> {
   const field = (fact: Fact): Field => {
     const values = metadata.get(keyOf(fact)).flatMap((value) => String(value).split(','));

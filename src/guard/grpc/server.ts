@@ -1,52 +1,55 @@
-/** The service's side: what a call presents goes to a guard, and the guard's outcome to the client. */
+/** The server side: passes the leases of a call to a guard, and the guard's outcome to the client. */
 import { Metadata } from '@grpc/grpc-js';
 import { type FenceReader, judge } from '../core/request-leases.js';
 import type { FencedLease, Outcome } from '../core/types.js';
 import { EARLIER_KEY, fieldsOf, type IncomingMetadata, OUTCOME_KEY } from './metadata.js';
 import { refusalError } from './status.js';
 
-/** What is needed of a call: those of grpc-js fit, of whatever kind. */
+/** The part of a server call that this module reads. Every grpc-js call, unary or streaming, implements it. */
 export interface GrpcCall {
-  /** What the client sent. */
+  /** The metadata that the client sent. */
   readonly metadata: IncomingMetadata;
 }
 
-/** For {@link grpcFencing}. */
+/** Options of {@link grpcFencing}. */
 export interface GrpcFencingOptions<C> {
   /**
-   * The domains that this call needs a lease of. They follow from what it is about, never from what it presents: a lease of
-   * another domain opens nothing here. Undefined, or none, when it needs no lease; its metadata are not looked at then.
+   * Returns the domains for which the call needs a lease. Derive them from the resource that the call addresses, never
+   * from its fencing metadata: a lease of another domain must not grant access. Return undefined or an empty list if
+   * the call needs no lease. Its fencing metadata is then ignored.
    */
   readonly domains: (call: C) => string | readonly string[] | undefined;
   /**
-   * The guard that the handler uses. When it is given, a call whose refusal is certain already is refused before the handler
-   * runs. That saves work and protects nothing: the guard has to judge again, in one step with the change.
+   * The guard that the handler uses. If set, a call that the current fence already excludes is rejected before the
+   * handler runs. This only saves work: the guard must still check the fence atomically with the write.
    */
   readonly guard?: FenceReader;
 }
 
-/** How a unary handler of grpc-js ends its call. */
+/** The callback with which a unary grpc-js handler ends its call. */
 export type UnaryCallback<T> = (error: Error | null, value?: T, trailers?: Metadata) => void;
 
-/** For handlers of one kind of call. */
+/** Fencing helpers for handlers whose calls have the type `C`. */
 export interface GrpcFencing<C> {
   /**
-   * A unary handler for grpc-js: `work` hands the leases to a guard's `run`, and the outcome decides how the call ends. What it
-   * throws ends the call as it would without a guard.
+   * Wraps `work` as a unary grpc-js handler. `work` must pass the leases to a guard's `run` and return the outcome. An
+   * `applied` outcome sends its value as the response, and any other outcome ends the call with an error status. If
+   * `work` throws, the call ends with that error.
    */
   unary<T>(
     work: (call: C, leases: readonly FencedLease[]) => Promise<Outcome<T>> | Outcome<T>,
   ): (call: C, callback: UnaryCallback<T>) => void;
   /**
-   * For streams: the leases that the call presents, at its start. Rejects with a `GrpcRefusalError`, which the handler ends the
-   * call with. What comes later is for the guard: each message that changes something is a `run` of its own.
+   * For streaming handlers: checks the call at its start and resolves to its leases. Rejects with a
+   * {@link GrpcRefusalError}, with which the handler must end the call. Each later message that changes data needs its
+   * own `run` on the guard.
    */
   admit(call: C): Promise<readonly FencedLease[]>;
-  /** For streams: the value of what was applied. Throws a `GrpcRefusalError` for what was not. */
+  /** For streaming handlers: returns the value of an `applied` outcome. Otherwise throws a {@link GrpcRefusalError}. */
   valueOf<T>(outcome: Outcome<T>, leases: readonly FencedLease[]): T;
 }
 
-/** Fences for handlers of grpc-js. */
+/** Creates fencing helpers for grpc-js handlers. */
 export function grpcFencing<C extends GrpcCall = GrpcCall>(options: GrpcFencingOptions<C>): GrpcFencing<C> {
   const { domains, guard } = options;
   const admit = async (call: C): Promise<readonly FencedLease[]> => {

@@ -1,4 +1,4 @@
-/** Refusals as the status of a gRPC call with `google.rpc.ErrorInfo`, and back. */
+/** Converts rejections to and from a gRPC status with `google.rpc.ErrorInfo`. */
 import { Metadata, status } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import { serializable } from '../../base/json.js';
@@ -6,18 +6,18 @@ import type { LeaseMalformed, LeaseRequired } from '../core/request-leases.js';
 import type { FencedLease, Missing, Rejected, Retry, Stale } from '../core/types.js';
 import type { IncomingMetadata } from './metadata.js';
 
-/** Whatever a service may end a call with instead of carrying it out. */
+/** Every reason for which a service does not apply a fenced call. */
 export type GrpcRefusal = Stale | Rejected | Missing | Retry | LeaseRequired | LeaseMalformed;
 
-/** A refusal, as a handler of grpc-js ends its call with it. */
+/** The error with which a grpc-js handler ends a call that was rejected or that the guard did not apply. */
 export class GrpcRefusalError extends Error {
-  /** `GrpcRefusalError`. */
+  /** Always `GrpcRefusalError`. */
   override readonly name = 'GrpcRefusalError';
-  /** Status code of gRPC: INVALID_ARGUMENT, FAILED_PRECONDITION, NOT_FOUND or ABORTED. */
+  /** The gRPC status code: INVALID_ARGUMENT, FAILED_PRECONDITION, NOT_FOUND or ABORTED. */
   readonly code: number;
-  /** The message. */
+  /** The status message that the client receives. */
   readonly details: string;
-  /** With `grpc-status-details-bin`. */
+  /** The trailers. `grpc-status-details-bin` contains a `google.rpc.ErrorInfo` with the reason. */
   readonly metadata: Metadata;
 
   constructor(code: number, details: string, metadata: Metadata) {
@@ -30,7 +30,7 @@ export class GrpcRefusalError extends Error {
 
 type Kind = Exclude<GrpcRefusal['status'], 'rejected'> | Rejected['reason'];
 
-/** UNAVAILABLE is for none of them: clients and proxies repeat it by themselves. ABORTED says: do the whole again. */
+/** UNAVAILABLE is never used, because clients and proxies retry it automatically. ABORTED tells the caller to retry. */
 const KINDS: Record<Kind, { readonly code: number; readonly reason: string }> = {
   required: { code: status.INVALID_ARGUMENT, reason: 'FENCING_LEASE_REQUIRED' },
   malformed: { code: status.INVALID_ARGUMENT, reason: 'FENCING_METADATA_MALFORMED' },
@@ -57,7 +57,7 @@ const { root } = protobuf.parse(`
 const StatusMessage = root.lookupType('Status');
 const ErrorInfo = root.lookupType('ErrorInfo');
 
-/** What a call that was refused under these leases ends with. Tokens are decimal texts in it. */
+/** Builds the error for a rejected call that carried these leases. Tokens appear as decimal strings. */
 export function refusalError(refusal: GrpcRefusal, leases: readonly FencedLease[]): GrpcRefusalError {
   const { code, reason } = KINDS[refusal.status === 'rejected' ? refusal.reason : refusal.status];
   const message = messageOf(refusal);
@@ -85,27 +85,27 @@ function messageOf(refusal: GrpcRefusal): string {
     case 'malformed':
       return refusal.faults.join('; ');
     case 'stale':
-      return `token ${refusal.fence} was accepted before. Stop the work of this lease; do not call again`;
+      return `the higher token ${refusal.fence} was already accepted. Stop working under this lease; do not retry`;
     case 'rejected':
       return refusal.message;
     case 'missing':
-      return 'the fence let the call pass, and what it was to change is not there';
+      return 'the lease passed the fence, but the row to change does not exist';
     case 'retry':
-      return `given up ${refusal.attempts} times because of others at the same time; call again after a pause`;
+      return `aborted ${refusal.attempts} times by conflicts with concurrent operations; call again after a pause`;
   }
 }
 
-/** An error of grpc-js's client, as far as it is read here. */
+/** The part of a grpc-js client error that {@link outcomeFrom} reads. */
 export interface GrpcError {
-  /** The message of the status. */
+  /** The status message. */
   readonly details: string;
   /** Trailing metadata. */
   readonly metadata: IncomingMetadata;
 }
 
 /**
- * The outcome of a guard in the error of a call; undefined when it is none: the call failed, or the service could not read the
- * lease.
+ * Extracts the guard's outcome from the error of a call. Returns undefined if the error contains no outcome: the call
+ * failed for another reason, or its lease was absent or malformed.
  */
 export function outcomeFrom(error: GrpcError): Stale | Rejected | Missing | Retry | undefined {
   const info = infoIn(error.metadata.get(DETAILS)[0]);

@@ -3,52 +3,57 @@ import type { FencedLease } from '../core/types.js';
 import type { IncomingFields } from './headers.js';
 import { type Adapter, fencingOver, type HttpFencing, type HttpFencingOptions } from './server.js';
 
-/** What is needed of a request: Node's `IncomingMessage`, hence Express's too, and Fastify's fit. */
+/** The part of a request that the middleware reads. Requests of Node's `http`, Express and Fastify implement it. */
 export interface HttpRequest {
-  /** Names in lower case. */
+  /** The request headers, with lower-case names. */
   readonly headers: IncomingFields;
 }
 
-/** What is needed of Node's `ServerResponse`, which Express's is too. */
+/** The part of Node's `ServerResponse` that the middleware uses. An Express response also implements it. */
 export interface HttpResponse {
-  /** Of the answer. */
+  /** The HTTP status of the response. */
   statusCode: number;
-  /** Of the answer. */
+  /** Sets a response header. */
   setHeader(name: string, value: string): unknown;
-  /** Sends it. */
+  /** Sends the response with this body. */
   end(body: string): unknown;
 }
 
-/** What is needed of Fastify's reply. */
+/** The part of a Fastify reply that the middleware uses. */
 export interface FastifyResponse {
   /** Sets the status. */
   code(status: number): unknown;
   /** Sets a header field. */
   header(name: string, value: string): unknown;
-  /** Sends it. */
+  /** Sends the response with this body. */
   send(body: string): unknown;
 }
 
-/** For a handler of Node's `http`. */
+/** Fencing helpers for a handler of Node's `http`. `Q` is the request type and `A` the response type. */
 export interface NodeFencing<Q, A> extends HttpFencing<Q, A> {
   /**
-   * First in the handler. The leases that the request presents; undefined when it was refused, and answered: the handler
-   * returns. Rejects when `domains` or the guard's `fence` fails; nothing is answered then.
+   * Checks the request and resolves to its leases. Call this first in the handler. Resolves to undefined if the request
+   * was rejected; the error response has then been sent, and the handler must return. Rejects without sending a
+   * response if `domains` or the guard's `fence` throws.
    */
   admit(request: Q, response: A): Promise<readonly FencedLease[] | undefined>;
 }
 
-/** For handlers of Express. */
+/** Fencing helpers for Express handlers. `Q` is the request type and `A` the response type. */
 export interface ExpressFencing<Q, A> extends HttpFencing<Q, A> {
-  /** Middleware, before the handler and behind whatever answers repetitions. Failures go to `next`. */
+  /**
+   * Middleware that checks the request's leases and sends an error response if it rejects them. Install it before the
+   * handler and after any middleware that replays responses by idempotency key. Errors are passed to `next`.
+   */
   readonly admit: (request: Q, response: A, next: (error?: unknown) => void) => void;
 }
 
-/** For handlers of Fastify. */
+/** Fencing helpers for Fastify handlers. `Q` is the request type and `A` the reply type. */
 export interface FastifyFencing<Q, A> extends HttpFencing<Q, A> {
   /**
-   * A hook: `onRequest`, where the body has not been read yet, or any up to `preHandler`. It resolves to the reply when the
-   * request was refused, and rejects with failures.
+   * A hook that checks the request's leases. Register it as `onRequest`, which runs before the body is read, or as any
+   * later hook up to `preHandler`. If the request is rejected, the hook sends the error response and resolves to the
+   * reply. The promise rejects if `domains` or the guard's `fence` throws.
    */
   readonly admit: (request: Q, reply: A) => Promise<A | undefined>;
 }
@@ -77,14 +82,14 @@ const FASTIFY: Adapter<HttpRequest, FastifyResponse> = {
   },
 };
 
-/** Fences for a server of Node's `http`, `https` or `http2` (its compatible API). */
+/** Creates fencing helpers for a server of Node's `http`, `https` or `http2` (compatibility API). */
 export function nodeFencing<Q extends HttpRequest = HttpRequest, A extends HttpResponse = HttpResponse>(
   options: HttpFencingOptions<Q>,
 ): NodeFencing<Q, A> {
   return fencingOver<Q, A>(NODE, options);
 }
 
-/** Fences for routes of Express 5, or of any server whose middleware looks the same. */
+/** Creates fencing helpers for Express 5, or for any server with the same middleware signature. */
 export function expressFencing<Q extends HttpRequest = HttpRequest, A extends HttpResponse = HttpResponse>(
   options: HttpFencingOptions<Q>,
 ): ExpressFencing<Q, A> {
@@ -99,7 +104,7 @@ export function expressFencing<Q extends HttpRequest = HttpRequest, A extends Ht
   };
 }
 
-/** Fences for routes of Fastify 5. */
+/** Creates fencing helpers for Fastify 5. */
 export function fastifyFencing<Q extends HttpRequest = HttpRequest, A extends FastifyResponse = FastifyResponse>(
   options: HttpFencingOptions<Q>,
 ): FastifyFencing<Q, A> {

@@ -1,27 +1,27 @@
-/** The client's side: requests under a lease, and their answers as outcomes. */
+/** The client side: sends leases with requests and converts responses to outcomes. */
 import type { FencedLease, Outcome } from '../core/types.js';
 import { fencingHeaders, stringsOf } from './headers.js';
 import { isProblem, type ReceivedRefusal, refusalFrom } from './problem.js';
 
-/** How a fenced request ends. What says nothing about the fence is thrown. */
+/** The outcome of a fenced request. The value of an `applied` outcome is the response. */
 export type HttpOutcome = Outcome<Response>;
 
-/** Sends a request under a lease; what it takes is what `fetch` takes. */
+/** Sends a request with leases attached. Takes the same arguments as `fetch`. */
 export type FencedFetch = (input: string | URL | Request, init?: RequestInit) => Promise<HttpOutcome>;
 
-/** Fields of the answer to a request that a guard has applied. */
+/** Response headers of a request that a guard applied. */
 export const OUTCOME_FIELD = 'Fencing-Outcome';
 export const EARLIER_FIELD = 'Fencing-Earlier-Incarnation';
 
 /**
- * The answer to a fenced request is none of the outcomes: the service has failed, knows no such address, could not read the
- * lease, or does not say that a guard applied the request. Unless `response.status` tells otherwise, the request may have
- * been carried out.
+ * The response to a fenced request is not a guard outcome. For example, the service failed, does not know the URL,
+ * could not parse the lease, or did not confirm that a guard applied the request. Unless `response.status` says
+ * otherwise, the service may have applied the request.
  */
 export class FencedRequestError extends Error {
-  /** `FencedRequestError`. */
+  /** Always `FencedRequestError`. */
   override readonly name = 'FencedRequestError';
-  /** As it came; its body is unread. */
+  /** The response as received, with its body unread. */
   readonly response: Response;
 
   constructor(message: string, response: Response) {
@@ -31,16 +31,15 @@ export class FencedRequestError extends Error {
 }
 
 /**
- * A `fetch` for requests under these leases. It adds their header fields, sends each request once, and never again, and reads
- * the answer: `applied` when it is a success that says that a guard applied it, `stale`, `rejected`, `missing` and `retry` as
- * the service's guard gave them. Redirects are not followed unless the request says so, because they may turn a change
- * into a mere read.
+ * Returns a `fetch` that adds the headers of these leases to each request and resolves to the outcome from the
+ * service's guard. The outcome is `applied` only for a 2xx response with `Fencing-Outcome: applied`. Requests are never
+ * retried. Redirects are not followed unless `init.redirect` says so, because a redirect can turn a write into a read.
  *
- * The promise rejects with a {@link FencedRequestError} for any other answer, and as `fetch` itself does when there is none:
- * the request may have been carried out then. The fence does not tell a repetition from the first; that is what
- * an idempotency key is for.
+ * The returned function rejects with a {@link FencedRequestError} if the response is not a guard outcome, and with the
+ * error of `fetch` if no response arrives. In both cases the service may have applied the request. The fence does not
+ * detect duplicates, so use an idempotency key if you retry.
  *
- * Throws a TypeError as {@link fencingHeaders} does.
+ * Throws a TypeError for the same input as {@link fencingHeaders}.
  */
 export function fencedFetch(
   leases: FencedLease | readonly FencedLease[],
@@ -58,8 +57,8 @@ async function outcomeOf(response: Response): Promise<HttpOutcome> {
   if (response.ok) {
     if (response.headers.get(OUTCOME_FIELD) !== 'applied') {
       throw new FencedRequestError(
-        `${said(response)} without ${OUTCOME_FIELD}: it does not say that a guard applied the request. It was carried out ` +
-          'unguarded, or it needs no lease',
+        `${said(response)} without ${OUTCOME_FIELD}: the service did not confirm that a guard applied the request. ` +
+          'Either the request ran unguarded, or it needs no lease',
         response,
       );
     }
@@ -68,22 +67,22 @@ async function outcomeOf(response: Response): Promise<HttpOutcome> {
   }
   const refusal = await refusalIn(response);
   if (refusal === undefined) {
-    throw new FencedRequestError(`${said(response)}, which is no outcome of a guard`, response);
+    throw new FencedRequestError(`${said(response)}, which is not a guard outcome`, response);
   }
   if (refusal.status === 'required' || refusal.status === 'malformed') {
     throw new FencedRequestError(`${said(response)}: ${refusal.message}`, response);
   }
-  // Or the connection would stay in use until the response is collected.
+  // Otherwise the connection stays in use until the response is garbage-collected.
   await response.body?.cancel();
   return refusal;
 }
 
 async function refusalIn(response: Response): Promise<ReceivedRefusal | undefined> {
   const mediaType = response.headers.get('Content-Type');
-  // The body of an answer that is not ours stays unread for whoever catches the error.
+  // Read a clone, so that the code that catches a FencedRequestError can still read the body.
   return isProblem(mediaType) ? refusalFrom(mediaType, await response.clone().text()) : undefined;
 }
 
 function said({ status, url }: Response): string {
-  return `${url} answered ${status}`;
+  return `${url} returned ${status}`;
 }

@@ -1,9 +1,9 @@
-/** Leases as header fields: lists of structured-field strings (RFC 9651), one member for each lease. */
+/** Encodes leases as HTTP headers. Each header is a list of structured-field strings (RFC 9651), one per lease. */
 import { leasesOf } from '../core/fence.js';
 import { type Fact, FACTS, type Field } from '../core/request-leases.js';
 import type { FencedLease } from '../core/types.js';
 
-/** The request fields; names of fields know no case. */
+/** The request headers. Header names are case-insensitive. */
 const NAMES = {
   domain: 'Fencing-Domain',
   token: 'Fencing-Token',
@@ -17,27 +17,28 @@ export type FencingHeaders = Record<
   string
 >;
 
-/** Header fields as Node's `http` has them: names in lower case. */
+/** Request headers as Node's `http` provides them, with lower-case names. */
 export type IncomingFields = Readonly<Record<string, string | readonly string[] | undefined>>;
 
-/** What a structured-field string may hold, and how it is written. */
+/** The characters that a structured-field string may contain. */
 const PRINTABLE = /^[\x20-\x7e]*$/;
 const STRING = /"((?:[\x20\x21\x23-\x5b\x5d-\x7e]|\\["\\])*)"/y;
 const COMMA = /[ \t]*,[ \t]*/y;
-/** Around a list. */
+/** Spaces allowed before and after a list. */
 const SPACES = / */y;
 
 /**
- * The header fields of a request under these leases, for any HTTP client. Throws a TypeError, with every fault, when one is no
- * lease, when there is none, when two are of one domain, and when a cluster or an incarnation has other
- * characters than printable ASCII, which is all that such a field holds.
+ * Returns the request headers for these leases, for use with any HTTP client.
+ *
+ * Throws a TypeError that lists the problems if a lease is invalid, the list is empty, or two leases have the same
+ * domain. Also throws one if a cluster name or incarnation is not printable ASCII, which structured fields require.
  */
 export function fencingHeaders(leases: FencedLease | readonly FencedLease[]): FencingHeaders {
   const given = leasesOf(leases);
   const write = (fact: Fact): string => given.map((lease) => `${lease[fact]}`).join('');
   const faults = FACTS.filter((fact) => !PRINTABLE.test(write(fact)));
   if (faults.length > 0) {
-    throw new TypeError(`not a lease for HTTP: ${faults.join(' and ')} must be printable ASCII`);
+    throw new TypeError(`invalid lease for HTTP: ${faults.join(' and ')} must be printable ASCII`);
   }
   const list = (fact: Fact): string => given.map((lease) => fieldString(`${lease[fact]}`)).join(', ');
   return {
@@ -48,13 +49,13 @@ export function fencingHeaders(leases: FencedLease | readonly FencedLease[]): Fe
   };
 }
 
-/** The fields of a request, each with its values or with what is wrong with it. */
+/** Parses the fencing headers of a request. Each field has either its values or a syntax error. */
 export function fieldsOf(headers: IncomingFields): Record<Fact, Field> {
   const field = (fact: Fact): Field => {
     const name = NAMES[fact];
     const raw = headers[name.toLowerCase()];
     if (raw === undefined) return { name, values: undefined, fault: undefined };
-    // Field lines of one name are one list, in their order (RFC 9110, 5.3).
+    // Repeated header lines form one list, in order (RFC 9110 §5.3).
     const text = typeof raw === 'string' ? raw : raw.join(', ');
     const values = stringsOf(text);
     const fault = 'must be strings in double quotes, separated by commas, without parameters (RFC 9651)';
@@ -68,12 +69,12 @@ export function fieldsOf(headers: IncomingFields): Record<Fact, Field> {
   };
 }
 
-/** A text as a structured-field string; a character that none may hold becomes a question mark. */
+/** Encodes a structured-field string. Characters outside printable ASCII become question marks. */
 export function fieldString(text: string): string {
   return `"${text.replace(/[^\x20-\x7e]/g, '?').replace(/["\\]/g, '\\$&')}"`;
 }
 
-/** The members of a list of strings, one at least; undefined when it is none. Linear in the length of the text. */
+/** Parses a non-empty list of structured-field strings in linear time. Returns undefined for any other input. */
 export function stringsOf(text: string): readonly string[] | undefined {
   const values: string[] = [];
   let at = matchAt(SPACES, text, 0)?.[0].length ?? 0;

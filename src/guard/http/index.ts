@@ -1,14 +1,14 @@
 /**
- * Fencing for services over HTTP: header fields for a lease, a client that sends them and reads the answers as outcomes, and
+ * Fencing for HTTP services: headers that carry leases, a client that sends the headers and returns outcomes, and
  * middleware for Node's `http`, Express 5 and Fastify 5.
  *
- * The middleware compares nothing in one step with a change, because it makes none. It reads the lease that a request
- * presents and refuses what cannot pass; the handler hands the lease to the guard of the store that it changes
- * (`guard.run(leases, work)`), which decides, and the guard's outcome to the client. What the service keeps in its own memory,
- * when it is the only instance, is guarded by `fencepost/guard/memory`; any other store by its own guard. A handler that
- * changes something without a guard is not protected, whatever the headers say. Neither are reads.
+ * The middleware alone protects nothing, because it cannot check the fence atomically with a write. It parses the
+ * leases of a request and rejects requests that cannot succeed. The handler passes the leases to the guard of its store
+ * (`guard.run(leases, work)`), which makes the final decision, and sends the outcome to the client. A single-instance
+ * service that keeps its data in memory uses `fencepost/guard/memory`.
  *
- * The fields are no credentials: whoever may send a request may name any token, so authenticate the callers.
+ * Reads and writes that bypass the guard are not protected, whatever the headers say. The headers are not credentials:
+ * any caller can send any token, so authenticate the callers.
  *
  * @packageDocumentation
  */

@@ -1,45 +1,44 @@
-/** Refusals as `application/problem+json` (RFC 9457), and back. */
+/** Converts rejections to and from `application/problem+json` (RFC 9457). */
 import { serializable } from '../../base/json.js';
 import type { LeaseMalformed, LeaseRequired } from '../core/request-leases.js';
 import type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
-/** Whatever a service may answer instead of carrying a request out. */
+/** Every reason for which a service does not apply a fenced request. */
 export type HttpRefusal = Stale | Rejected | Missing | Retry | LeaseRequired | LeaseMalformed;
 
-/** What is said of a refused request. */
+/** The error response for a rejected request. */
 export interface HttpProblem {
   /** 400, 404, 409, 412 or 428. */
   readonly status: number;
-  /** Of the response. */
   readonly headers: Readonly<Record<'Content-Type' | 'Cache-Control', string>>;
-  /** JSON. */
+  /** The problem document as JSON. */
   readonly body: string;
 }
 
-/** Why a request was refused; the end of the problem's `type`. */
+/** The reason for a rejection. It is the suffix of the problem's `type`. */
 export type ProblemKind = 'required' | 'malformed' | 'stale' | Rejected['reason'] | 'missing' | 'retry';
 
 const TYPE = 'urn:fencepost:problem:';
 const MEDIA_TYPE = 'application/problem+json';
 
 /**
- * The status alone tells a client that knows nothing of fences whether it may try again: 412 never, the fence has refused
- * this lease, for whatever cause; 409 yes, only others were in the way.
+ * The status alone tells a generic client whether to retry. 412 means that the fence rejected the lease, so a retry can
+ * never succeed. 409 means a conflict with concurrent operations, so a retry may succeed.
  */
 const KINDS: Record<ProblemKind, { readonly status: number; readonly title: string }> = {
   required: { status: 428, title: 'The request needs a lease' },
-  malformed: { status: 400, title: 'The fencing fields of the request cannot be read' },
-  stale: { status: 412, title: 'A greater token was accepted' },
+  malformed: { status: 400, title: 'The fencing headers are malformed' },
+  stale: { status: 412, title: 'A higher token was already accepted' },
   issuer: { status: 412, title: 'The fence belongs to another cluster' },
   incarnation: { status: 412, title: 'The token was accepted in another incarnation' },
   jump: { status: 412, title: 'The token is too far above the fence' },
-  missing: { status: 404, title: 'What was to be changed is not there' },
-  retry: { status: 409, title: 'Others were in the way' },
+  missing: { status: 404, title: 'The row to change does not exist' },
+  retry: { status: 409, title: 'The operation conflicted with concurrent operations' },
 };
 
 const REASONS = ['issuer', 'incarnation', 'jump'] as const satisfies readonly Rejected['reason'][];
 
-/** The answer to a request that was refused, under the leases that it presented. Tokens are decimal texts in it. */
+/** Builds the response for a rejected request that carried these leases. Tokens appear as decimal strings. */
 export function problemOf(refusal: HttpRefusal, leases: readonly FencedLease[]): HttpProblem {
   const kind = refusal.status === 'rejected' ? refusal.reason : refusal.status;
   const { status, title } = KINDS[kind];
@@ -65,28 +64,28 @@ function particularsOf(refusal: HttpRefusal): Readonly<Record<string, unknown>> 
       return { detail: refusal.faults.join('; '), faults: refusal.faults };
     case 'stale':
       return {
-        detail: `token ${refusal.fence} was accepted before. Stop the work of this lease; do not send it again.`,
+        detail: `the higher token ${refusal.fence} was already accepted. Stop working under this lease; do not retry.`,
         fence: refusal.fence.toString(),
       };
     case 'rejected':
       return { detail: refusal.message };
     case 'missing':
-      return { detail: 'the fence let the request pass, and what it was to change is not there' };
+      return { detail: 'the lease passed the fence, but the row to change does not exist' };
     case 'retry':
       return {
-        detail: `given up ${refusal.attempts} times because of others at the same time; try again after a pause`,
+        detail: `aborted ${refusal.attempts} times by conflicts with concurrent operations; try again after a pause`,
         attempts: refusal.attempts,
       };
   }
 }
 
-/** A refusal as a client reads it. */
+/** A rejection as parsed by the client. */
 export type ReceivedRefusal =
   | Exclude<Outcome<never>, Applied<never>>
   | { readonly status: 'required'; readonly message: string }
   | { readonly status: 'malformed'; readonly message: string };
 
-/** The refusal in an answer; undefined when it is none of ours, or not whole. */
+/** Parses a response body. Returns undefined unless the body is a complete Fencepost problem document. */
 export function refusalFrom(mediaType: string | null, body: string): ReceivedRefusal | undefined {
   if (!isProblem(mediaType)) return undefined;
   let document: Readonly<Record<string, unknown>>;
@@ -118,7 +117,7 @@ export function refusalFrom(mediaType: string | null, body: string): ReceivedRef
   }
 }
 
-/** Whether an answer may be one of ours, before its body is read. */
+/** Whether the media type is that of a problem document. The client checks this before it reads the body. */
 export function isProblem(mediaType: string | null): boolean {
   return mediaType?.split(';')[0]?.trim().toLowerCase() === MEDIA_TYPE;
 }

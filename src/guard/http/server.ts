@@ -1,58 +1,61 @@
-/** The service's side, whatever its framework: what a request presents goes to a guard, and the guard's outcome to the client. */
+/** The framework-independent server side: passes a request's leases to a guard, and the outcome to the client. */
 import { type FenceReader, judge } from '../core/request-leases.js';
 import type { Applied, FencedLease, Outcome } from '../core/types.js';
 import { EARLIER_FIELD, OUTCOME_FIELD } from './client.js';
 import { fieldsOf, fieldString, type IncomingFields } from './headers.js';
 import { type HttpProblem, problemOf } from './problem.js';
 
-/** For each of the three adapters. */
+/** Options of {@link nodeFencing}, {@link expressFencing} and {@link fastifyFencing}. `Q` is the request type. */
 export interface HttpFencingOptions<Q> {
   /**
-   * The domains that this request needs a lease of. They follow from what it is about, its address for example, never from what
-   * it presents: a lease of another domain opens nothing here. Undefined, or none, when it needs no lease; its fencing
-   * fields are not looked at then.
+   * Returns the domains for which the request needs a lease. Derive them from the addressed resource, such as the URL,
+   * never from the fencing headers: a lease of another domain must not grant access. Return undefined or an empty list
+   * if the request needs no lease. Its fencing headers are then ignored.
    */
   readonly domains: (request: Q) => string | readonly string[] | undefined;
   /**
-   * The guard that the handler uses. When it is given, a request whose refusal is certain already is refused before the
-   * handler runs. That saves work and protects nothing: the guard itself has to judge again, in one step with the change.
+   * The guard that the handler uses. If set, a request that the current fence already excludes is rejected before the
+   * handler runs. This only saves work: the guard must still check the fence atomically with the write.
    */
   readonly guard?: FenceReader;
 }
 
-/** What the handlers of all frameworks use. */
+/** The fencing helpers common to all frameworks. `Q` is the request type and `A` the response type. */
 export interface HttpFencing<Q, A> {
   /**
-   * What the request presented, for the guard's `run` or `open`; empty when it needs no lease, which no guard takes. Throws when
-   * the request has not passed `admit`: a handler that forgot it must not go on unguarded.
+   * Returns the leases of the request, for the guard's `run` or `open`. The list is empty if the request needs no
+   * lease; guards do not accept an empty list. Throws if the request has not passed `admit`, so that a route without
+   * `admit` cannot continue unguarded.
    */
   leases(request: Q): readonly FencedLease[];
   /**
-   * Whether the guard applied the operation. If it did, marks the answer, which the handler then sends; call it before. It
-   * is not to be kept by caches (`Cache-Control: no-store`), a guarded read least of all. If not, sends the refusal: the
-   * handler returns.
+   * Returns whether the guard applied the operation. Call this before you send the response.
+   *
+   * If true, it has set `Fencing-Outcome: applied` and `Cache-Control: no-store`, and the handler sends the response.
+   * Caches must not store that response, least of all for a guarded read. If false, it has sent the error response, and
+   * the handler must return. Throws if the request has not passed `admit`.
    */
   applied<T>(response: A, outcome: Outcome<T>): outcome is Applied<T>;
 }
 
-/** How a framework is spoken to. */
+/** Access to the requests and responses of one framework. */
 export interface Adapter<Q, A> {
   headers(request: Q): IncomingFields;
   setHeader(response: A, name: string, value: string): void;
   send(response: A, problem: HttpProblem): void;
 }
 
-/** The core of the adapters, with `admit`: undefined when the request was refused, and answered. */
+/** The logic shared by all adapters. `admit` resolves to undefined after it has sent an error response. */
 export function fencingOver<Q extends object, A extends object>(
   adapter: Adapter<Q, A>,
   { domains, guard }: HttpFencingOptions<Q>,
 ): HttpFencing<Q, A> & { admit(request: Q, response: A): Promise<readonly FencedLease[] | undefined> } {
-  /** By request and by response. */
+  /** The leases of each admitted request, keyed by both the request and its response. */
   const known = new WeakMap<object, readonly FencedLease[]>();
   const leasesAt = (key: object): readonly FencedLease[] => {
     const leases = known.get(key);
     if (leases === undefined) {
-      throw new Error('this request has not passed `admit` of these very fences: put that before its handler');
+      throw new Error('this request has not passed `admit` of this fencing instance: run `admit` before the handler');
     }
     return leases;
   };
@@ -79,7 +82,7 @@ export function fencingOver<Q extends object, A extends object>(
         return false;
       }
       adapter.setHeader(response, OUTCOME_FIELD, 'applied');
-      // A cache that gave it to the next one would pass by the guard.
+      // A response served from a cache would bypass the guard.
       adapter.setHeader(response, 'Cache-Control', 'no-store');
       const { earlierIncarnation } = outcome;
       if (earlierIncarnation !== undefined) {

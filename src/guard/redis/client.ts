@@ -1,36 +1,39 @@
-/** The part of a driver that the guard of Redis uses, by the calling conventions of the two families. */
+/** Runs scripts through either driver family, ioredis or node-redis. */
 import { createHash } from 'node:crypto';
 
-/** A value that a driver sends as it is. */
+/** A command argument that the driver sends unchanged. */
 export type RedisArgument = string | Buffer;
 
-/** `ioredis` 5 and later, `iovalkey`: their `Redis` and their `Cluster`. */
+/** The part of a `Redis` or `Cluster` client of `ioredis` (5 or later) or `iovalkey` that the guard uses. */
 export interface IoredisClient {
-  /** Runs a script that the server has kept, by its SHA-1. */
+  /** Runs a cached script by its SHA-1. */
   evalsha(sha1: string, numkeys: number, ...args: RedisArgument[]): Promise<unknown>;
-  /** Runs a script, which the server keeps. */
+  /** Runs a script and caches it on the server. */
   eval(script: string, numkeys: number, ...args: RedisArgument[]): Promise<unknown>;
-  /** Tells `Cluster` from `Redis`. */
+  /** True for `Cluster`, false for `Redis`. */
   readonly isCluster: boolean;
-  /** What it was made with: whether it sends a command again whose answer was lost. */
+  /** The client options that decide whether a command is resent after its response was lost. */
   readonly options: {
     readonly maxRetriesPerRequest?: number | null | undefined;
     readonly retryDelayOnFailover?: number | undefined;
   };
 }
 
-/** Node-redis (the package `redis`) 4 and later: what `createClient` and `createCluster` make. */
+/**
+ * The part of a node-redis client (the package `redis`, 4 or later) that the guard uses. The results of `createClient`
+ * and `createCluster` implement it.
+ */
 export interface NodeRedisClient {
-  /** Runs a script that the server has kept, by its SHA-1. */
+  /** Runs a cached script by its SHA-1. */
   evalSha(sha1: string, options: { keys: string[]; arguments: RedisArgument[] }): Promise<unknown>;
-  /** Runs a script, which the server keeps. */
+  /** Runs a script and caches it on the server. */
   eval(script: string, options: { keys: string[]; arguments: RedisArgument[] }): Promise<unknown>;
 }
 
 /** A connection to Redis or Valkey. */
 export type RedisClient = IoredisClient | NodeRedisClient;
 
-/** A script and its name at the server. */
+/** A Lua script and the SHA-1 under which the server caches it. */
 export interface Script {
   readonly lua: string;
   readonly sha1: string;
@@ -43,8 +46,8 @@ export function scriptOf(lua: string): Script {
 export type Evaluate = (script: Script, keys: string[], args: RedisArgument[]) => Promise<unknown>;
 
 /**
- * One way for both. By its SHA-1 first; a server that does not know it has run nothing, so sending it whole is no
- * repetition.
+ * Returns a function that runs scripts through either driver family. It tries EVALSHA first and falls back to EVAL.
+ * The fallback cannot run a script twice, because a server that replies NOSCRIPT has run nothing.
  */
 export function evaluatorOf(client: RedisClient): Evaluate {
   const [known, whole] = callsOf(client);
@@ -68,7 +71,7 @@ function callsOf(client: RedisClient): readonly [Call, Call] {
     ];
   }
   if (typeof (client as Partial<IoredisClient>).evalsha !== 'function') {
-    throw new TypeError('not a client of Redis: it has neither the evalsha of ioredis nor the evalSha of node-redis');
+    throw new TypeError('not a Redis client: it has neither evalsha (ioredis) nor evalSha (node-redis)');
   }
   checkSendsOnce(client);
   return [
@@ -78,8 +81,8 @@ function callsOf(client: RedisClient): readonly [Call, Call] {
 }
 
 /**
- * As these drivers come, they send whatever was under way once more when they have connected again. Under a guard that
- * would carry out an operation twice, and report one as stale that was carried out before its successor came.
+ * By default, ioredis and iovalkey resend the commands in flight after a reconnect. A guarded operation could then be
+ * applied twice, or be reported as stale although its first copy was applied before the successor raised the fence.
  */
 function checkSendsOnce({ isCluster, options }: IoredisClient): void {
   const [name, value] = isCluster
@@ -90,7 +93,7 @@ function checkSendsOnce({ isCluster, options }: IoredisClient): void {
     ? 'new Cluster(nodes, { retryDelayOnFailover: 0 })'
     : 'client.duplicate({ maxRetriesPerRequest: 0 })';
   throw new TypeError(
-    `${name} of this client is ${value}: it would send an operation again whose answer was lost, which may carry it out ` +
-      `twice. It has to be 0: ${how}`,
+    `${name} of this client is ${value}: the client would resend an operation whose response was lost, which may ` +
+      `apply it twice. Set it to 0: ${how}`,
   );
 }

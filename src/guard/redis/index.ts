@@ -1,14 +1,16 @@
 /**
- * A guard for Redis 7 and later: the fence of a domain is a hash beside the data, and each operation is one Lua
- * script that compares, raises and carries out, so that nobody comes between. Works with `ioredis` and node-redis; Valkey and
- * `iovalkey` have the same interfaces, but no test runs them.
- * A holder that stands still keeps nobody out: nothing is open at the server between two operations.
+ * A guard for Redis 7 and later. The fence of a domain is a hash next to the data. Each operation is one Lua script
+ * that atomically checks the fence, raises it and runs your commands. No lock is held between operations, so a paused
+ * holder blocks no other holder. The guard works with `ioredis` and node-redis. Valkey and `iovalkey` have the same
+ * interfaces but are not tested.
  *
- * Redis keeps what it was told to keep. The server needs `appendonly yes` and `appendfsync always`, or a power failure takes
- * back a raise that somebody relied on; a `maxmemory-policy` that is not `allkeys-…` (`noeviction`), or it evicts fences;
- * {@link fenceFaults} looks. **Not protected, whatever the settings: data across a failover.** Replication is asynchronous,
- * and a replica that is promoted may never have had the raise; `WAIT` and `min-replicas-to-write` only make that rarer. Nor
- * what goes past the guard, `FLUSHALL`, a backup that is restored, reads outside of a run, two processes under one token.
+ * The server needs `appendonly yes` and `appendfsync always`, or a power failure can lower a fence. It also needs a
+ * `maxmemory-policy` other than `allkeys-…`, such as `noeviction`, or it can evict fences. {@link fenceFaults} checks
+ * these settings.
+ *
+ * **No setting protects data across a failover.** Replication is asynchronous, so a promoted replica may have an older
+ * fence. `WAIT` and `min-replicas-to-write` only make that less likely. Also not protected: writes that bypass the
+ * guard, `FLUSHALL`, a restored backup, reads outside a run, and two processes that share one token.
  *
  * @packageDocumentation
  */
@@ -37,27 +39,27 @@ export type { FencedScript, RedisCommand, ScriptCall } from './script.js';
 export type { Applied, FencedLease, Rejected, Stale } from '../core/types.js';
 
 /**
- * How a guarded operation ends on Redis: neither `missing` nor `retry` occurs. What your commands found is in their
- * replies; operations follow one another at the server, so none fails because of another.
+ * The outcome of a guarded operation on Redis. `missing` does not occur: the replies show what your commands found.
+ * `retry` does not occur, because the server runs operations one at a time.
  */
 export type RedisOutcome<T> = Applied<T> | Stale | Rejected;
 
 /**
- * A command of a list failed. Redis undoes nothing: the fence stands, the commands before it were carried out and stay,
- * those after it were not tried.
+ * A command in a list failed. Redis does not roll back: the fence stays raised, and the earlier commands stay applied.
+ * The later commands were not run.
  */
 export class RedisCommandError extends Error {
-  /** Its place in the list, from 0. */
+  /** The zero-based index of the failed command. */
   readonly at: number;
-  /** The replies to the commands before it. */
+  /** The replies to the commands before the failed one. */
   readonly replies: readonly unknown[];
 
-  /** Made by a run. */
+  /** Created by {@link RedisFence} from the command list, the replies so far and the server's error reply. */
   constructor(commands: readonly RedisCommand[], replies: readonly unknown[], reply: string) {
     const at = replies.length;
     super(
-      `command ${at + 1} of ${commands.length} (${commands[at]?.[0] ?? ''}) failed: ${reply}. The ${at} before it were carried ` +
-        'out and stay, the others were not tried',
+      `command ${at + 1} of ${commands.length} (${commands[at]?.[0] ?? ''}) failed: ${reply}. The ${at} before it ` +
+        'ran and were not rolled back; the rest did not run',
     );
     this.name = 'RedisCommandError';
     this.at = at;
@@ -65,66 +67,77 @@ export class RedisCommandError extends Error {
   }
 }
 
-/** A tenure that has raised its fence: from here on no lower token is accepted, so what it reads stays true. */
+/**
+ * A tenure: the time under one token, started by {@link RedisFence.open}. The fence has been raised, so no earlier
+ * holder can change the data that this holder reads.
+ */
 export interface RedisTenure {
-  /** Whose fence it raised. */
+  /** The domain of the opened lease. */
   readonly domain: string;
-  /** Where the fence stands at least. */
+  /** The token of the opened lease. The fence is at least this high. */
   readonly token: bigint;
-  /** As {@link RedisFence.run} under the lease that was opened. */
+  /** Runs a list of commands with the opened lease, like `run` of {@link RedisFence}. */
   run(commands: readonly RedisCommand[]): Promise<RedisOutcome<readonly unknown[]>>;
-  /** As {@link RedisFence.run} under the lease that was opened. */
+  /** Runs a script call with the opened lease, like `run` of {@link RedisFence}. */
   run(call: ScriptCall): Promise<RedisOutcome<unknown>>;
 }
 
-/** A guard over one server, or one Redis Cluster. */
+/** A guard for one Redis server or one Redis Cluster. */
 export interface RedisFence {
   /**
-   * Begins a tenure: raises the fence to the lease's token before anything is read. Do this first; without it a
-   * predecessor may still write between your first read and your first write.
+   * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
+   * can still write between your first read and your first write.
    */
   open(lease: FencedLease): Promise<RedisOutcome<RedisTenure>>;
   /**
-   * Checks and raises the fence and carries out these commands, in their order, in one step; its value is their replies, as
-   * the driver gives them. When the lease is stale or rejected none is carried out. An operation on several domains takes a
-   * lease of each (on Redis Cluster their fences have to lie in one slot): all fences are checked and raised, or none.
+   * Atomically checks the fence, raises it and runs the commands in order. The outcome's value is the list of replies,
+   * as the driver returns them. If the lease is stale or rejected, no command runs. With several leases, one per
+   * domain, all fences are checked and raised, or none. On Redis Cluster those fences must be in the same hash slot.
    *
-   * Throws a {@link RedisCommandError} when a command fails, with those before it carried out; a TypeError, and nothing is
-   * sent, for what is no command; what the server says when it refuses the whole (no memory, a replica, a full disk), with
-   * nothing done; an Error, with nothing done, when the stored fence is damaged. When the connection is lost before the
-   * answer has come nobody knows: it throws what the driver says, and you look.
+   * Rejects with:
+   *
+   * - A {@link RedisCommandError} if a command fails. The earlier commands stay applied.
+   * - A TypeError if a command is invalid. Nothing is sent.
+   * - The server's error if it rejects the whole script (out of memory, replica, full disk). Nothing is changed.
+   * - An Error if the stored fence is damaged. Nothing is changed.
+   * - The driver's error if the connection is lost. The result is unknown, so read the data before you retry.
    */
   run(
     lease: FencedLease | readonly FencedLease[],
     commands: readonly RedisCommand[],
   ): Promise<RedisOutcome<readonly unknown[]>>;
-  /** The same for a script of yours, see {@link fencedScript}: its value is what the script returns. */
+  /**
+   * Atomically checks the fence, raises it and runs a script created by {@link fencedScript}. The outcome's value is
+   * the script's return value. If the lease is stale or rejected, the script does not run.
+   */
   run(lease: FencedLease | readonly FencedLease[], call: ScriptCall): Promise<RedisOutcome<unknown>>;
-  /** The fence of a domain, undefined when nobody has written under it. For operators. Throws an Error when it is damaged. */
+  /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
-   * For operators: from now on the fence of this domain takes tokens of the cluster `cluster`, and no others. It
-   * stays where it is, so the new cluster's tokens have to be greater (form it with a floor). False when there is no fence.
-   * Throws an Error, with nothing done, when it is damaged.
+   * Operator command: makes the domain's fence accept tokens from `cluster` only. The fence keeps its token, so
+   * bootstrap the new cluster with a floor above that token. Resolves to false if the domain has no fence. Throws and
+   * changes nothing if the stored fence is damaged.
    */
   allowIssuer(domain: string, cluster: string): Promise<boolean>;
   /**
-   * For operators: sets the fence to what this lease says, also lower than it stands, and also when what is stored is
-   * damaged. For one case: somebody presented a token that the cluster never granted, and shut the domain for all to come. It
-   * has to be the lease that was granted last; after an older one stale holders pass.
+   * Operator command: sets the fence to this lease, even if that lowers the fence or the stored fence is damaged. Use
+   * it when a token that the cluster never granted has locked all holders out of the domain. Pass the most recently
+   * granted lease; an older one lets stale holders write again.
    */
   reset(lease: FencedLease): Promise<void>;
 }
 
 /**
- * A guard over this connection. The fences lie under keys that begin with `fencepost:fence:`, without a time to live: do not
- * write there. Throws a TypeError when the client is none, and when it would send an operation again whose answer was
- * lost: `ioredis` and `iovalkey` need `maxRetriesPerRequest: 0`, their `Cluster` `retryDelayOnFailover: 0`.
+ * Creates a guard that uses `client`. The guard stores fences without a TTL under keys that start with
+ * `fencepost:fence:`. Do not write to those keys.
+ *
+ * Throws a TypeError if `client` is not a Redis client, or if it would resend an operation whose response was lost.
+ * `ioredis` and `iovalkey` need `maxRetriesPerRequest: 0`, and their `Cluster` needs `retryDelayOnFailover: 0`.
  */
 export function redisFence(client: RedisClient): RedisFence {
   const evaluate = evaluatorOf(client);
 
-  /** Runs a script on these fences, and gives what it answers: its status, and the facts of that. */
+  /** Runs a script on the fences of these domains. Returns the reply: a status followed by its details. */
   const ask = async (
     domains: readonly string[],
     script: Script,
@@ -136,8 +149,8 @@ export function redisFence(client: RedisClient): RedisFence {
     const [status, ...facts] = (await evaluate(script, [...fences, ...keys], sent)) as readonly unknown[];
     if (String(status) === 'prefixed') {
       throw new TypeError(
-        `this client writes ${String(facts[0])} for ${fences[0] ?? ''}, and would do so in some places of an operation only: ` +
-          'use one without a keyPrefix, and write it into your keys',
+        `this client writes ${String(facts[0])} for ${fences[0] ?? ''}, but would prefix only some keys of an ` +
+          'operation: use a client without a keyPrefix, and put the prefix into your keys',
       );
     }
     if (String(status) === 'damaged') throw damaged(domains[Number(facts[0]) - 1] ?? '', String(facts[1]));
@@ -155,11 +168,10 @@ export function redisFence(client: RedisClient): RedisFence {
       return { status: 'applied', value, earlierIncarnation: earlier.map(String)[0] };
     }
     const lease = leases[Number(facts[0]) - 1];
-    if (lease === undefined)
-      throw new Error(`an answer that the guard's script does not give: ${status} ${String(facts)}`);
+    if (lease === undefined) throw new Error(`unexpected reply from the guard's script: ${status} ${String(facts)}`);
     const verdict = admit(fenceFrom(facts.slice(1)), lease);
-    // Both compare by the same rules; the words are of `admit`.
-    if (verdict.status === 'admitted') throw new Error(`the server refused what may act: ${String(facts)}`);
+    // The script and `admit` apply the same rules. `admit` runs again here to build the outcome and its message.
+    if (verdict.status === 'admitted') throw new Error(`the guard's script rejected a valid lease: ${String(facts)}`);
     return verdict;
   };
 
@@ -206,14 +218,14 @@ function isList(work: readonly RedisCommand[] | ScriptCall): work is readonly Re
   return Array.isArray(work);
 }
 
-/** Texts, or what a driver was told to make of them; the server has looked whether they are a fence. */
+/** Converts fence fields that the script has validated. A driver may be configured to return them as Buffers. */
 function fenceFrom([token, issuer, incarnation]: readonly unknown[]): Fence {
   return serializable({ token: BigInt(String(token)), issuer: String(issuer), incarnation: String(incarnation) });
 }
 
 function damaged(domain: string, what: string): Error {
   return new Error(
-    `the fence of ${domain}, in ${fenceKey(domain)}, is damaged: ${what}. Nothing was changed. Find out who wrote there, then ` +
-      'call reset with the lease that was granted last',
+    `the fence of ${domain}, in ${fenceKey(domain)}, is damaged: ${what}. Nothing was changed. Find out which client ` +
+      'wrote to that key, then call reset with the most recently granted lease',
   );
 }

@@ -1,21 +1,21 @@
-/** What the server runs: the check of the fences, their raise, and the caller's work, in one script. */
+/** The Lua scripts of the guard. One script checks the fences, raises them and runs the caller's work. */
 import { MAX_JUMP, MAX_TOKEN } from '../core/fence.js';
 import { type RedisArgument, type Script, scriptOf } from './client.js';
 
-/** Of the keys that the fences lie under: a hash each, `fencepost:fence:{domain}`. */
+/** The key prefix of fences. Each fence is a hash at `fencepost:fence:{domain}`. */
 export const PREFIX = 'fencepost:fence:';
 
-/** The key of a fence. By the braces Redis Cluster keeps it where keys with `{domain}` in them are. */
+/** The key of a fence. The braces are a hash tag: Redis Cluster puts the fence in one slot with `{domain}` keys. */
 export function fenceKey(domain: string): string {
   return `${PREFIX}{${domain}}`;
 }
 
-/** A driver that writes something before keys does so in some places of an operation only. */
+/** Detects a driver's `keyPrefix`. A driver prefixes KEYS, but not the keys of a command list, which travel in ARGV. */
 const PREFIXED = "if KEYS[1] ~= ARGV[2] then return {'prefixed', KEYS[1]} end";
 
 /**
- * Lua: what is wrong with the fields of a fence and its time to live, as the guard did not write it; nil when nothing is.
- * Texts of one length are in the order of their numbers.
+ * A Lua function that describes the damage to a stored fence, given its fields and TTL. It returns nil for a valid
+ * fence. It compares tokens as strings, because decimal strings of equal length sort like their numbers.
  */
 export const FAULT = `local function fault(stored, ttl)
   if stored.err then return stored.err end
@@ -29,13 +29,16 @@ end
 `;
 
 /**
- * `#!lua`: from Redis 7 on the server looks before it begins, so that nothing is half done, whether it may write at all (a
- * replica, no memory, a full disk, too few replicas).
+ * Wraps `work` in the script that checks and raises the fences.
  *
- * Numbers in Lua are doubles. A token is split into two halves of ten digits, and each is exact. `step`, their difference,
- * is exact up to 2^53; a greater one is rounded, and far above MAX_JUMP (6.3e14) on either side of zero all the same.
+ * With the `#!lua` header, Redis 7 checks before the script starts whether it may write at all (replica, out of memory,
+ * full disk, too few replicas). Those conditions therefore cannot leave an operation half applied.
  *
- * ARGV: how many leases; the first key as the guard wrote it; of each lease token, issuer, incarnation; then the work's own.
+ * Lua numbers are doubles, so each token is split into two exact halves of ten digits. `step`, the difference between
+ * two tokens, is exact up to 2^53. A larger one is rounded, but its magnitude is still far above MAX_JUMP (6.3e14).
+ *
+ * ARGV: the number of leases; the first key without any driver prefix; token, issuer and incarnation of each lease;
+ * then the arguments of the work.
  */
 function guarded(work: string): string {
   return `#!lua
@@ -82,7 +85,7 @@ if type(value) == 'table' and value.err then return value end
 return {'applied', earlier, value}`;
 }
 
-/** Redis does not undo: the first command that fails is the last that is tried, and is told with the replies before it. */
+/** Runs a command list. Redis cannot roll back, so the script returns the first error with the prior replies. */
 const COMMANDS = scriptOf(
   guarded(`
 local replies, number, at = {}, 0, 1
@@ -97,7 +100,7 @@ end
 return {replies}`),
 );
 
-/** For operators, on one fence. ARGV: as of the others, with what the work needs in the place of a lease. */
+/** Builds an operator script for one fence. ARGV is as in `guarded`, with the script's arguments in place of leases. */
 function ofOperator(flags: string, work: string): Script {
   return scriptOf(`#!lua${flags}
 ${PREFIXED}
@@ -124,7 +127,7 @@ if damage then return {'damaged', 1, damage} end
 if stored then redis.call('HSET', KEYS[1], 'issuer', ARGV[3]) end
 return {'applied', {}, stored and 1 or 0}`,
 );
-/** Whatever lies there, and its time to live, goes. */
+/** Deletes the key first, which also removes a value of the wrong type and any TTL. */
 export const RESET = scriptOf(
   `#!lua
 ${PREFIXED}
@@ -133,27 +136,30 @@ redis.call('HSET', KEYS[1], 'token', ARGV[3], 'issuer', ARGV[4], 'incarnation', 
 return {'applied', {}}`,
 );
 
-/** One command as on the command line, `['HSET', 'stock:{orders/eu}', 'a', 9]`. Numbers are sent as text. */
+/** A command name and its arguments, such as `['HSET', 'stock:{orders/eu}', 'a', 9]`. Numbers are sent as strings. */
 export type RedisCommand = readonly [name: string, ...args: (string | number | Buffer)[]];
 
-/** A script of yours with its keys and arguments: what a {@link FencedScript} gives. */
+/** A script with its keys and arguments, created by a {@link FencedScript}. Pass it to the guard's `run`. */
 export interface ScriptCall {
-  /** The whole text that the server runs, and its SHA-1. */
+  /** The complete Lua source, including the fence check, and its SHA-1. */
   readonly script: { readonly lua: string; readonly sha1: string };
-  /** Become `KEYS[1]` and so on. */
+  /** The keys, which the script sees as `KEYS[1]`, `KEYS[2]` and so on. */
   readonly keys: readonly string[];
-  /** Become `ARGV[1]` and so on, as text. */
+  /** The arguments, which the script sees as the strings `ARGV[1]`, `ARGV[2]` and so on. */
   readonly args: readonly (string | number | Buffer)[];
 }
 
-/** Makes calls of one script. */
+/** Binds keys and arguments to a script created by {@link fencedScript}. */
 export type FencedScript = (keys: readonly string[], args?: readonly (string | number | Buffer)[]) => ScriptCall;
 
 /**
- * A piece of Lua that runs behind the check, for what reads and then writes. It is the body of a function with `KEYS` and
- * `ARGV`; what it returns is the operation's value. Name in `KEYS` every key that it touches. When it fails, the operation
- * throws what the server says, as it does when it returns an error, and what it had written before stays: look at everything first, then write. Nobody else is
- * served while it runs, and once it has written nothing but the end of the server stops it: no loop without a bound.
+ * Creates a Lua script that runs atomically after the fence check. Use it for operations that read and then write.
+ * `lua` is the body of a function with the parameters `KEYS` and `ARGV`, and its return value becomes the outcome's
+ * value. Pass every key that the script accesses in `KEYS`.
+ *
+ * If the script fails or returns an error, `run` throws the server's error. Earlier writes are not rolled back, so do
+ * all checks before the first write. The server serves no other client while the script runs, and only a shutdown can
+ * stop a script that has written. Avoid unbounded loops.
  */
 export function fencedScript(lua: string): FencedScript {
   const script = scriptOf(guarded(lua));
@@ -167,14 +173,14 @@ export interface Prepared {
   readonly args: readonly RedisArgument[];
 }
 
-/** They would take the fences along. */
+/** Commands that would delete or move the fences. */
 const WITH_FENCES = ['FLUSHALL', 'FLUSHDB', 'SWAPDB'];
-/** Lua passes 8 000 values on at most. */
+/** Limit on the parts of one command. Lua's `unpack` returns at most 8 000 values. */
 const MAX_PARTS = 7_000;
-/** Of one operation. Drivers pass them on as arguments of a function, for which they need stack. */
+/** Limit on the values of one operation. Drivers spread them as function arguments, which uses stack space. */
 const MAX_VALUES = 30_000;
 
-/** Throws a TypeError, with every fault, for what is no list of commands. */
+/** Encodes a command list for the script. Throws a TypeError that lists every problem if the list is invalid. */
 export function preparedCommands(commands: readonly RedisCommand[]): Prepared {
   const faults: string[] = [];
   const args = commands.flatMap((given: readonly unknown[], at) => {
@@ -186,29 +192,30 @@ export function preparedCommands(commands: readonly RedisCommand[]): Prepared {
     return [String(given.length), ...argumentsOf(given, where, faults)];
   });
   checkSize(args, faults);
-  if (faults.length > 0) throw new TypeError(`not commands of Redis: ${faults.join('; ')}`);
+  if (faults.length > 0) throw new TypeError(`invalid Redis commands: ${faults.join('; ')}`);
   return { script: COMMANDS, keys: [], args };
 }
 
-/** Throws a TypeError, with every fault, for what no driver could send. */
+/** Encodes a script call. Throws a TypeError that lists every problem if a driver could not send the call. */
 export function preparedCall({ script, keys, args }: ScriptCall): Prepared {
   const faults: string[] = [];
   const sent = argumentsOf(args, 'ARGV', faults);
-  for (const [at, key] of keys.entries()) if (typeof key !== 'string') faults.push(`KEYS[${at + 1}] must be text`);
+  for (const [at, key] of keys.entries()) if (typeof key !== 'string') faults.push(`KEYS[${at + 1}] must be a string`);
   checkSize([...keys, ...args], faults);
-  if (faults.length > 0) throw new TypeError(`not a call of a script: ${faults.join('; ')}`);
+  if (faults.length > 0) throw new TypeError(`invalid script call: ${faults.join('; ')}`);
   return { script, keys, args: sent };
 }
 
 function checkSize({ length }: readonly unknown[], faults: string[]): void {
-  if (length > MAX_VALUES) faults.push(`an operation of ${length} values; at most ${MAX_VALUES} are allowed: split it`);
+  if (length > MAX_VALUES)
+    faults.push(`the operation has ${length} values; at most ${MAX_VALUES} are allowed: split it`);
 }
 
 function argumentsOf(given: readonly unknown[], where: string, faults: string[]): RedisArgument[] {
   return given.map((value, at) => {
     if (typeof value === 'string' || Buffer.isBuffer(value)) return value;
     if (typeof value === 'number' && Number.isFinite(value)) return String(value);
-    faults.push(`${where}: value ${at + 1} must be text, a finite number or a Buffer, not ${String(value)}`);
+    faults.push(`${where}: value ${at + 1} must be a string, a finite number or a Buffer, not ${String(value)}`);
     return '';
   });
 }

@@ -1,62 +1,62 @@
-/** What the S3 guard asks of a client and of its bucket: objects, and the conditional replacement of one. */
+/** The S3 guard's access to its bucket: data objects, and the conditional replacement of a manifest. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { decodeManifest, encodeManifest, folderOf, KEPT_WRITES, type Manifest } from './manifest.js';
 
-/** The part of a client that the guard uses. `S3` of `@aws-sdk/client-s3` 3 fits. */
+/** The part of an S3 client that the guard uses. The class `S3` of `@aws-sdk/client-s3` 3 implements it. */
 export interface S3Client {
-  /** Reads an object. Rejects with an error named `NoSuchKey` when there is none. */
+  /** Reads an object. Rejects with an error named `NoSuchKey` if the object does not exist. */
   getObject(input: S3ObjectName): Promise<{
     readonly Body?: { transformToByteArray(): Promise<Uint8Array> } | undefined;
     readonly ETag?: string | undefined;
   }>;
-  /** Writes an object, on a condition where the input has one. */
+  /** Writes an object, conditionally if the input has `IfMatch` or `IfNoneMatch`. */
   putObject(input: S3PutInput): Promise<unknown>;
-  /** Removes an object, there or not. */
+  /** Deletes an object. Succeeds even if the object does not exist. */
   deleteObject(input: S3ObjectName): Promise<unknown>;
 }
 
-/** Where an object is. */
+/** The location of an S3 object. */
 export interface S3ObjectName {
-  /** The bucket. */
+  /** The name of the bucket. */
   readonly Bucket: string;
-  /** The whole key. */
+  /** The full key, including the guard's prefix. */
   readonly Key: string;
 }
 
-/** An object to be written. */
+/** The input of a PutObject request. */
 export interface S3PutInput extends S3ObjectName {
-  /** What it will be. */
+  /** The content of the object. */
   readonly Body: Uint8Array;
-  /** Only over the object with this ETag. */
+  /** Writes only if the existing object has this ETag. */
   readonly IfMatch?: string;
-  /** `*`: only where there is none. */
+  /** If `*`, writes only if the object does not exist. */
   readonly IfNoneMatch?: string;
 }
 
-/** A manifest as it was read. */
+/** A manifest and the ETag with which it was read. */
 export interface Version {
   readonly manifest: Manifest;
   readonly etag: string;
 }
 
-/** A manifest that is to be, without the ids of writes: {@link Bucket.replace} adds its own. */
+/** A manifest to be written. {@link Bucket.replace} adds the write ids. */
 export type NextManifest = Omit<Manifest, 'writes'>;
 
-/** The manifest has moved on, and this replacement was not made: it may be tried again from the start. */
+/** Another writer replaced the manifest first, so this write was not applied. The whole operation may be retried. */
 export interface Superseded {
   readonly status: 'again';
   readonly cause: unknown;
   readonly last: false;
 }
 
-/** How often a replacement is sent anew, as it is, when S3 says that another request was in its way. */
+/** Maximum number of times that one replacement is sent while S3 reports a conflicting request (409). */
 const SENDS = 5;
 const PAUSE_MS = 20;
 
 const GONE =
-  'its fence is gone, and a stale holder may create it anew. Bring it back, or stop all writers and reset the fence with the ' +
-  'lease that was granted last';
+  'its fence is gone, and a stale holder could recreate it. Restore the manifest, or stop all writers and call reset ' +
+  'with the most recently granted lease';
 
 export class Bucket {
   readonly #client: S3Client;
@@ -70,21 +70,21 @@ export class Bucket {
     this.#prefix = prefix;
   }
 
-  /** A key that nobody has had and nobody will have. */
+  /** Returns a unique key for a data object. Keys are never reused. */
   newKey(domain: string, token: bigint): string {
     return `${folderOf(this.#prefix, domain)}${token}/${randomUUID()}`;
   }
 
-  /** The manifest of a domain, undefined when nobody has written under it. */
+  /** Reads the manifest of a domain. Returns undefined if the domain has none. */
   async read(domain: string): Promise<Version | undefined> {
     const key = this.#manifestKey(domain);
     const found = await this.#get(key);
     if (found === undefined) return undefined;
-    if (found.etag === undefined) throw new Error(`S3 gave no ETag of ${key}`);
+    if (found.etag === undefined) throw new Error(`S3 returned no ETag for ${key}`);
     return { manifest: decodeManifest(domain, key, found.bytes), etag: found.etag };
   }
 
-  /** An object of the data, undefined when there is none. */
+  /** Reads a data object. Returns undefined if it does not exist. */
   async object(key: string): Promise<Uint8Array | undefined> {
     return (await this.#get(key))?.bytes;
   }
@@ -93,16 +93,18 @@ export class Bucket {
     await this.#client.putObject({ Bucket: this.#bucket, Key: key, Body: body });
   }
 
-  /** Objects that nothing names any more. What cannot be removed stays, and costs room only. */
+  /** Deletes unreferenced objects. Failures are ignored, because a leftover object only costs storage. */
   async discard(keys: Iterable<string>): Promise<void> {
     const removed = [...keys].map((key) => this.#client.deleteObject({ Bucket: this.#bucket, Key: key }));
     await Promise.allSettled(removed);
   }
 
   /**
-   * Puts `next` in the place of `base`, if that is what is there still. Whatever S3 answers, the manifest itself says in the
-   * end what became of it: a request that the client sent twice, because its first answer was lost, meets its own effect.
-   * Throws when nobody can know, and what S3 says for other causes.
+   * Replaces the manifest with `next` if the stored manifest is still `base`.
+   *
+   * An error does not prove that the write failed: if the client resends a request whose response was lost, the second
+   * copy conflicts with the first. So after any error this method rereads the manifest and looks for its own write id.
+   * Throws if the result is unknown, and rethrows the error if S3 definitely rejected the request.
    */
   async replace(domain: string, base: Version | undefined, next: NextManifest): Promise<undefined | Superseded> {
     await this.#probe();
@@ -125,7 +127,7 @@ export class Bucket {
           throw new Error(`the manifest of ${domain} was deleted: ${GONE}`, { cause });
         }
         if (found?.etag === base?.etag) {
-          // The very same request may be repeated: whichever of the two is carried out, it is once.
+          // Resending the identical request is safe: the condition lets at most one copy succeed.
           if (statusOf(cause) !== 409 || sends === SENDS) throw unsettled(domain, cause);
         } else if (isWholeSince(found, base)) return { status: 'again', cause, last: false };
         else throw unsettled(domain, cause);
@@ -147,7 +149,7 @@ export class Bucket {
       const { Body: body, ETag: etag } = await this.#client.getObject({ Bucket: this.#bucket, Key: key });
       return { bytes: (await body?.transformToByteArray()) ?? new Uint8Array(), etag };
     } catch (error) {
-      // A bucket that is not there has the same status, and is no absent object.
+      // Test the name, not the status: a missing bucket is also a 404 and must not look like a missing object.
       if (error instanceof Error && error.name === 'NoSuchKey') return undefined;
       throw error;
     }
@@ -157,7 +159,7 @@ export class Bucket {
     return `${folderOf(this.#prefix, domain)}manifest.json`;
   }
 
-  /** Some stores with the interface of S3 ignore conditions without a word, and would guard nothing. Asked once. */
+  /** Some S3-compatible stores silently ignore conditions, which would disable the guard. The check runs once. */
   #probe(): Promise<void> {
     this.#probed ??= this.#tryConditions().catch((error: unknown) => {
       this.#probed = undefined;
@@ -184,13 +186,13 @@ export class Bucket {
     ];
     if (ignored.length === 0) return;
     throw new Error(
-      `the store of bucket ${this.#bucket} ignores ${ignored.join(' and ')} when an object is put: it cannot be guarded. ` +
-        'Use one with conditional writes',
+      `the store of bucket ${this.#bucket} ignores ${ignored.join(' and ')} on PutObject, so it cannot be guarded. ` +
+        'Use a store that supports conditional writes',
     );
   }
 }
 
-/** Does what was found name every write since `base`? Then a write that it does not name was not made. */
+/** Whether `found` lists every write since `base`. If so, a write that it does not list was not applied. */
 function isWholeSince(found: Version | undefined, base: Version | undefined): boolean {
   if (found === undefined) return false;
   const { writes } = found.manifest;
@@ -198,23 +200,25 @@ function isWholeSince(found: Version | undefined, base: Version | undefined): bo
   return last === undefined ? writes.length < KEPT_WRITES : writes.includes(last);
 }
 
-/** What to throw. A refusal says that nothing was done, if it is of the first copy: nobody knows what became of copies before it. */
+/**
+ * Chooses the error for a failed replacement. A rejection proves that nothing was written only if the request was sent
+ * once. If the client resent it, an earlier copy may have been applied.
+ */
 function unsettled(domain: string, cause: unknown): unknown {
   const { httpStatusCode: status, attempts = 1 } = answerOf(cause);
   const isRefusal = status !== undefined && status >= 400 && status < 500 && ![404, 408, 409, 412].includes(status);
   if (isRefusal && attempts === 1) return cause;
-  return new Error(
-    `what became of a replacement of the manifest of ${domain} is not known: read it before you do anything again`,
-    { cause },
-  );
+  return new Error(`the result of replacing the manifest of ${domain} is unknown: read the data before you retry`, {
+    cause,
+  });
 }
 
-/** The status of the answer of HTTP, undefined when there was none. */
+/** Returns the HTTP status of a client error, or undefined if no response arrived. */
 function statusOf(error: unknown): number | undefined {
   return answerOf(error).httpStatusCode;
 }
 
-/** What the client says of the answer, and how often it sent the request. */
+/** Returns the HTTP status and the number of attempts that the client recorded in an error. */
 function answerOf(error: unknown): { readonly httpStatusCode?: number; readonly attempts?: number } {
   if (typeof error !== 'object' || error === null || !('$metadata' in error)) return {};
   return error.$metadata ?? {};

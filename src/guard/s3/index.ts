@@ -1,13 +1,18 @@
 /**
- * A guard for S3, and stores with its interface that have conditional writes (`If-Match` and `If-None-Match: *` when an object
- * is put) and read what was written last. One object of each domain, the manifest, has the fence and names the objects of
- * the data; it alone is ever replaced, on the condition that it is what was read. The data lie under keys that are used once
- * and have the token in them, so a stale holder can only make objects that nothing names.
+ * A guard for S3 and for compatible stores with conditional writes (`If-Match` and `If-None-Match: *` on PutObject) and
+ * read-after-write consistency.
  *
- * S3 itself compares no tokens: this is safe only while every writer of the prefix uses the guard. Not protected: what goes
- * past it; a manifest that is deleted, or brought back from an older version or another region, which lowers its fence (and
- * names objects that are gone); two processes under one token, which nothing orders. Nobody ever waits for a holder that
- * stands still, so there is no limit of time.
+ * Each domain has a manifest: one object that contains the fence and lists the data objects. Only the manifest is ever
+ * overwritten, and only if it is unchanged since it was read. Data objects have single-use keys that contain the token,
+ * so a stale holder can only create unreferenced objects. A paused holder blocks no other holder, so the work needs no
+ * time limit.
+ *
+ * S3 itself compares no tokens, so every writer of the prefix must use the guard. Not protected:
+ *
+ * - Writes that bypass the guard.
+ * - A manifest that is deleted, or restored from an older version or another region. That lowers the fence, and a
+ *   restored manifest may list deleted objects.
+ * - Two processes that share one token. The guard does not order their writes.
  *
  * @packageDocumentation
  */
@@ -24,83 +29,98 @@ export type { FencedObjects } from './objects.js';
 export type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
 
 /**
- * How a guarded operation ends on S3. `retry`: others under the same token replaced the manifest again and again.
- * `missing` does not occur: what your own reading found is for your work to return.
+ * The outcome of a guarded operation on S3. `retry` means that concurrent writers replaced the manifest during every
+ * attempt. `missing` does not occur: the work can report absent objects in its return value.
  */
 export type S3Outcome<T> = Applied<T> | Stale | Rejected | Retry;
 
-/** Reads and writes the objects of the domain. It may be called again, so it must have no other effect. */
+/**
+ * The work of one guarded operation, which reads and writes the domain's objects. The guard may call it several times,
+ * so it must have no other side effects.
+ */
 export type S3Work<T> = (data: FencedObjects) => Promise<T> | T;
 
-/** For {@link s3Fence}. */
+/** Options of {@link s3Fence}. */
 export interface S3FenceOptions {
-  /** Where the objects are. */
+  /** The bucket that stores the manifests and the data. */
   readonly bucket: string;
-  /** What all keys of this guard begin with, for example `orders/`. Nothing else may write there. Default: none. */
+  /**
+   * The prefix of all keys of this guard, such as `orders/`. It must not start with a slash, and only the guard may
+   * write under it. Default: no prefix.
+   */
   readonly prefix?: string;
 }
 
-/** A tenure that has raised its fence: from here on no lower token is accepted, so what it reads stays true. */
+/**
+ * A tenure: the time under one token, started by {@link S3Fence.open}. The fence has been raised, so no earlier holder
+ * can change the data that this holder reads.
+ */
 export interface S3Tenure {
-  /** Whose fence it raised. */
+  /** The domain of the opened lease. */
   readonly domain: string;
-  /** Where the fence stands at least. */
+  /** The token of the opened lease. The fence is at least this high. */
   readonly token: bigint;
-  /** As {@link S3Fence.run} under the lease that was opened. */
+  /** Calls {@link S3Fence.run} with the opened lease. */
   run<T>(work: S3Work<T>): Promise<S3Outcome<T>>;
 }
 
-/** A guard over the objects under one prefix. */
+/** A guard for the S3 objects under one prefix. */
 export interface S3Fence {
   /**
-   * Begins a tenure: raises the fence to the lease's token before anything is read. Do this first; without it a
-   * predecessor may still write between your first read and your first write.
+   * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
+   * can still write between your first read and your first write.
    */
   open(lease: FencedLease): Promise<S3Outcome<S3Tenure>>;
   /**
-   * Reads the manifest, checks the fence, runs `work`, and replaces the manifest: everything that the work put or deleted
-   * becomes visible at once, or nothing. When the lease is stale or rejected, `work` is not called. When `work` throws,
-   * nothing is changed, and `run` throws the same. When the manifest was replaced meanwhile the whole is run again, `work`
-   * included, up to five times; then the outcome is `retry`.
+   * Reads the manifest, checks the fence, runs `work` and replaces the manifest. All puts and deletes of the work
+   * become visible at once, or none does. If the lease is stale or rejected, `work` is not called. If `work` throws,
+   * nothing is changed and `run` rethrows the error. If another writer replaces the manifest first, the guard repeats
+   * the whole operation, including `work`. After five attempts the outcome is `retry`.
    *
-   * One lease only: S3 cannot replace the manifests of two domains at once. An answer that is lost is found out by reading
-   * the manifest again, which has the ids of its last 16 writes; where that does not tell (the connection is gone), it
-   * throws, and you look. Throws also what S3 says, and for a manifest that is corrupt.
+   * `run` takes a single lease, because S3 cannot replace two manifests atomically.
+   *
+   * If a response is lost, the guard rereads the manifest, which records the ids of its last 16 writes. If that does
+   * not settle the result, for example because S3 is unreachable, `run` throws: read the data before you retry. `run`
+   * also throws for other S3 errors and for a corrupt manifest.
    */
   run<T>(lease: FencedLease, work: S3Work<T>): Promise<S3Outcome<T>>;
   /**
-   * An object of the domain, for whoever reads and holds no lease; undefined when there is none. Not fenced, as no reading is.
-   * Throws when it is replaced faster than it can be read, five times in a row.
+   * Reads an object of the domain without a lease. The read is not fenced. Resolves to undefined if the object does not
+   * exist. Throws if a writer replaces the object during each of five attempts to read it.
    */
   read(domain: string, name: string): Promise<Uint8Array | undefined>;
-  /** The fence of a domain, undefined when nobody has written under it. For operators. */
+  /** Returns the fence of a domain, or undefined if the domain has none. Throws if the manifest is corrupt. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
-   * For operators: from now on the fence of this domain takes tokens of the cluster `cluster`, and no others. It
-   * stays where it is, so the new cluster's tokens have to be greater (form it with a floor). False when there is no fence.
+   * Operator command: makes the domain's fence accept tokens from `cluster` only. The fence keeps its token, so
+   * bootstrap the new cluster with a floor above that token. Resolves to false if the domain has no fence.
    */
   allowIssuer(domain: string, cluster: string): Promise<boolean>;
   /**
-   * For operators: sets the fence to what this lease says, also lower than it stands. For one case: somebody presented a
-   * token that the cluster never granted, and shut the domain for all to come. It has to be the lease that was granted
-   * last; after an older one stale holders pass.
+   * Operator command: sets the fence to this lease, even if that lowers the fence. Use it when a token that the cluster
+   * never granted has locked all holders out of the domain. Pass the most recently granted lease; an older one lets
+   * stale holders write again.
    */
   reset(lease: FencedLease): Promise<void>;
 }
 
-/** How often a reader without a lease follows a manifest that is replaced under its eyes. */
+/** Maximum number of attempts of `read` while writers keep replacing the object. */
 const READS = 5;
 
 /**
- * A guard over the bucket and prefix, through `new S3(…)` of `@aws-sdk/client-s3`. It asks the store once, with an object
- * `fencepost-probe` under the prefix, whether it heeds conditions, and refuses one that does not. It needs the rights
- * `s3:GetObject`, `s3:PutObject`, `s3:DeleteObject`, and `s3:ListBucket`, without which S3 does not say that an object is absent.
+ * Creates a guard that uses `client`, a `new S3(…)` from `@aws-sdk/client-s3`. Throws a TypeError for invalid options.
+ *
+ * Before it first writes a manifest, the guard tests conditional writes on the object `fencepost-probe` under the
+ * prefix. The operation throws if the store ignores the conditions.
+ *
+ * The client needs the permissions `s3:GetObject`, `s3:PutObject`, `s3:DeleteObject` and `s3:ListBucket`. Without
+ * `s3:ListBucket`, S3 does not reveal that an object is absent.
  */
 export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3FenceOptions): S3Fence {
   const faults: string[] = [];
   if (typeof name !== 'string' || name === '') faults.push('bucket must be the name of a bucket');
   if (typeof prefix !== 'string' || prefix.startsWith('/'))
-    faults.push('prefix must be text that begins with no slash');
+    faults.push('prefix must be a string that does not start with a slash');
   if (faults.length > 0) throw new TypeError(faults.join('; '));
   const bucket = new Bucket(client, name, prefix);
 
@@ -116,7 +136,7 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
       value = await objects.run(work);
     } catch (error) {
       await bucket.discard(objects.uploaded);
-      // Another under the same token may have replaced the object between the reading of its name and of itself.
+      // A concurrent run may have replaced and deleted the object after this run read the manifest.
       const replaced = error instanceof LostObject && (await bucket.read(domain))?.etag !== base?.etag;
       if (replaced) return { status: 'again', cause: error, last: false };
       throw error;
@@ -137,11 +157,11 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
       throw new TypeError('an operation on S3 takes one lease only: two manifests cannot be replaced at once');
     }
     const outcome = await repeated(() => attempt(lease, work));
-    if (outcome.status === 'missing') throw new Error('nothing of this guard is missing');
+    if (outcome.status === 'missing') throw new Error('internal error: the S3 guard produced the outcome missing');
     return outcome;
   };
 
-  /** An operator's change of the fence alone. */
+  /** Changes only the fence, for operator commands. Returns false if `to` returns undefined. */
   const change = async (domain: string, to: (base: Version | undefined) => Fence | undefined): Promise<boolean> => {
     const outcome = await repeated(async (): Promise<Attempt<boolean>> => {
       const base = await bucket.read(domain);
@@ -152,7 +172,7 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
       return again ?? { status: 'applied', value: true, earlierIncarnation: undefined };
     });
     if (outcome.status === 'applied') return outcome.value;
-    throw new Error(`the manifest of ${domain} was replaced by others again and again: nothing was changed`);
+    throw new Error(`concurrent writers kept replacing the manifest of ${domain}. Nothing was changed: try again`);
   };
 
   return {
@@ -174,7 +194,7 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
         if (next === key) throw new LostObject(of, key);
         key = next;
       }
-      throw new Error(`${of} of ${domain} was replaced each of the ${READS} times that it was read: read it again`);
+      throw new Error(`${of} of ${domain} was replaced during each of ${READS} attempts to read it: try again`);
     },
     fence: async (domain) => (await bucket.read(domain))?.manifest.fence,
     allowIssuer: (domain, cluster) =>

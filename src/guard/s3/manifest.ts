@@ -1,50 +1,54 @@
-/** What the S3 guard keeps of a domain in one object: its fence, and where its data lie. */
+/** The manifest: one S3 object per domain that contains the fence and the keys of the data objects. */
 import { leasedDomainFault } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
 import { type Fence, isToken } from '../core/fence.js';
 
-/** The one object of a domain that is ever replaced. */
+/** The only object of a domain that is ever overwritten. */
 export interface Manifest {
   readonly fence: Fence;
-  /** Random ids of the latest writes, the latest first, {@link KEPT_WRITES} at most: who lost an answer finds its own. */
+  /**
+   * Random ids of the last {@link KEPT_WRITES} writes, newest first. A writer whose response was lost looks for its id
+   * here.
+   */
   readonly writes: readonly string[];
-  /** The key of each object, by the name that the user gave it. */
+  /** Maps the user's name for each object to its S3 key. */
   readonly objects: ReadonlyMap<string, string>;
 }
 
-/** How many writes may follow one whose answer was lost before nobody can tell any more what became of it. */
+/** Number of write ids in a manifest. After this many later writes, the result of a lost response is unknown. */
 export const KEPT_WRITES = 16;
 
 const FORMAT = 1;
 
-/** The bytes of a manifest. No two are alike, because of their write ids, so no ETag ever comes back. */
+/** Serialises a manifest. The write ids make every version unique, so an ETag never recurs (no ABA problem). */
 export function encodeManifest(domain: string, { fence, writes, objects }: Manifest): Uint8Array {
   const { token, issuer, incarnation } = fence;
   const text = { format: FORMAT, domain, token: token.toString(), issuer, incarnation, writes, objects: [...objects] };
   return new TextEncoder().encode(`${JSON.stringify(text, null, 1)}\n`);
 }
 
-/** Reads a manifest back. Throws, with every fault, when it is none, or that of another domain: nothing is guessed. */
+/** Parses a manifest. Throws an error that lists every problem if it is invalid or belongs to another domain. */
 export function decodeManifest(domain: string, key: string, bytes: Uint8Array): Manifest {
   const refuse = (faults: readonly string[]): Error =>
     new Error(
-      `the object ${key} is no manifest of ${domain}: ${faults.join('; ')}. Nothing was changed. Bring back its last good ` +
-        'version, have every holder acquire anew, and open, before anything is written',
+      `the object ${key} is not a valid manifest of ${domain}: ${faults.join('; ')}. Nothing was changed. Restore ` +
+        'its last good version. Every holder must then acquire again and call open before any write',
     );
   let read: unknown;
   try {
     read = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
   } catch {
-    throw refuse(['it is no JSON']);
+    throw refuse(['it is not JSON']);
   }
-  if (typeof read !== 'object' || read === null) throw refuse(['it is no JSON object']);
+  if (typeof read !== 'object' || read === null) throw refuse(['it is not a JSON object']);
   const fields = read as Readonly<Record<string, unknown>>;
   const { format, token, issuer, incarnation, writes, objects } = fields;
-  if (format !== FORMAT) throw refuse([`its format is ${JSON.stringify(format)}, and this guard knows ${FORMAT} only`]);
+  if (format !== FORMAT)
+    throw refuse([`its format is ${JSON.stringify(format)}, and this guard supports only ${FORMAT}`]);
 
   const faults: string[] = [];
   if (fields['domain'] !== domain) faults.push(`its domain is ${JSON.stringify(fields['domain'])}`);
-  if (!isToken(token)) faults.push('its token is no integer from 1 to 2^63 - 1');
+  if (!isToken(token)) faults.push('its token is not a decimal string from 1 to 2^63 - 1');
   if (!isText(issuer) || issuer === '') faults.push('it has no issuer');
   if (!isText(incarnation)) faults.push('it has no incarnation');
   if (!isList(writes, isText) || writes.length === 0) faults.push('it has no list of writes');
@@ -63,8 +67,8 @@ export function decodeManifest(domain: string, key: string, bytes: Uint8Array): 
 }
 
 /**
- * The folder of a domain. Slashes become exclamation marks, which no domain has: a segment `..` between slashes would be
- * another folder for a proxy or a client on the way. Throws a TypeError for what is no domain.
+ * Returns the key prefix of a domain. Slashes become exclamation marks, which no domain contains. Otherwise a proxy or
+ * client could resolve a `..` segment to another folder. Throws a TypeError for an invalid domain.
  */
 export function folderOf(prefix: string, domain: string): string {
   const fault = leasedDomainFault(domain);

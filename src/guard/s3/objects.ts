@@ -2,37 +2,37 @@
 import type { Bucket } from './bucket.js';
 
 /**
- * The data of a domain within a guarded operation: only a guard makes one, so code that takes it cannot be called with a
- * client. Unusable when the run is over.
+ * The objects of a domain within one guarded operation. Only the guard creates this handle, so a function that takes it
+ * cannot be called with a plain client by mistake. The handle throws once the run has ended.
  */
 export interface FencedObjects {
-  /** The names of all objects, those that this run has put too. */
+  /** Returns the names of all objects, including this run's changes. */
   names(): readonly string[];
-  /** An object, undefined when there is none; what this run has put, as well. */
+  /** Reads an object, including one that this run has put. Resolves to undefined if the object does not exist. */
   get(name: string): Promise<Uint8Array | undefined>;
   /**
-   * Uploads an object, under a key of its own; it gets this name, any text, when the run is applied. Rejects with a TypeError for
-   * another name or body.
+   * Uploads an object under a new key. The object becomes visible as `name`, which may be any string, when the run is
+   * applied. Rejects with a TypeError if `name` or `body` has the wrong type.
    */
   put(name: string, body: Uint8Array | string): Promise<void>;
-  /** Takes the object out when the run is applied, there or not. */
+  /** Removes the object when the run is applied. The object need not exist. */
   delete(name: string): void;
 }
 
-/** A manifest names an object that is not there. */
+/** A manifest lists an object that does not exist. */
 export class LostObject extends Error {
   constructor(name: string, key: string) {
     super(
-      `the manifest names ${JSON.stringify(name)}, and its object ${key} is not there: somebody has deleted it past the ` +
-        'guard, or brought an older manifest back',
+      `the manifest names ${JSON.stringify(name)}, but its object ${key} does not exist: the object was deleted ` +
+        'without the guard, or an older manifest was restored',
     );
   }
 }
 
 export class Objects {
-  /** What the manifest will name. */
+  /** The names and keys that the next manifest will list. */
   readonly now: Map<string, string>;
-  /** Keys of this run. */
+  /** The keys that this run has uploaded. */
   readonly uploaded = new Set<string>();
   readonly #before: ReadonlyMap<string, string>;
   readonly #bucket: Bucket;
@@ -51,13 +51,13 @@ export class Objects {
     return this.now.size !== this.#before.size || [...this.now].some(([name, key]) => this.#before.get(name) !== key);
   }
 
-  /** Keys that nothing names once the manifest names {@link now}. */
+  /** The keys that become unreferenced once the manifest lists {@link current}. */
   get superseded(): readonly string[] {
     const named = new Set(this.now.values());
     return [...this.#before.values(), ...this.uploaded].filter((key) => !named.has(key));
   }
 
-  /** Runs the work, and waits for its uploads, those too that it did not wait for. */
+  /** Runs the work and waits for all its uploads, including those that the work did not await. */
   async run<T>(work: (data: FencedObjects) => Promise<T> | T): Promise<T> {
     try {
       const value = await work({
@@ -73,20 +73,20 @@ export class Objects {
       return value;
     } finally {
       this.#open = false;
-      // What is still under way would come after the objects of a failed run were discarded.
+      // An upload still in flight could otherwise land after the cleanup of a failed run.
       await Promise.allSettled(this.#uploads);
     }
   }
 
   #usable(): this {
-    if (!this.#open) throw new Error('the run of these objects is over: nothing goes through them any more');
+    if (!this.#open) throw new Error('the run of this handle has ended: use the handle only inside the work');
     return this;
   }
 
   async #get(name: string): Promise<Uint8Array | undefined> {
     const key = this.#usable().now.get(name);
     if (key === undefined) return undefined;
-    // It may have been put just now, without waiting.
+    // The work may have put this object without awaiting the upload.
     if (this.uploaded.has(key)) await Promise.all(this.#uploads);
     const body = await this.#bucket.object(key);
     if (body === undefined) throw new LostObject(name, key);
@@ -96,16 +96,16 @@ export class Objects {
   async #put(name: string, body: Uint8Array | string): Promise<void> {
     const { now, uploaded } = this.#usable();
     const faults: string[] = [];
-    // A manifest with another name could not be read again.
-    if (typeof name !== 'string') faults.push('name must be text');
-    if (typeof body !== 'string' && !(body instanceof Uint8Array)) faults.push('body must be text or a Uint8Array');
-    if (faults.length > 0) throw new TypeError(`not an object: ${faults.join('; ')}`);
+    // A name that is not a string would make the manifest unreadable.
+    if (typeof name !== 'string') faults.push('name must be a string');
+    if (typeof body !== 'string' && !(body instanceof Uint8Array)) faults.push('body must be a string or a Uint8Array');
+    if (faults.length > 0) throw new TypeError(`invalid object: ${faults.join('; ')}`);
     const key = this.#newKey();
     uploaded.add(key);
     now.set(name, key);
     const upload = this.#bucket.put(key, typeof body === 'string' ? new TextEncoder().encode(body) : body);
     this.#uploads.push(upload);
-    // Whether or not the work waits for it, the run does.
+    // Prevent an unhandled rejection. `run` awaits the upload even if the work does not.
     upload.catch(() => undefined);
     await upload;
   }

@@ -152,7 +152,7 @@ else
       expect(JSON.parse((await fence(`show --json --at ${at}/3`)).out)).toMatchObject({ fences: [] });
       const { code, err } = await fence(`show --at ${at}/99`);
       expect(code).toBe(3);
-      expect(err).toContain(`REFUSED: fence: ${at}/99 refused: ERR DB index is out of range`);
+      expect(err).toContain(`REFUSED: fence: ${at}/99 rejected the request: ERR DB index is out of range`);
     });
 
     it('doctor: nothing at a server that keeps everything; above the revision of the cluster', async () => {
@@ -240,12 +240,15 @@ else
       await connection.send('CLUSTER', 'ADDSLOTSRANGE', '0', '100');
       const address = `redis://127.0.0.1:${node.port}`;
       expect(await doctor(address)).toMatchObject({ code: 1, faults: ['cluster-node this server'] });
-      expect((await fence(`show orders/eu --at ${address}`)).err).toMatch(/refused: CLUSTERDOWN/);
+      expect((await fence(`show orders/eu --at ${address}`)).err).toMatch(/rejected the request: CLUSTERDOWN/);
     });
 
     it('says what is wrong with name and address, without the password', async () => {
       for (const [address, said] of [
-        [at.replace('//', '//nobody:secret@'), /^REFUSED: fence: redis:\/\/127\.0\.0\.1:\d+ refused: WRONGPASS/],
+        [
+          at.replace('//', '//nobody:secret@'),
+          /^REFUSED: fence: redis:\/\/127\.0\.0\.1:\d+ rejected the request: WRONGPASS/,
+        ],
         [
           'redis://ops:secret@127.0.0.1:1/0',
           /^NO_CONNECTION: fence: redis:\/\/127\.0\.0\.1:1\/0 cannot be reached: .*ECONNREFUSED/,
@@ -265,6 +268,6 @@ else
       await redis.send('CLIENT', 'UNPAUSE');
       expect(code).toBe(3);
       expect(JSON.parse(out)).toMatchObject({ error: { code: 'NO_CONNECTION', outcome: 'unknown' } });
-      expect(out).toContain('no answer within 300 ms; look whether it was done');
+      expect(out).toContain('no response within 300 ms; check whether the change was applied');
     });
   });

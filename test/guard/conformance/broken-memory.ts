@@ -1,4 +1,4 @@
-/** Guards whose fence does not last, or whose setting lasts too long. */
+/** Broken guards that lose their fence or leak session state. */
 import type { FencedLease } from '../../../src/guard/core/types.js';
 import { Reference } from './reference.js';
 
@@ -27,6 +27,6 @@ export class FenceInMemory extends Reference {
 
 export class SessionSettingLeaks extends Reference {
   protected override endSession(): void {
-    // `set` instead of `set local`: the connection goes back to the pool with it.
+    // Models `set` instead of `set local`: the connection returns to the pool with the token still set.
   }
 }

@@ -1,4 +1,4 @@
-/** Guards that compare wrongly, or take one fence for another. */
+/** Broken guards that compare tokens wrongly or use the wrong fence. */
 import type { SubjectTenure } from '../../../src/guard/conformance/index.js';
 import type { Fence } from '../../../src/guard/core/fence.js';
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
@@ -13,7 +13,7 @@ export class ComparesWithLess extends Reference {
   }
 }
 
-/** Compares for equality: right for a tenure that has opened, and deaf to the next one. */
+/** Accepts only the equal token. This works for the current tenure but locks out every successor. */
 export class TakesTheEqualOnly extends Reference {
   protected override admit(fence: Fence | undefined, lease: FencedLease): Verdict {
     if (fence !== undefined && lease.token > fence.token) return { status: 'stale', fence: fence.token };
@@ -33,12 +33,12 @@ export class ComparesText extends Reference {
   protected override admit(fence: Fence | undefined, lease: FencedLease): Verdict {
     if (fence?.issuer !== `fencepost:${lease.cluster}`) return super.admit(fence, lease);
     if (String(lease.token) < String(fence.token)) return { status: 'stale', fence: fence.token };
-    // The rest is right.
+    // Apart from the string comparison, the guard is correct.
     return super.admit(lease.token < fence.token ? { ...fence, token: lease.token } : fence, lease);
   }
 }
 
-/** An upsert whose condition is left out: the last one sets the fence, whatever it was. */
+/** Models an upsert without a condition: every write sets the fence, even a stale one. */
 export class FenceGoesDown extends Reference {
   protected override raise(leases: Leases, item: string): Result {
     const outcome = super.raise(leases, item);
@@ -64,12 +64,12 @@ export class IgnoresIncarnation extends Reference {
   }
 }
 
-/** A restore of the cluster locks every resource. */
+/** Rejects every new incarnation, so bootstrapping the cluster again would lock every resource. */
 export class RefusesIncarnation extends Reference {
   protected override admit(fence: Fence | undefined, lease: FencedLease): Verdict {
     const verdict = super.admit(fence, lease);
     if (verdict.status !== 'admitted' || verdict.earlierIncarnation === undefined) return verdict;
-    return { status: 'rejected', reason: 'incarnation', message: 'not the one it was' };
+    return { status: 'rejected', reason: 'incarnation', message: 'the incarnation has changed' };
   }
 }
 
@@ -77,7 +77,7 @@ export class FenceForEachItem extends Reference {
   override open(lease: FencedLease): Promise<Outcome<SubjectTenure>> {
     const value: SubjectTenure = { write: (item, text, between) => this.write(lease, item, text, between) };
     return this.transaction(() => {
-      // All that there are.
+      // Raise the fence of every existing item of the domain.
       for (const key of this.fences.keys()) {
         if (!key.startsWith(`${lease.domain} `)) continue;
         const outcome = this.raise([lease], key.slice(lease.domain.length + 1));
@@ -123,7 +123,7 @@ export class ResetsUpwardOnly extends Reference {
   }
 }
 
-/** The fence begins anew with another issuer, so its stale holders pass. */
+/** Resets the fence when the issuer changes, which lets stale holders of the new issuer write. */
 export class ForgetsWithTheIssuer extends Reference {
   override async allowIssuer(domain: string, cluster: string): Promise<void> {
     await super.allowIssuer(domain, cluster);

@@ -1,4 +1,4 @@
-/** Guards whose check, raise and change are not one step, or that do something else on the way. */
+/** Broken guards that do not check, raise and write atomically, or that mishandle failures. */
 import type { Between, SubjectTenure } from '../../../src/guard/conformance/index.js';
 import type { Fence } from '../../../src/guard/core/fence.js';
 import { Mutex } from '../../../src/guard/core/mutex.js';
@@ -19,7 +19,7 @@ export class CheckThenWrite extends Reference {
   }
 }
 
-/** The write checks, and only another transaction raises. */
+/** Checks the fence in the write's transaction, but raises it in a second one. */
 export class RaisesOutside extends Reference {
   override crashAfter = 1;
   protected override async mutate(leases: Leases, item: string, value: string | undefined, between: Between) {
@@ -56,7 +56,7 @@ export class OpenDoesNotRaise extends Reference {
   }
 }
 
-/** An update that no insert precedes. */
+/** Models an update without a preceding insert, so the first write of a domain fails. */
 export class NeedsTheRow extends Reference {
   protected override mutate(leases: Leases, item: string, value: string | undefined, between: Between) {
     const there = leases.every(({ domain }) => this.fences.has(domain));
@@ -70,13 +70,13 @@ export class CommitsFailedWork extends Reference {
       try {
         await between();
       } catch {
-        // And on it goes.
+        // Swallow the error and commit anyway.
       }
     });
   }
 }
 
-/** Nobody rolls back: whatever comes next waits for ever. */
+/** Does not roll back after failed work, so every later write blocks forever. */
 export class KeepsItsLock extends Reference {
   #stuck = false;
   protected override mutate(leases: Leases, item: string, value: string | undefined, between: Between) {
@@ -92,7 +92,7 @@ export class KeepsItsLock extends Reference {
   }
 }
 
-/** "Try again with a fresh token" is how a stale holder gets past any guard. */
+/** Retries a stale write with the fence's token, which defeats any guard. */
 export class RetriesStale extends Reference {
   protected override async mutate(leases: Leases, item: string, value: string | undefined, between: Between) {
     const outcome = await super.mutate(leases, item, value, between);
@@ -125,7 +125,7 @@ export class SaysStaleAndWrites extends Reference {
   }
 }
 
-/** A compare-and-set whose repetition finds the version changed, by itself. */
+/** Models a retried compare-and-set that mistakes its own first write for a conflict. */
 export class MeetsItself extends Reference {
   override async writeLosingResponse(lease: FencedLease, item: string, value: string): Promise<Outcome<undefined>> {
     await this.write(lease, item, value, NOTHING);
@@ -143,7 +143,7 @@ export class ChecksTheFirstDomain extends Reference {
   }
 }
 
-/** One guarded write after another: half of it stays when the second is refused. */
+/** Uses one guarded write per domain, so the first write remains if the second is stale. */
 export class WritesDomainByDomain extends Reference {
   override async writeAll(leases: Leases, item: string, value: string): Promise<Outcome<undefined>> {
     let last: Outcome<undefined> = { status: 'retry', attempts: 0, cause: undefined };
@@ -155,7 +155,7 @@ export class WritesDomainByDomain extends Reference {
   }
 }
 
-/** Locks in the order in which they are named. */
+/** Locks domains in the order given, which can deadlock. */
 export class LocksAsNamed extends Reference {
   readonly #locks = new Map<string, Mutex>();
   override writeAll(leases: Leases, item: string, value: string): Promise<Outcome<undefined>> {

@@ -1,4 +1,4 @@
-/** Guards that each lack one thing, and the cases that notice: all of them, and no others. */
+/** Guards with one bug each, and the exact set of conformance cases that each of them fails. */
 import { CASE_NAMES, type CaseName, type GuardedStore } from '../../../src/guard/conformance/index.js';
 import * as memory from './broken-memory.js';
 import * as order from './broken-order.js';
@@ -17,7 +17,7 @@ export const BROKEN: readonly Broken[] = [
     caught: CASE_NAMES.filter((name) => name !== 'two holders racing'),
   },
   {
-    what: 'takes the equal token only',
+    what: 'accepts only the equal token',
     create: () => new order.TakesTheEqualOnly(),
     caught: [
       'higher token',
@@ -47,7 +47,7 @@ export const BROKEN: readonly Broken[] = [
     caught: ['raise during a stale write', 'raise during the first write', 'two holders racing'],
   },
   {
-    what: 'takes a greater token only',
+    what: 'accepts only a higher token',
     create: () => new order.ComparesWithLess(),
     caught: [
       'equal token',
@@ -108,7 +108,7 @@ export const BROKEN: readonly Broken[] = [
     caught: ['2^53 boundary'],
   },
   {
-    what: 'compares text',
+    what: 'compares tokens as strings',
     create: () => new order.ComparesText(),
     caught: ['tokens of different lengths', 'poison token, reset', 'two holders racing'],
   },
@@ -117,7 +117,7 @@ export const BROKEN: readonly Broken[] = [
     create: () => new memory.FenceInTheRow(),
     caught: ['stale after delete and re-creation'],
   },
-  { what: 'keeps a fence for a time', create: () => new memory.FenceExpires(), caught: ['passage of time'] },
+  { what: 'lets the fence expire', create: () => new memory.FenceExpires(), caught: ['passage of time'] },
   {
     what: 'keeps the fence in memory beside data on a disk',
     create: () => new memory.FenceInMemory(),
@@ -129,7 +129,7 @@ export const BROKEN: readonly Broken[] = [
     caught: ['write without a lease'],
   },
   {
-    what: 'tries a stale write again under the token it found',
+    what: "retries a stale write with the fence's token",
     create: () => new steps.RetriesStale(),
     caught: [
       'stale token',
@@ -157,7 +157,7 @@ export const BROKEN: readonly Broken[] = [
     ],
   },
   {
-    what: 'tries a stale write again and then throws',
+    what: 'retries a stale write and then throws',
     create: () => new steps.GivesUpOnStale(),
     caught: [
       'stale token',
@@ -195,7 +195,7 @@ export const BROKEN: readonly Broken[] = [
     caught: ['equal token of another incarnation', 'greater token of another incarnation'],
   },
   {
-    what: 'refuses every other incarnation',
+    what: 'rejects every other incarnation',
     create: () => new order.RefusesIncarnation(),
     caught: ['greater token of another incarnation', 'another issuer, allowed'],
   },
@@ -220,12 +220,12 @@ export const BROKEN: readonly Broken[] = [
     caught: ['several domains in one mutation'],
   },
   {
-    what: 'locks several domains as they are named',
+    what: 'locks several domains in the order given',
     create: () => new steps.LocksAsNamed(),
     caught: ['several domains in one mutation'],
   },
   {
-    what: 'says stale, and has written',
+    what: 'returns stale but writes anyway',
     create: () => new steps.SaysStaleAndWrites(),
     caught: [
       'stale token',
@@ -253,11 +253,11 @@ export const BROKEN: readonly Broken[] = [
   },
   { what: 'commits work that failed', create: () => new steps.CommitsFailedWork(), caught: ['failed work'] },
   { what: 'keeps its lock when work fails', create: () => new steps.KeepsItsLock(), caught: ['failed work'] },
-  { what: 'takes its own repetition for another', create: () => new steps.MeetsItself(), caught: ['lost response'] },
-  { what: 'caps nothing', create: () => new order.HasNoCap(), caught: ['poison token, capped'] },
+  { what: 'mistakes its own retry for a conflict', create: () => new steps.MeetsItself(), caught: ['lost response'] },
+  { what: 'has no jump limit', create: () => new order.HasNoCap(), caught: ['poison token, capped'] },
   { what: 'resets upward only', create: () => new order.ResetsUpwardOnly(), caught: ['poison token, reset'] },
   {
-    what: 'forgets the fence with the issuer',
+    what: 'resets the fence when the issuer changes',
     create: () => new order.ForgetsWithTheIssuer(),
     caught: ['another issuer, allowed'],
   },

@@ -67,7 +67,7 @@ describe('the cases', () => {
       'another issuer, allowed': 'allowIssuer',
       'write without a lease': 'writeWithoutLease',
     });
-    expect(failed.every(({ reason }) => reason?.endsWith('add it, or skip this case and say why'))).toBe(true);
+    expect(failed.every(({ reason }) => reason?.endsWith('add it, or skip this case with a reason'))).toBe(true);
   });
 
   it.each([
@@ -81,7 +81,7 @@ describe('the cases', () => {
         return super.write(lease, item, value, NOTHING);
       }
     }
-    await expect(run(name, () => new Hasty())).rejects.toThrow(/`between`.*skip this case and say so/);
+    await expect(run(name, () => new Hasty())).rejects.toThrow(/`between`.*skip this case with that reason/);
   });
 });
 
@@ -105,7 +105,7 @@ describe('a run', () => {
       }
     }
     const hanging = run('first write', () => new Hangs(), { limitMs: 50 });
-    await expect(hanging).rejects.toThrow('not done within 50 ms: the guard or its store hangs');
+    await expect(hanging).rejects.toThrow('timed out after 50 ms: the guard or its store hangs');
   });
 
   it('takes `retry` for an answer for a while, and not for ever', async () => {
@@ -150,6 +150,6 @@ describe('what cannot be', () => {
     const wrong = () =>
       conformanceCases({ ...subjectOf('mine', bare), skips }, { rounds: 0, seed: 0.5, limitMs: 2 ** 31 });
     expect(wrong).toThrow(TypeError);
-    expect(wrong).toThrow(/mine: skips restart for no reason; skips no such case.*rounds.*seed.*limitMs/);
+    expect(wrong).toThrow(/mine: skips restart without a reason; skips no such case.*rounds.*seed.*limitMs/);
   });
 });

@@ -1,7 +1,4 @@
-/**
- * A guard over a small database in memory that has all that a guard can have: transactions that lock and roll back, an
- * operator, a server that refuses writes without a lease, a pool of one connection. Broken guards are made of it.
- */
+/** The correct guard from which the broken guards are derived. */
 import type { Between, GuardedStore, GuardSubject, SubjectTenure } from '../../../src/guard/conformance/index.js';
 import { admit, type Fence, fenceOf, issuerOf, MAX_JUMP } from '../../../src/guard/core/fence.js';
 import { Mutex } from '../../../src/guard/core/mutex.js';
@@ -10,7 +7,7 @@ import type { FencedLease, Outcome, Rejected, Stale } from '../../../src/guard/c
 export const NOTHING: Between = () => Promise.resolve();
 const YEAR_MS = 366 * 86_400_000;
 
-/** One step of a connection to the database. */
+/** Simulates one round trip to the database. */
 export function step(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
@@ -20,15 +17,19 @@ export type Verdict =
 
 export type Result = Exclude<Outcome<undefined>, { status: 'missing' | 'retry' }>;
 
-/** See the head of the file. Its parts are replaced one by one in `broken.ts`. */
+/**
+ * A correct guard over a small in-memory database. It models every feature that the kit tests: transactions that lock
+ * and roll back, operator commands, a server that rejects writes without a lease, and a pool of one connection. Each
+ * guard in `broken.ts` overrides one part.
+ */
 export class Reference implements GuardedStore {
   readonly maxJump: bigint = MAX_JUMP;
   rows = new Map<string, string>();
   fences = new Map<string, Fence>();
-  /** What the one connection of the pool was told, and the server asks. */
+  /** The token set on the pool's only connection. The server rejects writes while it is undefined. */
   sessionToken: bigint | undefined;
   nowMs = 0;
-  /** So many transactions are committed before the process dies. */
+  /** Number of transactions that `writeAndCrash` commits before the simulated crash. */
   crashAfter = 0;
   #commitsLeft = Infinity;
   readonly #mutex = new Mutex();
@@ -63,7 +64,7 @@ export class Reference implements GuardedStore {
     this.sessionToken = undefined;
   }
 
-  /** As a driver does that got no answer: sends the same again. */
+  /** Sends the write twice, like a driver that received no response. */
   async writeLosingResponse(lease: FencedLease, item: string, value: string): Promise<Outcome<undefined>> {
     await this.write(lease, item, value, NOTHING);
     return this.write(lease, item, value, NOTHING);
@@ -100,7 +101,7 @@ export class Reference implements GuardedStore {
     return Promise.resolve();
   }
 
-  /** Check, change and raise in one transaction. */
+  /** Checks the fences, raises them and writes, in one transaction. */
   protected mutate(
     leases: readonly FencedLease[],
     item: string,
@@ -117,7 +118,7 @@ export class Reference implements GuardedStore {
     });
   }
 
-  /** One after another; whatever throws leaves nothing. */
+  /** Serialises transactions and rolls back one that throws. */
   protected transaction<T>(work: () => Promise<T>): Promise<T> {
     return this.#mutex.run(async () => {
       const [rows, fences] = [new Map(this.rows), new Map(this.fences)];
@@ -147,7 +148,7 @@ export class Reference implements GuardedStore {
     }
   }
 
-  /** Checks all, then raises all. */
+  /** Checks all fences before it raises any. */
   protected raise(leases: readonly FencedLease[], item: string): Result {
     let earlierIncarnation: string | undefined;
     for (const lease of leases) {

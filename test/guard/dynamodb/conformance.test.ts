@@ -94,8 +94,8 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     name: 'DynamoDB',
     create: () => create(server),
     skips: {
-      'passage of time': 'a TTL is set for each table, and that of the fences has none',
-      'write without a lease': 'a table has no condition of its own: whoever may write there can go past the guard',
+      'passage of time': 'TTL is a per-table setting, and the fence table has none',
+      'write without a lease': 'a table cannot require a condition, so any writer can bypass the guard',
     },
   };
   describeConformance(subject, OPTIONS);

@@ -170,14 +170,14 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
       const attempt = fence.run(lease, (data) => {
         data.write({ Delete: { TableName: name, Key: { domain: { S: lease.domain } } } });
       });
-      await expect(attempt).rejects.toThrow('is the table of the fences: only the guard writes to it');
+      await expect(attempt).rejects.toThrow('is the fence table: only the guard may write to it');
     }
     const out = await fence.run(lease, (data) => ({ data }));
     if (out.status !== 'applied') throw new Error(out.status);
     const { data } = out.value;
     expect(() => {
       data.write(tables.put('a', 'b', 'c'));
-    }).toThrow('is over');
+    }).toThrow('has ended');
     expect(() => dynamoFence(tables.db, { table: '' })).toThrow('table must be the name of a table');
     await expect(fence.open({ ...lease, token: 0n })).rejects.toThrow('token must be a bigint from 1');
     const nowhere = dynamoFence(tables.db, { table: 'nowhere' });
@@ -189,7 +189,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     const attempt = arn.run(fresh(5), (data) => {
       data.write({ Delete: { TableName: tables.fences, Key: { domain: { S: 'other' } } } });
     });
-    await expect(attempt).rejects.toThrow('is the table of the fences');
+    await expect(attempt).rejects.toThrow('is the fence table');
   });
 
   it('refuses an item without a token that came between, and leaves it alone', async () => {
@@ -200,16 +200,16 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
       if (++sent === 2) await tables.db.putItem({ TableName: tables.fences, Item: item });
       return tables.db.transactWriteItems(input);
     });
-    await expect(put(lease, 'one', 'x', damaged)).rejects.toThrow('token is no number');
+    await expect(put(lease, 'one', 'x', damaged)).rejects.toThrow('token is not a number');
     const { Item: after } = await tables.db.getItem({ TableName: tables.fences, Key: { domain: item.domain } });
     expect([after, await tables.read(lease.domain, 'one')]).toEqual([item, undefined]);
   });
 
   it.each([
-    [{ token: { S: '5' } }, 'token is no number from 1 to 2^63 - 1'],
-    [{ token: { N: '0.5' } }, 'token is no number from 1 to 2^63 - 1'],
-    [{ token: { N: '9223372036854775808' } }, 'token is no number from 1 to 2^63 - 1'],
-    [{ issuer: { S: '' }, incarnation: { N: '1' } }, 'issuer is no text; incarnation is no text'],
+    [{ token: { S: '5' } }, 'token is not a number from 1 to 2^63 - 1'],
+    [{ token: { N: '0.5' } }, 'token is not a number from 1 to 2^63 - 1'],
+    [{ token: { N: '9223372036854775808' } }, 'token is not a number from 1 to 2^63 - 1'],
+    [{ issuer: { S: '' }, incarnation: { N: '1' } }, 'issuer is not a non-empty string; incarnation is not a string'],
   ])('refuses an item that is no fence, and leaves it alone: %j', async (damage, message) => {
     const lease = fresh(5);
     const domain = { S: lease.domain };

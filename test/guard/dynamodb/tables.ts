@@ -1,9 +1,9 @@
-/** A server with the table of the fences and one of items, and a guard over them, for tests. */
+/** DynamoDB fixtures for the guard's tests. */
 import { randomUUID } from 'node:crypto';
 import { dynamoFence, type DynamoFence } from '../../../src/guard/dynamodb/index.js';
 import { createTable, type DynamoDB, openDynamo, type TransactWriteItem } from '../../servers/dynamodb.js';
 
-/** Tables of their own on one server. */
+/** A uniquely named fence table and data table on one server. */
 export class FencedTables {
   readonly db: DynamoDB;
   readonly fences: string;
@@ -25,12 +25,12 @@ export class FencedTables {
     return tables;
   }
 
-  /** The same tables, of a server that has been started again. */
+  /** Returns the same tables on a server that has restarted at `url`. */
   at(url: string): FencedTables {
     return new FencedTables(openDynamo(url), this.#name);
   }
 
-  /** Also over another client of the same server, or one that fails. */
+  /** Creates a guard for these tables. A test may pass another client, such as one that injects failures. */
   fence(client: Pick<DynamoDB, 'getItem' | 'transactWriteItems'> = this.db): DynamoFence<TransactWriteItem> {
     return dynamoFence(client, { table: this.fences });
   }

@@ -47,7 +47,7 @@ describe('the metadata of a lease', () => {
 
   it.each(['é', '\n', 'a,b', ' a', 'a ', ' '])('are refused for %j, which would not arrive as it is', (text) => {
     expect(() => fencingMetadata({ ...LEASE, cluster: text, incarnation: text })).toThrow(
-      'not a lease for gRPC: cluster and incarnation must be printable ASCII without commas',
+      'invalid lease for gRPC: cluster and incarnation must be printable ASCII without commas',
     );
   });
 });

@@ -1,6 +1,6 @@
 /**
- * gRPC for tests, without a proto file: messages are JSON, and the one method takes an address, as a service over HTTP does.
- * Not in test/servers, which has another copy of grpc-js than the guard.
+ * A gRPC test service without a proto file. Messages are JSON, and the only method takes a URL, like the HTTP services.
+ * This file is not in test/servers, because that folder has a different copy of grpc-js than the guard.
  */
 import {
   type ChannelOptions,
@@ -15,15 +15,15 @@ import {
 import { type fencedCall, type FencedLease, grpcFencing, type Outcome } from '../../../src/guard/grpc/index.js';
 import { type HttpService, type Listening, textOf } from '../http/frameworks.js';
 
-/** What goes either way. */
+/** The type of both requests and responses. */
 export interface Message {
   readonly text: string;
 }
 
-/** The one method. */
+/** The path of the only method. */
 export const METHOD = '/test.Store/Do';
 
-/** As the definition of a method has them. */
+/** The serialisers of a method definition. */
 export const CODEC = {
   requestSerialize: encode,
   requestDeserialize: decode,
@@ -34,8 +34,8 @@ export const CODEC = {
 type Call = ServerUnaryCall<Message, Message>;
 
 /**
- * Answers with the value, as the services over HTTP do; `url` is the address. With `lose` in the address of a call its
- * connection is cut when the work is done.
+ * Starts a gRPC server for `service`. Like the HTTP services, it responds with the outcome's value. If the URL in a
+ * request has the parameter `lose`, the server closes the connection after the work instead of responding.
  */
 export async function startGrpc(service: HttpService): Promise<Listening> {
   const urlOf = ({ request }: Call): URL => new URL(request.text, 'http://localhost');
@@ -65,7 +65,7 @@ export async function startGrpc(service: HttpService): Promise<Listening> {
   };
 }
 
-/** Its address. */
+/** Binds the server to a free port and returns its address. */
 export async function listening(server: Server): Promise<string> {
   const port = await new Promise<number>((done, fail) => {
     server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) => {
@@ -83,32 +83,32 @@ export interface CallEnd {
   readonly trailers: Metadata;
 }
 
-/** A client of such a service. */
+/** A client for the service that {@link startGrpc} starts. */
 export class GrpcCaller {
   readonly #client: Client;
   readonly #fencedCall: typeof fencedCall;
 
-  /** `send` of the package whose client this is. */
+  /** `send` is the `fencedCall` of the build under test. */
   constructor(address: string, send: typeof fencedCall, options: ChannelOptions = {}) {
     this.#client = new Client(address, credentials.createInsecure(), options);
     this.#fencedCall = send;
   }
 
-  /** Under these leases. */
+  /** Makes a fenced call with these leases. */
   call(leases: FencedLease | readonly FencedLease[], text: string): Promise<Outcome<unknown>> {
     return this.#fencedCall<Message>(leases, (metadata, callback) =>
       this.#client.makeUnaryRequest(METHOD, encode, decode, { text }, metadata, callback),
     );
   }
 
-  /** Under none. Throws when it is refused. */
+  /** Makes a call without a lease. Throws if the service rejects it. */
   async plainly(text: string): Promise<string> {
     const { error, value } = await this.ask(text, new Metadata());
     if (error !== null) throw error;
     return value ?? '';
   }
 
-  /** As it goes over the network. */
+  /** Makes a call with exactly this metadata and returns the raw result. */
   ask(text: string, metadata: Metadata): Promise<CallEnd> {
     return new Promise((done) => {
       let end: Omit<CallEnd, 'trailers'>;

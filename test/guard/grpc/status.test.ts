@@ -67,7 +67,7 @@ describe('a refusal as the status of a call', () => {
       status.FAILED_PRECONDITION,
       'STALE_FENCING_TOKEN',
       { fence: '9007199254740995' },
-      'token 9007199254740995 was accepted before. Stop the work of this lease; do not call again',
+      'the higher token 9007199254740995 was already accepted. Stop working under this lease; do not retry',
     ],
     [
       'another issuer',
@@ -99,7 +99,7 @@ describe('a refusal as the status of a call', () => {
       status.NOT_FOUND,
       'FENCED_ROW_MISSING',
       {},
-      'the fence let the call pass, and what it was to change is not there',
+      'the lease passed the fence, but the row to change does not exist',
     ],
     [
       'given up',
@@ -107,7 +107,7 @@ describe('a refusal as the status of a call', () => {
       status.ABORTED,
       'FENCED_OPERATION_GIVEN_UP',
       { attempts: '5' },
-      'given up 5 times because of others at the same time; call again after a pause',
+      'aborted 5 times by conflicts with concurrent operations; call again after a pause',
     ],
   ])('%s', (_, refusal, code, reason, more, message) => {
     const error = refusalError(refusal, [LEASE, { ...LEASE, domain: 'b', token: 7n }]);

@@ -4,7 +4,7 @@ import { builtModule } from '../killed.js';
 import { CRASH_BEGINS, type Transport } from '../service-store.js';
 import { GrpcCaller, startGrpc } from './service.js';
 
-/** A service that stops within its guarded work, and the call that it never answers. */
+/** A program whose service hangs inside its guarded work, and which sends that service one call. */
 const CRASH = `
   import { Client, credentials, Server, ServerCredentials } from '@grpc/grpc-js';
   import { fencedCall, grpcFencing } from '${builtModule('guard/grpc/index.js')}';

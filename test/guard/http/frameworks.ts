@@ -13,30 +13,33 @@ import {
   type Outcome,
 } from '../../../src/guard/http/index.js';
 
-/** What a service does, whatever its framework. */
+/** The framework-independent behaviour of a test service. */
 export interface HttpService {
-  /** As in the options of the middleware, by the address of the request. */
+  /** The middleware's `domains` option, as a function of the request URL. */
   domains(url: URL): readonly string[];
-  /** Carries out a request that was admitted. */
+  /** Handles an admitted request. */
   handle(url: URL, leases: readonly FencedLease[]): Promise<Outcome<unknown>>;
-  /** For early refusal. */
+  /** The middleware's `guard` option, which enables early rejection. */
   readonly guard?: FenceReader;
-  /** Answers repetitions, before the fence is looked at; undefined when it has not seen the request. */
+  /** Returns the stored response for a duplicate request, or undefined for a new one. Runs before the fence check. */
   replay?(headers: Readonly<Record<string, unknown>>): string | undefined;
 }
 
-/** A service that listens. */
+/** A running service. */
 export interface Listening extends AsyncDisposable {
   readonly url: string;
 }
 
-/** A framework. */
+/** A web framework that can host an {@link HttpService}. */
 export interface HttpFramework {
   readonly name: string;
   readonly start: (service: HttpService) => Promise<Listening>;
 }
 
-/** Node's own first. Each answers with the value, or 500 to what failed. With `?lose` the answer is lost once it is done. */
+/**
+ * The frameworks, with `node:http` first. Each responds with the outcome's value, or with 500 if the handler throws.
+ * With `?lose`, the server closes the connection after the work instead of responding.
+ */
 export const HTTP: readonly HttpFramework[] = [
   { name: 'node:http', start: startNode },
   { name: 'express', start: startExpress },
@@ -47,7 +50,7 @@ function urlOf(request: { readonly url?: string | undefined }): URL {
   return new URL(request.url ?? '', 'http://localhost');
 }
 
-/** What a service answers with. */
+/** Returns the response body for an applied outcome. */
 export function textOf({ value }: Applied<unknown>): string {
   return typeof value === 'string' ? value : 'done';
 }
@@ -93,7 +96,7 @@ async function startExpress(service: HttpService): Promise<Listening> {
     if ('lose' in request.query) request.socket.destroy();
     else if (fencing.applied(response, outcome)) response.send(textOf(outcome));
   });
-  // Its last parameter tells Express that it handles errors.
+  // Express recognises an error handler by its four parameters.
   app.use((error: unknown, request: Request, response: Response, next: (error: unknown) => void) => {
     if (request.socket.destroyed) next(error);
     else response.status(500).send(String(error));

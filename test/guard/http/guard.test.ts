@@ -262,15 +262,15 @@ describe('the client', () => {
   });
 
   it.each<[string, number, Record<string, string>, string, RegExp]>([
-    ['a success that no guard is behind', 200, {}, 'done', /answered 200 without Fencing-Outcome/],
-    ['a failure', 500, {}, 'broken', /answered 500, which is no outcome of a guard/],
-    ['a 412 that is not about the fence', 412, {}, 'etag', /answered 412, which/],
-    ['a redirect', 303, { Location: '/elsewhere', 'Fencing-Outcome': 'applied' }, '', /answered 303, which/],
-    ['another problem', 412, problemType(), '{"type":"about:blank"}', /answered 412, which/],
-    ['a name that it does not know', 412, problemType(), '{"type":"urn:fencepost:problem:new"}', /answered 412, which/],
-    ['a stale without its fence', 412, problemType(), '{"type":"urn:fencepost:problem:stale"}', /answered 412, which/],
-    ['half a problem', 412, problemType(), '{"type":"urn:fen', /answered 412, which/],
-    ['an empty problem', 412, problemType(), 'null', /answered 412, which/],
+    ['a success that no guard is behind', 200, {}, 'done', /returned 200 without Fencing-Outcome/],
+    ['a failure', 500, {}, 'broken', /returned 500, which is not a guard outcome/],
+    ['a 412 that is not about the fence', 412, {}, 'etag', /returned 412, which/],
+    ['a redirect', 303, { Location: '/elsewhere', 'Fencing-Outcome': 'applied' }, '', /returned 303, which/],
+    ['another problem', 412, problemType(), '{"type":"about:blank"}', /returned 412, which/],
+    ['a name that it does not know', 412, problemType(), '{"type":"urn:fencepost:problem:new"}', /returned 412, which/],
+    ['a stale without its fence', 412, problemType(), '{"type":"urn:fencepost:problem:stale"}', /returned 412, which/],
+    ['half a problem', 412, problemType(), '{"type":"urn:fen', /returned 412, which/],
+    ['an empty problem', 412, problemType(), 'null', /returned 412, which/],
     [
       'a missing lease',
       428,
@@ -278,7 +278,7 @@ describe('the client', () => {
       '{"type":"urn:fencepost:problem:required","detail":"say a"}',
       /428: say a$/,
     ],
-    ['bad fields', 400, problemType(), '{"type":"urn:fencepost:problem:malformed","detail":"b"}', /answered 400: b$/],
+    ['bad fields', 400, problemType(), '{"type":"urn:fencepost:problem:malformed","detail":"b"}', /returned 400: b$/],
   ])('throws for %s, with the answer', async (_, status, headers, body, message) => {
     answer = (_request, response) => {
       response.writeHead(status, headers).end(body);

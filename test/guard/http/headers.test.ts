@@ -31,7 +31,7 @@ describe('the header fields of a lease', () => {
       /domain must not be empty; token must be/,
     );
     expect(() => fencingHeaders({ ...LEASE, cluster: 'é', incarnation: '\n' })).toThrow(
-      'not a lease for HTTP: cluster and incarnation must be printable ASCII',
+      'invalid lease for HTTP: cluster and incarnation must be printable ASCII',
     );
     expect(() => fencingHeaders([])).toThrow('an operation needs one at least');
   });

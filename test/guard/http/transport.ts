@@ -4,7 +4,7 @@ import { builtModule } from '../killed.js';
 import { CRASH_BEGINS, type Transport } from '../service-store.js';
 import type { HttpFramework } from './frameworks.js';
 
-/** A service that stops within its guarded work, and the request that it never answers. */
+/** A program whose service hangs inside its guarded work, and which sends that service one request. */
 const CRASH = `
   import { createServer } from 'node:http';
   import { fencedFetch, nodeFencing } from '${builtModule('guard/http/index.js')}';

@@ -13,7 +13,7 @@ import {
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { describeConformance } from '../suite.js';
 
-const NO_WORK = 'an operation runs at the server as a whole: no work of the caller is within it';
+const NO_WORK = 'an operation is one server-side script, so the kit cannot interrupt it';
 
 const keyOf = (domain: string, item: string): string => `{${domain}}:${item}`;
 
@@ -142,7 +142,7 @@ else
         'raise during a stale write': NO_WORK,
         'raise during the first write': NO_WORK,
         'failed work': NO_WORK,
-        'write without a lease': 'the guard sees only what passes through it',
+        'write without a lease': 'the guard cannot see writes that bypass it',
       },
     };
     describeConformance(subject);

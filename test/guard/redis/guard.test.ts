@@ -94,10 +94,10 @@ else
         ];
         await expect(fence.run(lease(5), wrong as unknown as RedisCommand[])).rejects.toThrow(
           new TypeError(
-            'not commands of Redis: command 1 of 5 has no name; ' +
-              'command 2 of 5 (SET): value 3 must be text, a finite number or a Buffer, not undefined; ' +
+            'invalid Redis commands: command 1 of 5 has no name; ' +
+              'command 2 of 5 (SET): value 3 must be a string, a finite number or a Buffer, not undefined; ' +
               'command 3 of 5 (flushall) would delete or move the fences; ' +
-              'command 4 of 5 (INCRBY): value 3 must be text, a finite number or a Buffer, not NaN; ' +
+              'command 4 of 5 (INCRBY): value 3 must be a string, a finite number or a Buffer, not NaN; ' +
               'command 5 of 5 (DEL) has 7001 parts; at most 7000 are allowed',
           ),
         );
@@ -110,10 +110,10 @@ else
         expect((await fence.run(lease(5), [['DEL', ...keys]])).status).toBe('applied');
         expect((await fence.run(lease(5), many)).status).toBe('applied');
         expect(await stored()).toBe('7499');
-        const tooMany = 'an operation of 30004 values; at most 30000 are allowed: split it';
-        await expect(fence.run(lease(5), [...many, set(1)])).rejects.toThrow(`not commands of Redis: ${tooMany}`);
+        const tooMany = 'the operation has 30004 values; at most 30000 are allowed: split it';
+        await expect(fence.run(lease(5), [...many, set(1)])).rejects.toThrow(`invalid Redis commands: ${tooMany}`);
         const call = fencedScript('return 1')(['k'], Array<string>(30_003).fill('x'));
-        await expect(fence.run(lease(5), call)).rejects.toThrow(`not a call of a script: ${tooMany}`);
+        await expect(fence.run(lease(5), call)).rejects.toThrow(`invalid script call: ${tooMany}`);
       });
     });
 
@@ -153,8 +153,8 @@ else
       it('says all that is wrong with a call', async () => {
         const call = take([7 as unknown as string], [Infinity, {} as string]);
         await expect(fence.run(lease(5), call)).rejects.toThrow(
-          'not a call of a script: ARGV: value 1 must be text, a finite number or a Buffer, not Infinity; ' +
-            'ARGV: value 2 must be text, a finite number or a Buffer, not [object Object]; KEYS[1] must be text',
+          'invalid script call: ARGV: value 1 must be a string, a finite number or a Buffer, not Infinity; ' +
+            'ARGV: value 2 must be a string, a finite number or a Buffer, not [object Object]; KEYS[1] must be a string',
         );
       });
 
@@ -297,13 +297,13 @@ else
 
 describe('redisFence of a client', () => {
   it('refuses what is none', () => {
-    expect(() => redisFence({} as RedisClient)).toThrow(/not a client of Redis/);
+    expect(() => redisFence({} as RedisClient)).toThrow(/not a Redis client/);
   });
 
   it.skipIf(REDIS_MISSING !== undefined)('refuses one of ioredis that would send a lost operation again', () => {
     expect(() => redisFence(newIoredis(1, { maxRetriesPerRequest: 20 }))).toThrow(
-      'maxRetriesPerRequest of this client is 20: it would send an operation again whose answer was lost, which may carry ' +
-        'it out twice. It has to be 0: client.duplicate({ maxRetriesPerRequest: 0 })',
+      'maxRetriesPerRequest of this client is 20: the client would resend an operation whose response was lost, which may ' +
+        'apply it twice. Set it to 0: client.duplicate({ maxRetriesPerRequest: 0 })',
     );
   });
 

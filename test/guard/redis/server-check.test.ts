@@ -36,8 +36,8 @@ else
       await using redis = await driver.connect(server.port);
       expect(await asked(redis)).toEqual([
         'maxmemory-policy is allkeys-lru: fences are evicted when memory runs out. Set it to noeviction',
-        'appendfsync is everysec: a power failure takes back the last raises. Set it to always',
-        'no-appendfsync-on-rewrite is yes: there is no fsync while the file is rewritten. Set it to no',
+        'appendfsync is everysec: a power failure can roll back recently raised fences. Set it to always',
+        'no-appendfsync-on-rewrite is yes: there is no fsync while the append-only file is rewritten. Set it to no',
       ]);
     });
 
@@ -52,7 +52,7 @@ else
       {
         await using redis = await driver.connect(server.port);
         expect(await asked(redis)).toEqual([
-          'appendonly is no: a restart takes fences back to the last snapshot. Set it to yes',
+          'appendonly is no: a restart rolls fences back to the last snapshot. Set it to yes',
         ]);
         expect((await redisFence(redis.client).open(lease(6))).status).toBe('applied');
       }
@@ -102,11 +102,11 @@ else
         String(await upper.send('INFO', 'replication')).includes('state=online'),
       );
       expect(await asked(upper)).toEqual([
-        'this server has replicas: one that is promoted may not have the last raises. After a failover let each holder ' +
-          'acquire anew and open before anything is written; min-replicas-to-write only makes a loss rarer',
+        'this server has replicas: a promoted replica may have older fences. After a failover, each holder must ' +
+          'acquire again and call open before any write; min-replicas-to-write only makes a loss less likely',
       ]);
       expect(await asked(lower)).toEqual([
-        'this server is a replica: it may be behind, and takes no writes. Give the guard the primary',
+        'this server is a replica: it may lag and rejects writes. Connect the guard to the primary',
       ]);
       // Not even what would only read: it may be behind.
       const fence = redisFence(lower.client);

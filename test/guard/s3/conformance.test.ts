@@ -104,8 +104,8 @@ describe.each(S3_STORES)('$name', ({ start }) => {
       },
       skips: {
         'several domains in one mutation': 'S3 replaces one object at a time',
-        'passage of time': 'S3 removes nothing by itself, unless a lifecycle rule has it do so',
-        'write without a lease': 'S3 compares no tokens: whoever may write there can go past the guard',
+        'passage of time': 'S3 deletes nothing unless a lifecycle rule is set',
+        'write without a lease': 'S3 compares no tokens, so any writer can bypass the guard',
       },
     };
     describeConformance(subject, { rounds: ROUNDS });

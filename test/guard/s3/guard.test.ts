@@ -140,12 +140,12 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       const out = await fence.run(leaseOf(5), (data) => ({ data }));
       if (out.status !== 'applied') throw new Error(out.status);
       const { data } = out.value;
-      await expect(data.put('a', 'b')).rejects.toThrow('is over');
-      await expect(data.get('a')).rejects.toThrow('is over');
-      expect(() => data.names()).toThrow('is over');
+      await expect(data.put('a', 'b')).rejects.toThrow('has ended');
+      await expect(data.get('a')).rejects.toThrow('has ended');
+      expect(() => data.names()).toThrow('has ended');
       expect(() => {
         data.delete('a');
-      }).toThrow('is over');
+      }).toThrow('has ended');
     });
 
     it('is run again when another under its token was first, five times at most', async () => {
@@ -203,13 +203,13 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       fates('lose after', async () => {
         for (let at = 0; at < 16; at++) await put(6, 'other', String(at));
       });
-      await expect(once('a')).rejects.toThrow('is not known: read it before you do anything again');
+      await expect(once('a')).rejects.toThrow('is unknown: read the data before you retry');
       expect(await text('a')).toBe('done');
     });
 
     it('that is lost each time, without an effect: throws, and says that it does not know', async () => {
       fates('lose before', 'lose before', 'lose before');
-      await expect(once('a')).rejects.toThrow('what became of a replacement of the manifest of orders/eu is not known');
+      await expect(once('a')).rejects.toThrow('the result of replacing the manifest of orders/eu is unknown');
       expect(await text('a')).toBeUndefined();
     });
 
@@ -220,7 +220,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect(await once('b')).toMatchObject({ status: 'applied' });
       expect([calls, await text('a'), await text('b')]).toEqual([['a', 'b'], 'done', 'done']);
       fates('conflict', 'conflict', 'conflict', 'conflict', 'conflict');
-      await expect(once('c')).rejects.toThrow('is not known');
+      await expect(once('c')).rejects.toThrow('is unknown');
       expect(calls).toEqual(['a', 'b', 'c']);
     });
 
@@ -235,7 +235,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
         if (request.method === 'GET' && sent > 0) return 'deny';
         return replaced?.(request);
       };
-      await expect(put(5, 'a', 'c')).rejects.toThrow('is not known');
+      await expect(put(5, 'a', 'c')).rejects.toThrow('is unknown');
       expect(sent).toBe(2);
       fake.onRequest = undefined;
       expect(await text('a')).toBe('c');
@@ -251,7 +251,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
     it('a store that ignores conditions, before it writes a manifest', async () => {
       fake.ignoresConditions = true;
       await expect(put(5, 'a', 'b')).rejects.toThrow(
-        'ignores If-None-Match: * and If-Match when an object is put: it cannot be guarded',
+        'ignores If-None-Match: * and If-Match on PutObject, so it cannot be guarded',
       );
       expect(fake.keys).not.toContain(MANIFEST);
       // Asked again: it may have been set right.
@@ -260,12 +260,12 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
     });
 
     it.each<[string, Record<string, unknown> | string, RegExp]>([
-      ['no JSON', 'no', /it is no JSON\./],
-      ['no object', 'null', /it is no JSON object\./],
-      ['another format', { format: 2 }, /its format is 2, and this guard knows 1 only/],
+      ['no JSON', 'no', /it is not JSON\./],
+      ['no object', 'null', /it is not a JSON object\./],
+      ['another format', { format: 2 }, /its format is 2, and this guard supports only 1/],
       ['another domain', { domain: 'orders/us' }, /its domain is "orders\/us"/],
-      ['a token that is a number', { token: 5 }, /its token is no integer from 1 to 2\^63 - 1/],
-      ['a token of 65 bits', { token: '9223372036854775808' }, /its token is no integer/],
+      ['a token that is a number', { token: 5 }, /its token is not a decimal string from 1 to 2\^63 - 1/],
+      ['a token of 65 bits', { token: '9223372036854775808' }, /its token is not a decimal string/],
       ['no issuer, no incarnation', { issuer: '', incarnation: 1 }, /it has no issuer; it has no incarnation/],
       ['no writes', { writes: [] }, /it has no list of writes/],
       ['objects without keys', { objects: [['a']] }, /it has no list of objects/],
@@ -280,7 +280,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       fake.set(MANIFEST, damaged);
       const before = keys();
       await expect(put(6, 'a', 'c')).rejects.toThrow(message);
-      await expect(fence.fence('orders/eu')).rejects.toThrow(`${MANIFEST} is no manifest of orders/eu`);
+      await expect(fence.fence('orders/eu')).rejects.toThrow(`${MANIFEST} is not a valid manifest of orders/eu`);
       expect(keys()).toEqual(before);
     });
 
@@ -313,15 +313,15 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
         fake.onRequest = rest;
         return undefined;
       };
-      await expect(text('a')).rejects.toThrow('a of orders/eu was replaced each of the 5 times');
+      await expect(text('a')).rejects.toThrow('a of orders/eu was replaced during each of 5 attempts');
       fake.onRequest = once;
       replaced = false;
       const seen = await fence.run(leaseOf(5), (data) => data.get('a'));
       expect(seen).toMatchObject({ status: 'applied', value: new TextEncoder().encode('two') });
       for (const key of keys()) if (key !== MANIFEST) fake.set(key, undefined);
       replaced = true;
-      await expect(text('a')).rejects.toThrow('the manifest names "a", and its object x/orders!eu.fence/5/');
-      await expect(fence.run(leaseOf(5), (data) => data.get('a'))).rejects.toThrow('is not there');
+      await expect(text('a')).rejects.toThrow('the manifest names "a", but its object x/orders!eu.fence/5/');
+      await expect(fence.run(leaseOf(5), (data) => data.get('a'))).rejects.toThrow('does not exist');
     });
 
     it('what would make a manifest that it could not read: a name that is no text, and contents that are no bytes', async () => {
@@ -334,7 +334,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       ])
         // prettier-ignore
         await expect(fence.run(leaseOf(5), (data) => data.put(name as string, body as string))).rejects.toThrow(
-          /name must be text|body must be/,
+          /name must be a string|body must be/,
         );
       expect((await fence.fence('orders/eu'))?.token).toBe(5n);
       expect(await text('a')).toBe('b');
@@ -348,7 +348,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
 
     it('what is no bucket, no prefix, no lease, no domain, and a bucket that is not there', async () => {
       expect(() => s3Fence(s3, { bucket: '', prefix: '/x' })).toThrow(
-        'bucket must be the name of a bucket; prefix must be text that begins with no slash',
+        'bucket must be the name of a bucket; prefix must be a string that does not start with a slash',
       );
       await expect(fence.open({ ...leaseOf(5), token: 0n })).rejects.toThrow('token must be a bigint from 1');
       await expect(fence.reset({ ...leaseOf(5), cluster: '' })).rejects.toThrow('cluster must be');

@@ -4,16 +4,16 @@ import { ResourceError, textOf } from '../../admin/resource-error.js';
 import type { Surroundings } from '../../admin/store.js';
 import { inTime } from '../../core/timeout.js';
 
-/** The part of a driver that is used: one server, one command at a time, none of them sent twice. */
+/** The part of a driver that is used. It connects to a single server and never resends a command. */
 interface Driver {
   connect(): Promise<unknown>;
   send(command: string, args: string[]): Promise<unknown>;
   close(): void;
 }
 
-/** Connects and asks; whatever goes wrong is a `ResourceError` that says what to do. */
+/** A connection for `fencepost fence`. Every failure becomes a `ResourceError`, with advice where there is some. */
 export class RedisConnection {
-  /** The address without what is secret. */
+  /** The server address without credentials. */
   readonly place: string;
   readonly #driver: Driver;
   readonly #timeoutMs: number;
@@ -23,19 +23,19 @@ export class RedisConnection {
     const { protocol, host, pathname } = address;
     this.place = `${protocol}//${host}${pathname}`;
     const server = new URL(address);
-    // Chosen by a command, whose failure is told.
+    // `open` selects the database with an explicit SELECT, so that a failure is reported.
     server.pathname = '';
     this.#driver = driverFor(server.href, surroundings);
   }
 
-  /** Goes to this database, and gives what the server says of itself. */
+  /** Connects, selects the database and returns the server's INFO reply. */
   async open(database: string): Promise<string> {
     try {
       await this.#inTime(this.#driver.connect());
     } catch (error) {
       const message = textOf(error);
       this.close();
-      // Name and password are told while connecting.
+      // The driver authenticates while it connects, so the error may be a reply of the server.
       if (isReply(message)) throw this.#refusal(message, error);
       throw new ResourceError('NO_CONNECTION', `${this.place} cannot be reached: ${message}`, { cause: error });
     }
@@ -48,12 +48,12 @@ export class RedisConnection {
     }
   }
 
-  /** The reply to a command that changes nothing. */
+  /** Sends a read-only command and returns the reply. */
   async ask(command: string, ...args: string[]): Promise<unknown> {
     return this.#send('not-done', command, args);
   }
 
-  /** The reply to a command that changes something; when it is lost nobody knows whether it has. */
+  /** Sends a write command and returns the reply. If the reply is lost, the error has the outcome `unknown`. */
   async change(command: string, ...args: string[]): Promise<unknown> {
     return this.#send('unknown', command, args);
   }
@@ -68,33 +68,33 @@ export class RedisConnection {
     } catch (error) {
       const message = textOf(error);
       if (isReply(message)) throw this.#refusal(message, error);
-      const look = lost === 'unknown' ? '; look whether it was done' : '';
-      const text = `${this.place} did not answer: ${message}${look}`;
+      const look = lost === 'unknown' ? '; check whether the change was applied' : '';
+      const text = `${this.place} did not respond: ${message}${look}`;
       throw new ResourceError('NO_CONNECTION', text, { outcome: lost, cause: error });
     }
   }
 
-  /** The drivers limit only a part of the way. */
+  /** The drivers' own timeouts do not cover every phase of a request. */
   #inTime<T>(answer: Promise<T>): Promise<T> {
-    return inTime(answer, this.#timeoutMs, () => new Error(`no answer within ${this.#timeoutMs} ms`));
+    return inTime(answer, this.#timeoutMs, () => new Error(`no response within ${this.#timeoutMs} ms`));
   }
 
   #refusal(message: string, cause: unknown): ResourceError {
     const advice = ADVICE[/^[A-Z]+/.exec(message)?.[0] ?? ''] ?? '';
-    return new ResourceError('REFUSED', `${this.place} refused: ${message}${advice}`, { cause });
+    return new ResourceError('REFUSED', `${this.place} rejected the request: ${message}${advice}`, { cause });
   }
 }
 
-/** Is this what a server answered, and not what the driver says of the connection? */
+/** Whether the message is an error reply of the server rather than a connection error of the driver. */
 function isReply(message: string): boolean {
   return /^[A-Z]+ /.test(message);
 }
 
-/** By the first word of the reply. */
+/** Advice for the operator, keyed by the first word of the error reply. */
 const ADVICE: Readonly<Record<string, string>> = {
-  BUSY: '; a script runs for long: wait until it is over',
-  MOVED: '; the fence lies on that node of the Redis Cluster: ask there',
-  NOAUTH: '; write name and password into the address: redis://USER:PASSWORD@HOST:PORT',
+  BUSY: '; a slow script is running: wait until it ends',
+  MOVED: '; the fence is on that node of the Redis Cluster: connect to that node',
+  NOAUTH: '; add the user and password to the address: redis://USER:PASSWORD@HOST:PORT',
   NOPERM: '; connect as a user that may run scripts on the keys fencepost:*, SCAN, INFO and CONFIG GET',
   READONLY: '; this is a replica: connect to the primary',
 };
@@ -118,7 +118,7 @@ function driverFor(address: string, { folder }: Surroundings): Driver {
   const { name, driver } = loadOneOf(['ioredis', 'redis'], folder);
   if (name === 'ioredis') {
     const { Redis } = driver as { readonly Redis?: new (address: string, options: object) => Ioredis };
-    if (Redis === undefined) throw unusable(name, 'it has no Redis');
+    if (Redis === undefined) throw unusable(name, 'it does not export Redis');
     return ofIoredis(
       new Redis(address, {
         lazyConnect: true,
@@ -128,12 +128,12 @@ function driverFor(address: string, { folder }: Surroundings): Driver {
     );
   }
   const { createClient } = driver as { readonly createClient?: (options: object) => NodeRedis };
-  if (createClient === undefined) throw unusable(name, 'it has no createClient');
+  if (createClient === undefined) throw unusable(name, 'it does not export createClient');
   return ofNodeRedis(createClient({ url: address, socket: { reconnectStrategy: false } }));
 }
 
 function ofIoredis(client: Ioredis): Driver {
-  // What it rejects with says only that the connection is closed.
+  // `connect` rejects only with "Connection is closed". The real cause arrives as an error event.
   let reason: Error | undefined;
   client.on('error', (error) => {
     reason ??= error;
@@ -152,7 +152,7 @@ function ofIoredis(client: Ioredis): Driver {
 }
 
 function ofNodeRedis(client: NodeRedis): Driver {
-  // Whoever asks next is told.
+  // An error event without a listener would crash the process. The next command reports the failure.
   client.on('error', () => undefined);
   return {
     connect: () => client.connect(),

@@ -1,4 +1,4 @@
-/** `fencepost fence` for the fences of a Redis server, through the user's own `ioredis` or node-redis. */
+/** Reads, resets and diagnoses the fences of a Redis server. */
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
 import type { Diagnosis, FenceStore, Finding, ResetRequest, ResourceKind, StoredFence } from '../../admin/store.js';
@@ -6,10 +6,10 @@ import { FAULT, fenceKey, PREFIX } from '../script.js';
 import { serverFaults } from '../server-check.js';
 import { RedisConnection } from './connection.js';
 
-/** So many fences are read at once. */
+/** Number of fences read per batch. */
 const PAGE = 1_000;
 
-/** Nothing, or what is wrong with the fence, or its parts. */
+/** Lua prelude: returns `{}` if the fence is absent and `{damage}` if it is damaged. Otherwise it sets `stored`. */
 const LOOK = `
 ${FAULT}
 local ttl = redis.call('PTTL', KEYS[1])
@@ -21,7 +21,7 @@ if damage then return {damage} end`;
 const READ = `#!lua flags=no-writes${LOOK}
 return stored`;
 
-/** ARGV: token, note, and an incarnation where another is to stand. One script, so that none can be raised in between. */
+/** ARGV: token, note and optionally a new incarnation. A single script, so that no raise can interleave. */
 const RESET = `#!lua${LOOK}
 local time = redis.call('TIME')
 redis.call('HSET', KEYS[1], 'token', ARGV[1], 'incarnation', ARGV[3] or stored[3])
@@ -30,21 +30,21 @@ redis.call('RPUSH', KEYS[2], cjson.encode({
 }))
 return stored`;
 
-/** Why operators changed a fence by hand: a list of JSON documents, `at` in microseconds. The guard does not look at it. */
+/** The key of the log of manual resets: a list of JSON documents, with `at` in microseconds. The guard ignores it. */
 function historyKey(domain: string): string {
   return `fencepost:history:{${domain}}`;
 }
 
-/** See the file's head. */
+/** Redis support for `fencepost fence`. It uses the user's own `ioredis` or node-redis package. */
 export const redis: ResourceKind = {
   schemes: ['redis', 'rediss'],
   form: 'redis://HOST:PORT/DATABASE',
   migration: () => undefined,
   addressFault: (address) => {
-    if (!URL.canParse(address)) return 'is no URL; special characters are written as %XX';
+    if (!URL.canParse(address)) return 'is not a URL; write special characters as %XX';
     const { hostname, pathname } = new URL(address);
     if (hostname === '') return 'names no host: redis://HOST:PORT/DATABASE';
-    return databaseOf(pathname) === undefined ? 'names a database that is no number: redis://HOST:PORT/0' : undefined;
+    return databaseOf(pathname) === undefined ? 'has a non-numeric database: use redis://HOST:PORT/0' : undefined;
   },
   async open(address, surroundings) {
     const url = new URL(address);
@@ -58,13 +58,13 @@ function databaseOf(pathname: string): string | undefined {
   return number === '' ? '0' : number;
 }
 
-/** A fence, or why it is none. */
+/** A valid fence, a description of a damaged one, or undefined if the domain has no fence. */
 type Look = StoredFence | { readonly domain: string; readonly damage: string } | undefined;
 
 class RedisStore implements FenceStore {
   readonly name: string;
   readonly #connection: RedisConnection;
-  /** Is this one node of a Redis Cluster? */
+  /** Whether the server is a node of a Redis Cluster. */
   readonly #isNode: boolean;
 
   constructor(connection: RedisConnection, info: string) {
@@ -89,7 +89,7 @@ class RedisStore implements FenceStore {
   }
 
   observed() {
-    // The guard alone compares here: what goes past it is seen by nobody.
+    // Only the guard compares tokens on Redis. The server does not record writes that bypass it.
     return Promise.resolve([]);
   }
 
@@ -108,7 +108,7 @@ class RedisStore implements FenceStore {
         fault(
           'cluster-node',
           'this server',
-          'is one node of a Redis Cluster, and the others have fences too: ask each',
+          'is one node of a Redis Cluster, and the other nodes also store fences: check each node',
         ),
       );
     let readable = true;
@@ -133,13 +133,13 @@ class RedisStore implements FenceStore {
     } catch (error) {
       if (!(error instanceof ResourceError) || error.code !== 'REFUSED') throw error;
       const where = 'where the server is managed: maxmemory-policy, appendonly, appendfsync, replicas';
-      return [fault('settings-hidden', 'CONFIG', `${error.message}. Nothing is known of the settings: look ${where}`)];
+      return [fault('settings-hidden', 'CONFIG', `${error.message}. The settings are unknown. Check them ${where}`)];
     }
   }
 
-  /** By domain. */
+  /** Yields all fences, sorted by domain. */
   async *#all(): AsyncGenerator<Exclude<Look, undefined>> {
-    // A key may come more than once.
+    // SCAN may return a key more than once.
     const found = new Set<string>();
     let cursor = '0';
     do {
@@ -173,5 +173,8 @@ function whole(look: Exclude<Look, undefined>): StoredFence {
 }
 
 function whatToDo({ domain, damage }: { readonly domain: string; readonly damage: string }): string {
-  return `is damaged, in ${fenceKey(domain)}: ${damage}. Find out who wrote there, then call reset of the guard with the lease that was granted last`;
+  return (
+    `is damaged, in ${fenceKey(domain)}: ${damage}. Find out which client wrote to that key, then call the guard's ` +
+    'reset with the most recently granted lease'
+  );
 }
