@@ -1,4 +1,4 @@
-/** The database of a data directory, as the store uses it. A port: the real one is LevelDB (leveldb.ts). */
+/** The database port of a data directory. `leveldb/database.ts` implements it on LevelDB. */
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import type { Files } from './files.js';
 import type { KeyRange } from './format/keys.js';
@@ -9,56 +9,56 @@ export type Operation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
-/** A fixed view of a database: later writes do not change it. */
+/** A point-in-time view of a database. Later writes do not change it. */
 export interface DatabaseView {
   close(): Promise<void>;
 }
 
-/** A pass over some of its records, in the order of their keys, as they were when it was made. */
+/** Iterates over records in key order, as they were when the iterator was created. */
 export interface DatabaseIterator extends AsyncIterable<[Uint8Array, Uint8Array]> {
-  /** At most `size` more; none at the end. */
+  /** Returns up to `size` more records, or an empty array at the end. */
   nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
   close(): Promise<void>;
 }
 
-/** Which records: a range, as they are in a view if one is given. */
+/** A key range, optionally read from a point-in-time view. */
 type Selection = KeyRange & { readonly snapshot?: DatabaseView };
 
-/** Ordered records of bytes. What it returns may be Buffers; see {@link plainBytes}. */
+/** An ordered key-value store of bytes. Returned arrays may be Buffers; see {@link plainBytes}. */
 export interface Database {
   get(key: Uint8Array, options?: { readonly snapshot: DatabaseView }): Promise<Uint8Array | undefined>;
-  /** All or nothing. With `sync` it outlives a power loss when this resolves. */
+  /** Writes atomically. With `sync`, the batch survives a power loss once the promise resolves. */
   batch(operations: Operation[], options: { readonly sync: boolean }): Promise<unknown>;
   iterator(selection: Selection): DatabaseIterator;
-  /** `reverse`: the last ones, backwards. */
+  /** Lists up to `limit` keys. With `reverse`, the list starts at the end of the range. */
   keys(selection: KeyRange & { readonly limit: number; readonly reverse?: boolean }): { all(): Promise<Uint8Array[]> };
-  /** Removes records, at most `limit` of them; neither synced nor atomic. */
+  /** Deletes up to `limit` records. The deletion is neither synced nor atomic. */
   clear(selection: KeyRange & { readonly limit?: number }): Promise<void>;
   snapshot(): DatabaseView;
   close(): Promise<void>;
 }
 
-/** How databases come to be. */
+/** Creates and opens databases. */
 export interface Databases {
-  /** Makes one where there is none. */
+  /** Creates a database. Fails if one already exists at `location`. */
   create(location: string): Promise<Database>;
   /**
-   * Opens an existing one, after a look at its files. Throws {@link DirectoryRefused} when they are damaged, or another
-   * process has it open.
+   * Verifies the files of an existing database and opens it. Throws {@link DirectoryRefused} if the files are damaged
+   * or another process has the database open.
    */
   open(location: string, files: Files): Promise<Database>;
 }
 
-/** Whether an error is one of LevelDB's. */
+/** Whether `error` comes from LevelDB. */
 export function isLevelError(error: unknown): error is Error & { readonly code: string } {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' && error.code.startsWith('LEVEL_');
 }
 
-/** What LevelDB could not open, read or write. A full or unreadable disk is no damage: the member starts again after it. */
+/** Wraps a LevelDB error with advice. A full or unreadable disk is not damage, so the member need not be replaced. */
 export function refusedByLevel(location: string, error: unknown): DirectoryRefused {
   const reason = error instanceof Error ? error.message : String(error);
   const next = isLevelError(error) && error.code === 'LEVEL_IO_ERROR' ? MAKE_ROOM : REPLACE_MEMBER;
-  return new DirectoryRefused(location, `LevelDB cannot use it: ${reason}`, next, { cause: error });
+  return new DirectoryRefused(location, `LevelDB failed: ${reason}`, next, { cause: error });
 }
 
 /** Whether LevelDB could not open a directory for lack of space. It reports the system's error only as text. */
@@ -66,7 +66,7 @@ export function isDiskFull({ cause }: DirectoryRefused): boolean {
   return isLevelError(cause) && /No space left on device|Dis[ck] quota exceeded/.test(cause.message);
 }
 
-/** Carries `read` out; damage that it meets is told of `file`, as {@link DirectoryRefused}. */
+/** Runs `read`, and rethrows LevelDB errors and `CorruptBytes` as a {@link DirectoryRefused} that names `file`. */
 export async function refusing<T>(file: string, read: () => Promise<T>): Promise<T> {
   try {
     return await read();
@@ -77,7 +77,7 @@ export async function refusing<T>(file: string, read: () => Promise<T>): Promise
   }
 }
 
-/** A plain array over the same memory: LevelDB's binding returns Buffers. */
+/** Returns a plain Uint8Array over the same memory. LevelDB's binding returns Buffers. */
 export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -1,4 +1,4 @@
-/** Whose directory is this, and may this node use it? Judged before anything in it is opened. */
+/** Checks that a data directory belongs to this node, before its database is opened. */
 import { join } from 'node:path';
 import type { DirectoryId, NodeId } from '../base/ids.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
@@ -9,12 +9,12 @@ import { DirectoryRefused, REPLACE_MEMBER, WRONG_DIRECTORY } from './refused.js'
 
 /** Name of the identity file in a data directory. */
 export const IDENTITY_FILE = 'IDENTITY';
-/** Name of the file with the mark. */
+/** Name of the file that holds the log's high-water mark. */
 export const MARK_FILE = 'MARK';
 /** Name of the LevelDB database. */
 export const DATABASE = 'database';
 
-/** What the configuration says. */
+/** The cluster name and node id from the configuration. */
 export interface Expected {
   readonly cluster: string;
   readonly node: NodeId;
@@ -23,21 +23,21 @@ export interface Expected {
 /** The identity of a directory that holds a member's votes and log. */
 export type MemberIdentity = Extract<Identity, { readonly type: 'member' }>;
 
-/** What a data directory is. */
+/** The lifecycle state of a data directory. */
 export type DirectoryState =
-  /** Nothing in it, or it does not exist. */
+  /** The directory is empty or does not exist. */
   | { readonly type: 'empty' }
-  /** Prepared, has promised nothing: may form or join, and may be deleted. */
+  /** The directory has an id, but no votes or entries. It may bootstrap or join a cluster, and is safe to delete. */
   | { readonly type: 'new'; readonly directory: DirectoryId }
-  /** Holds a member. */
+  /** The directory holds a member's data. */
   | { readonly type: 'member'; readonly identity: MemberIdentity };
 
-/** May lie in an empty directory: what file systems put there, and our own half-written first file. */
+/** Names that an empty directory may contain: the file system's own, and an IDENTITY that a crash left half written. */
 const HARMLESS = new Set(['lost+found', `${IDENTITY_FILE}.tmp`]);
 
 /**
- * What the directory is. Throws {@link DirectoryRefused} when it belongs to another node or cluster, when it is not a
- * data directory, or when a member's database or mark is missing.
+ * Returns the directory's state. Throws {@link DirectoryRefused} if it belongs to another node or cluster, if it is not
+ * a data directory, or if a member's database or MARK is missing.
  */
 export async function inspectDirectory(
   path: string,
@@ -53,7 +53,10 @@ export async function inspectDirectory(
   return { type: 'member', identity };
 }
 
-/** Gives an empty directory its identity, as `new`; returns that of a `new` one unchanged. Throws {@link DirectoryRefused}. */
+/**
+ * Writes the IDENTITY of an empty directory as `new` and returns its id. A directory that is already `new` keeps its
+ * id. Throws {@link DirectoryRefused} for any other directory.
+ */
 export async function prepareDirectory(
   path: string,
   expected: Expected,
@@ -62,14 +65,14 @@ export async function prepareDirectory(
   const found = await inspectDirectory(path, expected, files);
   switch (found.type) {
     case 'new':
-      // The process that wrote it may have been killed before its name was durable.
+      // An earlier process may have been killed after it renamed IDENTITY but before it synced the directory.
       await files.syncDirectory(path);
       return found.directory;
     case 'member':
       throw new DirectoryRefused(
         path,
-        `holds a member of cluster "${found.identity.cluster}" already`,
-        'Start it as it is, or name another directory',
+        `already holds a member of cluster "${found.identity.cluster}"`,
+        'Start the node with this directory as it is, or configure another data directory',
       );
     case 'empty': {
       const directory = newDirectoryId();
@@ -85,12 +88,12 @@ async function readIdentity(path: string, names: readonly string[], files: Files
   const bytes = await files.read(file);
   if (bytes === undefined) {
     if (names.includes(DATABASE) || names.includes(MARK_FILE)) {
-      throw new DirectoryRefused(file, "is missing beside a member's data", REPLACE_MEMBER);
+      throw new DirectoryRefused(file, "is missing, but the directory holds a member's data", REPLACE_MEMBER);
     }
     throw new DirectoryRefused(
       path,
-      `is not empty (it contains ${names.slice(0, 3).join(', ')}) and not a data directory of Fencepost`,
-      'Name an empty directory, or one that does not exist',
+      `is not empty (it contains ${names.slice(0, 3).join(', ')}) and is not a Fencepost data directory`,
+      'Use a directory that is empty or does not exist',
     );
   }
   try {

@@ -1,4 +1,4 @@
-/** An open data directory, and the one way in which batches are written to it. */
+/** The in-memory state of an open data directory, and the function that writes every durable batch. */
 import { crc32c } from '../base/digest.js';
 import { encodeUtf8 } from '../base/utf8.js';
 import type { StateSummary } from '../lease/types.js';
@@ -12,11 +12,11 @@ import type { LogIndex } from './log-index.js';
 import type { MarkFile } from './mark.js';
 import type { TableSum } from './table-sum.js';
 
-/** The table in force. */
+/** The current state table. */
 export interface Table {
   readonly prefix: number;
   readonly sum: TableSum;
-  /** The newest cut's position. */
+  /** The position of the latest snapshot. */
   readonly snapshot: SnapshotMeta;
 }
 
@@ -29,27 +29,30 @@ export interface Staging {
   readonly sum: TableSum;
   readonly summary: StateSummary;
   readonly nextSequence: number;
-  /** The sender's count and sum, once the last chunk is here. */
+  /** The sender's record count and digest sum. Set when the last chunk arrives. */
   readonly total: { readonly count: number; readonly digest: string } | undefined;
 }
 
-/** Everything about an open directory. Changed only by the job at the head of the queue. */
+/** The state of an open directory. Only the running job of the write queue changes it. */
 export interface DiskState {
   readonly database: Database;
   readonly mark: MarkFile;
   readonly genesis: Genesis;
   readonly log: LogIndex;
-  /** As in the last batch. */
+  /** The hard state that the last batch wrote. */
   hard: HardState;
-  /** Number of the last batch. */
+  /** The write number of the last batch. */
   write: number;
   table: Table;
   staging: Staging | undefined;
-  /** No table has used this prefix. */
+  /** The next table prefix. It is higher than every prefix on disk. */
   nextPrefix: number;
 }
 
-/** Writes one batch, synced, with the hard-state record; then the mark. Everything that is kept goes through here. */
+/**
+ * Writes one synced batch that includes the hard-state record, and then updates MARK. MARK is written second so that it
+ * never names a write that a crash could lose.
+ */
 export async function commit(disk: DiskState, operations: readonly Operation[], hard = disk.hard): Promise<void> {
   const write = disk.write + 1;
   const record: Operation = {
@@ -63,13 +66,13 @@ export async function commit(disk: DiskState, operations: readonly Operation[], 
   await disk.mark.write(markAt(disk, disk.log.last));
 }
 
-/** The mark of the last write, with `position` as the end of the log. */
+/** Builds the mark of the last write, with `position` as the end of the log. */
 export function markAt(disk: DiskState, position: ChainPosition): Mark {
   const { term, vote } = disk.hard;
   return { write: disk.write, term, vote, index: position.index, indexTerm: position.term, chain: position.chain };
 }
 
-/** Where a log begins that has no entry before it: at Genesis, or at an installed snapshot. */
+/** Returns the position at which a new checksum chain starts: at Genesis, or at an installed snapshot. */
 export function chainStart(genesis: Pick<Genesis, 'incarnation'>, index: number, term: number): ChainPosition {
   return { index, term, chain: crc32c(encodeUtf8(`${genesis.incarnation} ${index} ${term}`)) };
 }

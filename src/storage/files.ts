@@ -1,39 +1,36 @@
-/**
- * The file operations beside the database, each durable when it says so. A port, so that tests can end the process
- * between any two of them.
- */
+/** File operations outside the database. They form a port, so that tests can simulate a crash between any two. */
 import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 /** An open file that is written in place. */
 export interface OpenFile {
-  /** Writes all of `bytes` at `position`; not synced. */
+  /** Writes all of `bytes` at `position`, without a sync. */
   write(bytes: Uint8Array, position: number): Promise<void>;
-  /** Waits until everything written is on the disk. */
+  /** Resolves when all earlier writes are durable. */
   sync(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** What the store needs of a file system. */
+/** The file system operations that the store uses. */
 export interface Files {
-  /** Makes the directory and its parents. */
+  /** Creates the directory and its parents. */
   makeDirectory(path: string): Promise<void>;
-  /** Names in a directory; undefined when there is none. */
+  /** Returns the names in a directory, or undefined if it does not exist. */
   list(path: string): Promise<readonly string[] | undefined>;
-  /** A file's bytes; undefined when there is none. */
+  /** Returns a file's contents, or undefined if it does not exist. */
   read(path: string): Promise<Uint8Array | undefined>;
   /** Writes a whole file and syncs it. */
   writeSynced(path: string, bytes: Uint8Array): Promise<void>;
   rename(from: string, to: string): Promise<void>;
-  /** Makes names in a directory durable. */
+  /** Makes the directory's entries durable. */
   syncDirectory(path: string): Promise<void>;
-  /** Removes a file or a whole directory; nothing when there is none. */
+  /** Removes a file or a directory tree. A missing path is not an error. */
   remove(path: string): Promise<void>;
   /** Opens an existing file for writing in place. */
   openInPlace(path: string): Promise<OpenFile>;
 }
 
-/** The real ones. */
+/** {@link Files} on the real file system. */
 export const nodeFiles: Files = {
   async makeDirectory(path) {
     const first = await mkdir(path, { recursive: true });
@@ -74,7 +71,7 @@ export const nodeFiles: Files = {
   },
 };
 
-/** Puts `bytes` in place of the file `name` in `directory`: after a crash the old contents are there, or the new. */
+/** Replaces the file `name` in `directory` atomically: a crash leaves either the old or the new contents. */
 export async function replaceFile(files: Files, directory: string, name: string, bytes: Uint8Array): Promise<void> {
   const temporary = join(directory, `${name}.tmp`);
   await files.writeSynced(temporary, bytes);

@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 
-/** Bytes that this process may still write to the file system of `path` (what is reserved for root does not count). */
+/** Returns the free bytes on the file system of `path`, excluding the space reserved for root. */
 export async function diskFree(path: string): Promise<number> {
   const { bavail, bsize } = await statfs(path);
   return bavail * bsize;

@@ -1,6 +1,7 @@
 /**
- * Makes a prepared directory a member's: database with Genesis and an empty table, then MARK, then IDENTITY. Until the
- * last rename the directory is `new`, has promised nothing, and what is half built in it is thrown away (S2.3).
+ * Turns a `new` directory into a member's directory. It writes the database (Genesis and an empty table), then MARK,
+ * then IDENTITY. The directory stays `new` until IDENTITY is renamed into place. After a crash before that point, the
+ * next attempt discards the partial files, which hold no votes or entries.
  */
 import { join } from 'node:path';
 import { ZERO_DIGEST } from '../base/digest.js';
@@ -22,9 +23,9 @@ const FIRST_WRITE = 1;
 const FIRST_PREFIX = 1;
 
 /**
- * Accepts `genesis` for the prepared directory of `self`, which the record need not list: a member may have been added
- * later, and whether this one was, forming has judged. Durable when it resolves; the directory can then be opened.
- * Throws {@link DirectoryRefused} unless it is `new` and has that id.
+ * Stores `genesis` in the prepared directory of `self`. When the promise resolves, the directory is durable and can be
+ * opened. Genesis does not list members that were added later, so bootstrap checks membership and this function does
+ * not. Throws {@link DirectoryRefused} unless the directory is `new` and has the id in `self`.
  */
 export async function storeGenesis(
   path: string,
@@ -64,8 +65,8 @@ async function checkNew(path: string, cluster: string, { node, directory }: Memb
   if (found.type === 'new' && found.directory === directory) return;
   throw new DirectoryRefused(
     path,
-    found.type === 'member' ? 'has accepted a Genesis record already' : `is not the prepared directory ${directory}`,
-    'A directory accepts one Genesis record in its life: see that no other process uses it, and start again',
+    found.type === 'member' ? 'already holds a Genesis record' : `is not the prepared directory ${directory}`,
+    'A directory accepts only one Genesis record. Check that no other process uses it, then restart the node',
   );
 }
 

@@ -1,4 +1,4 @@
-/** Reads the newest cut at a start, and holds it against the count and sum in its meta record (F4). */
+/** Loads the latest snapshot at start, and verifies it against the record count and digest sum in its meta record. */
 import { sameDigest } from '../base/digest.js';
 import type { StateRecord } from '../lease/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
@@ -8,18 +8,18 @@ import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/k
 import { decodeCutMeta, decodePointer, type CutMeta } from './format/records.js';
 import { TableSum } from './table-sum.js';
 
-/** A table as it was found. */
+/** The state table found on disk. */
 export interface LoadedTable {
   readonly meta: CutMeta;
   readonly records: readonly StateRecord[];
   readonly sum: TableSum;
 }
 
-/** The table that the pointer names. Throws `CorruptBytes`. */
+/** Loads the table that the table pointer names. Throws `CorruptBytes`. */
 export async function loadTable(database: Database): Promise<LoadedTable> {
   const prefix = decodePointer(await required(database, POINTER_KEY, 'the pointer to the state table'));
-  const meta = decodeCutMeta(await required(database, metaKey(prefix), "the meta record of the state's cut"));
-  if (meta.prefix !== prefix) throw new CorruptBytes("the meta record of the state's cut", 'is that of another table');
+  const meta = decodeCutMeta(await required(database, metaKey(prefix), 'the snapshot meta record'));
+  if (meta.prefix !== prefix) throw new CorruptBytes('the snapshot meta record', 'belongs to another table');
   const sum = new TableSum();
   const records: StateRecord[] = [];
   let undecodable: CorruptBytes | undefined;
@@ -27,7 +27,7 @@ export async function loadTable(database: Database): Promise<LoadedTable> {
     const key = plainBytes(storedKey).subarray(RECORD_KEY_OFFSET);
     const value = plainBytes(storedValue);
     sum.put(key, value);
-    // Decoded at once, so that the heap never holds the bytes of all records as well.
+    // Each record is decoded immediately, so the heap never holds all encoded and all decoded records together.
     try {
       records.push(decodeStateRecord(key, value));
     } catch (error) {
@@ -40,7 +40,7 @@ export async function loadTable(database: Database): Promise<LoadedTable> {
     throw new CorruptBytes(
       `the state table at ${meta.snapshot.index}`,
       sum.count === meta.count
-        ? 'the sum of its records is wrong'
+        ? 'the digest sum of its records is wrong'
         : `has ${sum.count} records instead of ${meta.count}`,
     );
   }
@@ -48,7 +48,7 @@ export async function loadTable(database: Database): Promise<LoadedTable> {
   return { meta, sum, records };
 }
 
-/** The value under `key`. Throws `CorruptBytes` when there is none. */
+/** Returns the value of `key`. Throws `CorruptBytes` if it is missing. */
 export async function required(database: Database, key: Uint8Array, what: string): Promise<Uint8Array> {
   const value = await database.get(key);
   if (value === undefined) throw new CorruptBytes(what, 'is missing');

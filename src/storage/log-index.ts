@@ -1,40 +1,40 @@
 /**
- * What the log on disk looks like, in memory: which blocks there are and the chain value of each kept entry. Payloads
- * are not here; nobody reads the log back while the process runs.
+ * An in-memory index of the log on disk: its blocks, and the term and chain value of each entry. It holds no payloads,
+ * because the log is read from disk only at start.
  */
 import { assert } from '../base/assert.js';
 import type { ChainPosition } from './format/records.js';
 
-/** The kept part of a block: later blocks have superseded what is not in it. */
+/** The live entries of a block, without its truncated tail. */
 interface Block {
   readonly first: number;
   readonly terms: number[];
   readonly chains: number[];
 }
 
-/** Entries and their chain values, as a block brings them. */
+/** The term and chain value of each entry in a new block. */
 export interface BlockContents {
   readonly first: number;
   readonly terms: readonly number[];
   readonly chains: readonly number[];
 }
 
-/** The log's blocks. Changed in step with the batch that changes the disk. */
+/** The log's blocks. Every change must be accompanied by a batch that makes the same change on disk. */
 export class LogIndex {
   #anchor: ChainPosition;
   #blocks: Block[] = [];
 
-  /** An empty log behind `anchor`. */
+  /** Creates an empty log that starts after `compactionPoint`. */
   constructor(anchor: ChainPosition) {
     this.#anchor = anchor;
   }
 
-  /** The position before the first kept entry. */
+  /** The position just before the first retained entry. */
   get anchor(): ChainPosition {
     return this.#anchor;
   }
 
-  /** The position of the last entry, or the anchor. */
+  /** The position of the last entry, or the compaction point if the log is empty. */
   get last(): ChainPosition {
     for (let i = this.#blocks.length - 1; i >= 0; i--) {
       const block = this.#blocks[i];
@@ -43,14 +43,14 @@ export class LogIndex {
     return this.#anchor;
   }
 
-  /** The position of `index`; undefined when it is neither kept nor the anchor. */
+  /** Returns the position of a retained entry or of the compaction point, and undefined for any other index. */
   at(index: number): ChainPosition | undefined {
     if (index === this.#anchor.index) return this.#anchor;
     const block = this.#blocks.findLast((candidate) => candidate.first <= index);
     return block === undefined || index > lastOf(block) ? undefined : positionIn(block, index);
   }
 
-  /** Drops the entries from `index` on. Returns the first indexes of the blocks that are to be deleted. */
+  /** Drops the entries from `index` on. Returns the first index of each block to delete. */
   cut(index: number): readonly number[] {
     const deleted: number[] = [];
     for (let block = this.#blocks.at(-1); block !== undefined && lastOf(block) >= index; block = this.#blocks.at(-1)) {
@@ -65,14 +65,14 @@ export class LogIndex {
     return deleted;
   }
 
-  /** Adds a block at the end; it takes the place of an empty one that begins there. */
+  /** Appends a block. It replaces an empty block with the same first index. */
   append(block: BlockContents): void {
     assert(block.first === this.last.index + 1, () => `block ${block.first} does not follow entry ${this.last.index}`);
     if (this.#blocks.at(-1)?.first === block.first) this.#blocks.pop();
     this.#blocks.push({ first: block.first, terms: [...block.terms], chains: [...block.chains] });
   }
 
-  /** Drops the whole blocks below `keepFrom`. Returns their first indexes. */
+  /** Drops the blocks that lie entirely below `keepFrom`. Returns the first index of each. */
   compact(keepFrom: number): readonly number[] {
     const deleted: number[] = [];
     for (let block = this.#blocks[0]; block !== undefined && lastOf(block) < keepFrom; block = this.#blocks[0]) {
@@ -83,7 +83,7 @@ export class LogIndex {
     return deleted;
   }
 
-  /** An empty log behind `anchor`. Returns the first indexes of all blocks. */
+  /** Empties the log and restarts it after `compactionPoint`. Returns the first index of each dropped block. */
   reset(anchor: ChainPosition): readonly number[] {
     const deleted = this.#blocks.map((block) => block.first);
     this.#blocks = [];

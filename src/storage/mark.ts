@@ -1,25 +1,25 @@
-/** The open MARK file: written after every synced write, synced once a second, lowered before a write that cuts. */
+/** Maintains the MARK file. It is written after every synced batch, and lowered before the log is truncated. */
 import { join } from 'node:path';
 import { MARK_FILE } from './directory.js';
 import { replaceFile, type Files, type OpenFile } from './files.js';
 import { decodeMarkFile, encodeMarkSlot, MARK_SLOT_OFFSETS, type Mark, type NumberedMark } from './format/mark.js';
 import type { StoragePorts } from './ports.js';
 
-/** A killed process leaves the mark exact; only power loss leaves it as old as this. */
+/** The delay before a written mark is synced. A power loss can leave the mark this stale; a killed process cannot. */
 export const MARK_SYNC_MS = 1_000;
 
-/** Makes the file of a new member, durable. */
+/** Durably creates the MARK file of a new member. */
 export async function createMark(files: Files, directory: string, mark: Mark): Promise<void> {
   await replaceFile(files, directory, MARK_FILE, encodeMarkSlot({ ...mark, counter: 0 }));
 }
 
-/** The mark that holds, or undefined without the file. Throws `CorruptBytes`. */
+/** Returns the current mark, or undefined if the file is missing. Throws `CorruptBytes`. */
 export async function readMark(files: Files, directory: string): Promise<NumberedMark | undefined> {
   const bytes = await files.read(join(directory, MARK_FILE));
   return bytes === undefined ? undefined : decodeMarkFile(bytes);
 }
 
-/** Writes marks. One call at a time, but for the sync that a timer starts. */
+/** The open MARK file. Calls must not overlap; only the timer's sync runs concurrently. */
 export class MarkFile {
   readonly #file: OpenFile;
   readonly #after: StoragePorts['after'];
@@ -36,8 +36,8 @@ export class MarkFile {
   }
 
   /**
-   * `held` is the mark that holds. It is written into the other slot and synced first: a power loss may have torn that
-   * one, and the next may tear the one that holds. `failed` hears of a sync that a timer started.
+   * Opens the file, copies `current` into the other slot and syncs it. A power loss may have torn the other slot, and
+   * the next one may tear the current slot. `failed` receives the errors of syncs that the timer starts.
    */
   static async open(
     { files, after }: Pick<StoragePorts, 'files' | 'after'>,
@@ -56,7 +56,7 @@ export class MarkFile {
     return mark;
   }
 
-  /** Hands the mark to the operating system. */
+  /** Writes the mark to the operating system and schedules a sync. */
   async write(mark: Mark): Promise<void> {
     await this.#put(mark);
     this.#cancelSync ??= this.#after(MARK_SYNC_MS, () => {
@@ -66,8 +66,9 @@ export class MarkFile {
   }
 
   /**
-   * Makes a lower mark durable: it must be on the disk before the write that cuts the log is issued (S2.1). In both
-   * slots: a power loss may tear the next write to one of them before the other one's is on the disk.
+   * Durably lowers the mark. This must finish before the batch that removes entries starts. Otherwise a crash could
+   * leave the mark ahead of the log, and a healthy node would fail its checks at start. Both slots are written, so that
+   * a later torn write cannot expose the old, higher mark.
    */
   async lower(mark: Mark): Promise<void> {
     await this.#put(mark);

@@ -1,7 +1,7 @@
 /**
- * Opens a member's directory. Everything is checked before anything is used or removed; what fails a check is refused
- * and left as it is (design 6). What no check of one node alone can tell: damage to the writes of the last second before
- * a *power loss*, because only a killed process leaves MARK exact.
+ * Opens a member's data directory. All checks run before any data is used or removed, and a directory that fails a
+ * check is not repaired. A power loss can leave MARK up to a second stale, so the checks cannot detect damage to the
+ * writes of that second. See docs/internals/storage.md.
  */
 import { join } from 'node:path';
 import type { Store } from '../replica/ports.js';
@@ -35,8 +35,8 @@ interface Found {
 }
 
 /**
- * The store of the member in `path`. Throws {@link DirectoryRefused} when the directory is not a member's, belongs to
- * somebody else, is open in another process, or has lost anything that was acknowledged.
+ * Opens the store in `path`. Throws {@link DirectoryRefused} if the directory holds no member, belongs to another node
+ * or cluster, is open in another process, or has lost acknowledged data.
  */
 export async function openStore(
   path: string,
@@ -46,10 +46,10 @@ export async function openStore(
   const { files, databases } = ports;
   const state = await inspectDirectory(path, expected, files);
   if (state.type !== 'member') {
-    throw new DirectoryRefused(path, 'holds no member', 'Form the cluster, or have this node added, first');
+    throw new DirectoryRefused(path, 'holds no member', 'Bootstrap the cluster or add this node to it first');
   }
-  // A killed process may have left the name of IDENTITY unsynced: a power loss would make a member, and all that it is
-  // going to promise, `new` again.
+  // A killed process may have left the rename of IDENTITY unsynced. A later power loss would then turn the directory
+  // back into a `new` one, and the member would lose its votes and log.
   await files.syncDirectory(path);
   const location = join(path, DATABASE);
   const mark = await refusing(join(path, MARK_FILE), () => readMark(files, path));
@@ -69,7 +69,7 @@ export async function openStore(
 async function load(database: Database, mark: NumberedMark, identity: MemberIdentity): Promise<Found> {
   const genesis = unsealGenesis(await required(database, GENESIS_KEY, 'the Genesis record'));
   if (genesis.incarnation !== identity.incarnation || genesis.cluster !== identity.cluster) {
-    throw new CorruptBytes('the Genesis record', 'is not that of IDENTITY');
+    throw new CorruptBytes('the Genesis record', 'does not match IDENTITY');
   }
   const hard = decodeHardState(await required(database, HARD_KEY, 'the hard-state record'));
   checkHardState(hard, mark);
@@ -80,37 +80,37 @@ async function load(database: Database, mark: NumberedMark, identity: MemberIden
   checkMark(mark, table.meta.snapshot.index, log);
   const { last } = log.index;
   if (hard.term < last.term)
-    throw new CorruptBytes('the hard-state record', `term ${hard.term} is below the log's ${last.term}`);
+    throw new CorruptBytes('the hard-state record', `term ${hard.term} is below the log's last term ${last.term}`);
   return { genesis, hard, table, log };
 }
 
-/** The vote that was acknowledged must not be forgotten (F9.2). */
+/** Rejects a hard state that is older than MARK. A node that forgot its vote could vote twice in one term. */
 function checkHardState(hard: NumberedHardState, mark: NumberedMark): void {
   const what = 'the hard-state record';
   if (hard.write < mark.write)
-    throw new CorruptBytes(what, `is that of write ${hard.write}; MARK knows of write ${mark.write}`);
-  if (hard.term < mark.term) throw new CorruptBytes(what, `has term ${hard.term}; MARK knows of term ${mark.term}`);
+    throw new CorruptBytes(what, `is from write ${hard.write}, but MARK records write ${mark.write}`);
+  if (hard.term < mark.term) throw new CorruptBytes(what, `has term ${hard.term}, but MARK records term ${mark.term}`);
   if (hard.write === mark.write && hard.term !== mark.term) {
-    throw new CorruptBytes(what, `and MARK give different terms for write ${hard.write}`);
+    throw new CorruptBytes(what, `disagrees with MARK on the term of write ${hard.write}`);
   }
   const sameVote = hard.vote?.node === mark.vote?.node && hard.vote?.directory === mark.vote?.directory;
   if (!sameVote && hard.term === mark.term && (mark.vote !== undefined || hard.write === mark.write)) {
-    throw new CorruptBytes(what, `and MARK give different votes in term ${hard.term}`);
+    throw new CorruptBytes(what, `disagrees with MARK on the vote in term ${hard.term}`);
   }
 }
 
 function checkCut({ incarnation, history, snapshot, anchor }: CutMeta, genesis: Genesis): void {
-  const what = "the meta record of the state's cut";
+  const what = 'the snapshot meta record';
   const { base, start } = genesis.history;
   if (incarnation !== genesis.incarnation || history.base !== base || history.start !== start) {
-    throw new CorruptBytes(what, 'is not of the history that Genesis began');
+    throw new CorruptBytes(what, 'has a different incarnation, base or start index than Genesis');
   }
   if (snapshot.index < start || anchor.index > snapshot.index || snapshot.configurationIndex > snapshot.index) {
-    throw new CorruptBytes(what, 'its positions contradict each other');
+    throw new CorruptBytes(what, 'has inconsistent log positions');
   }
 }
 
-/** The table may not be ahead of the log: a cut is written after the block that it needs (S2.4). */
+/** A snapshot is written after the entries that it covers, so a table that is ahead of the log means lost entries. */
 function checkApplied({ snapshot }: CutMeta, { index }: LoadedLog): void {
   const applied = index.at(snapshot.index);
   if (applied === undefined) {
@@ -120,34 +120,34 @@ function checkApplied({ snapshot }: CutMeta, { index }: LoadedLog): void {
     );
   }
   if (applied.term !== snapshot.term)
-    throw new CorruptBytes('the log', `has another entry ${snapshot.index} than the table`);
+    throw new CorruptBytes('the log', `disagrees with the state table on the term of entry ${snapshot.index}`);
 }
 
-/** The log must contain what was durable when MARK was written, not merely reach as far (F9.1). */
+/**
+ * Checks that the log contains the exact entry in MARK, unless the snapshot covers it. The length is not enough: if the
+ * block that truncated a tail is lost, the old tail reappears and may be longer than the acknowledged log.
+ */
 function checkMark(mark: NumberedMark, applied: number, { index }: LoadedLog): void {
   if (mark.index <= applied) return;
   const found: ChainPosition | undefined = index.at(mark.index);
   if (found === undefined) {
-    throw new CorruptBytes(
-      'the log',
-      `ends at ${index.last.index}; MARK knows of entry ${mark.index}, which was durable`,
-    );
+    throw new CorruptBytes('the log', `ends at ${index.last.index}, but MARK records entry ${mark.index} as durable`);
   }
   if (found.term !== mark.indexTerm || found.chain !== mark.chain) {
-    throw new CorruptBytes('the log', `has another entry ${mark.index} than MARK knows of`);
+    throw new CorruptBytes('the log', `entry ${mark.index} differs from the one that MARK records`);
   }
 }
 
 /**
- * Above every table that is there, rubbish too: its removal is not synced, so a power loss may bring it back, and that
- * among the records of a table that was staged under its prefix meanwhile.
+ * Returns a prefix above all tables on disk, including obsolete ones. Their deletion is not synced, so a power loss can
+ * restore their records. With a reused prefix, those records would mix with a newly staged table.
  */
 async function unusedPrefix(database: Database): Promise<number> {
   const [last] = await database.keys({ ...allTables(), limit: 1, reverse: true }).all();
   return last === undefined ? 0 : prefixOf(plainBytes(last)) + 1;
 }
 
-/** Blocks below the anchor and tables out of use: left by a crash, or brought back by one (S2.2). */
+/** Deletes compacted blocks and unused tables. A crash can interrupt their deletion, and a power loss can undo it. */
 async function removeRubbish(database: Database, { table }: Found): Promise<void> {
   const { prefix, anchor } = table.meta;
   for (const range of [blockRange(anchor.index + 1), ...otherPrefixes(prefix)]) await database.clear(range);

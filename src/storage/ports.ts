@@ -1,21 +1,20 @@
-/** What the storage code needs of the machine. A port, so that tests can put a simulated one in its place. */
 import { randomBytes } from 'node:crypto';
 import type { DirectoryId } from '../base/ids.js';
 import type { Databases } from './database.js';
 import { nodeFiles, type Files } from './files.js';
 import { levelDatabases } from './leveldb/database.js';
 
-/** See the head of the file. */
+/** The storage module's access to the machine. Tests and the simulator substitute their own implementation. */
 export interface StoragePorts {
   readonly files: Files;
   readonly databases: Databases;
-  /** Calls `run` in `ms` milliseconds, unless the function that it returns was called before. */
+  /** Calls `run` after `ms` milliseconds. Returns a function that cancels the call. */
   readonly after: (ms: number, run: () => void) => () => void;
-  /** An id that no directory ever had. */
+  /** Returns a globally unique directory id. */
   readonly newDirectoryId: () => DirectoryId;
 }
 
-/** The real ones. */
+/** The real file system, LevelDB, timers and random ids. */
 export const nodeStorage: StoragePorts = {
   files: nodeFiles,
   databases: levelDatabases,

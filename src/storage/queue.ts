@@ -1,4 +1,4 @@
-/** The one queue of a data directory: log writes, cuts and chunks, in the order submitted, one under way at a time. */
+/** The write queue of a data directory. Log writes, snapshots and chunks run one at a time, in submission order. */
 import type { LogWrite } from '../raft/types.js';
 import type { StoreListener } from '../replica/ports.js';
 import type { SnapshotChunk } from '../replica/types.js';
@@ -12,7 +12,7 @@ type Job =
   | { readonly type: 'stage'; readonly chunk: SnapshotChunk }
   | { readonly type: 'sweep'; readonly prefix: number };
 
-/** Carries jobs out until one fails; then reports that, once, and nothing ever again. */
+/** Runs jobs until one fails. It reports that failure once, and then neither runs nor reports anything else. */
 export class WriteQueue {
   readonly #disk: DiskState;
   readonly #jobs: Job[] = [];
@@ -24,12 +24,12 @@ export class WriteQueue {
     this.#disk = disk;
   }
 
-  /** From now on outcomes are reported. */
+  /** Sets the listener for completed and failed writes. */
   listen(listener: StoreListener): void {
     this.#listener = listener;
   }
 
-  /** Takes a log write; joins it to the one before it in the queue if that still waits. */
+  /** Queues a log write. It is merged into the last queued job if that is also a log write. */
   log(write: LogWrite): void {
     const tail = this.#jobs.at(-1);
     const merged = tail?.type === 'log' ? merge(tail.write, write) : undefined;
@@ -37,17 +37,17 @@ export class WriteQueue {
     this.#push({ type: 'log', write: merged ?? single(write) });
   }
 
-  /** Takes a cut. */
+  /** Queues a snapshot of the local state. */
   cut(cut: EncodedCut): void {
     this.#push({ type: 'cut', cut });
   }
 
-  /** Takes a chunk of a snapshot. */
+  /** Queues a chunk of an incoming snapshot. */
   stage(chunk: SnapshotChunk): void {
     this.#push({ type: 'stage', chunk });
   }
 
-  /** The disk failed, here or elsewhere: the rest of the queue is not carried out. */
+  /** Reports a disk failure and discards the queued jobs. A failed sync of MARK also arrives here. */
   fail(error: unknown): void {
     if (this.#failed) return;
     this.#failed = true;
@@ -55,7 +55,7 @@ export class WriteQueue {
     this.#listener?.failed(error instanceof Error ? error : new Error(String(error)));
   }
 
-  /** Resolves when nothing waits any more. */
+  /** Resolves when the queue is empty and no job is running. */
   async idle(): Promise<void> {
     await this.#running;
   }
@@ -67,7 +67,7 @@ export class WriteQueue {
   }
 
   async #run(): Promise<void> {
-    // Leaves the caller's turn first: what it submits in the same turn is merged.
+    // Yielding first lets the writes that the caller submits in the same turn merge into one batch.
     await Promise.resolve();
     for (let job = this.#jobs.shift(); job !== undefined; job = this.#jobs.shift()) {
       try {
@@ -112,7 +112,7 @@ export class WriteQueue {
     }
   }
 
-  /** Silent after a failure, which may have come from the mark's timer meanwhile. */
+  /** Reports nothing after a failure. The timer's sync of MARK can fail while a job is running. */
   #report(tell: (listener: StoreListener) => void): void {
     if (!this.#failed && this.#listener !== undefined) tell(this.#listener);
   }

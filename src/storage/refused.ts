@@ -1,10 +1,10 @@
 /**
- * A data directory that must not be used. Nothing has been repaired or deleted; the process ends and a person decides.
- * The message names the file, what is wrong with it, and what to do next.
+ * Thrown for a data directory that must not be used. The node repairs and deletes nothing; it exits and leaves the
+ * decision to an operator. The message names the file, the problem and the next step.
  */
 export class DirectoryRefused extends Error {
   override readonly name = 'DirectoryRefused';
-  /** The file or directory that is wrong. */
+  /** The path of the offending file or directory. */
   readonly file: string;
 
   constructor(file: string, problem: string, next: string, options?: ErrorOptions) {
@@ -13,13 +13,13 @@ export class DirectoryRefused extends Error {
   }
 }
 
-/** For damage: what holds this member's votes and log can no longer be trusted. */
+/** Advice for a damaged directory, whose votes and log can no longer be trusted. */
 export const REPLACE_MEMBER =
-  'Do not start this member from this directory again: keep the directory for examination. The other members go on while they are a majority; start this member with an empty directory and run "fencepost member replace" with its name at any living member (cluster/README.md, "A disk is lost")';
+  'Do not start this member from this directory again; keep the directory for diagnosis. The cluster stays available while the other members are a majority. Start this node with an empty directory, then run "fencepost member replace" with its node id against any running member (see docs/operations/membership.md)';
 
-/** For a directory that belongs to somebody else. */
+/** Advice for a directory that belongs to another node or cluster. */
 export const WRONG_DIRECTORY = 'Correct the data directory, the node id or the cluster name in the configuration';
 
-/** For a disk that does not take or give what is asked of it. */
+/** Advice for a disk that is full or inaccessible. */
 export const MAKE_ROOM =
-  'See that the file system has room and that this user may read and write it, then start again: nothing is lost by that';
+  'Check that the file system has free space and that this user can read and write it, then restart the node; a restart loses no data';

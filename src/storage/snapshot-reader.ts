@@ -1,4 +1,4 @@
-/** Reads the newest durable cut, from a fixed view of the database: later cuts, and a switch, do not disturb it. */
+/** Reads the latest durable snapshot from a point-in-time view, so later snapshots and installs do not affect it. */
 import { addDigest, digestText, sameDigest, ZERO_DIGEST } from '../base/digest.js';
 import type { StateRecord } from '../lease/types.js';
 import type { SnapshotReader } from '../replica/ports.js';
@@ -10,12 +10,12 @@ import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/k
 import { decodeCutMeta, decodePointer, type CutMeta } from './format/records.js';
 import { recordDigest } from './table-sum.js';
 
-/** Records that one read asks LevelDB for. */
+/** The number of records fetched from LevelDB at a time. */
 const READ_RECORDS = 256;
 
 type Chunk = Omit<SnapshotChunk, 'term' | 'request' | 'sequence'>;
 
-/** One pass over a cut. */
+/** Reads the state table once, in chunks. */
 export class TableReader implements SnapshotReader {
   readonly #database: Database;
   readonly #view: DatabaseView;
@@ -25,13 +25,13 @@ export class TableReader implements SnapshotReader {
   #sum = ZERO_DIGEST;
   #done = false;
 
-  /** The view is taken now. */
+  /** Takes the view immediately, although reading starts at the first `next`. */
   constructor(database: Database) {
     this.#database = database;
     this.#view = database.snapshot();
   }
 
-  /** See the port. Throws `CorruptBytes` when the table does not have the count and sum of its meta record. */
+  /** Returns the next chunk. Throws `CorruptBytes` if the record count or digest sum differs from the meta record. */
   async next(maxBytes: number): Promise<Chunk | undefined> {
     if (this.#done) return undefined;
     this.#opened ??= await this.#open();
@@ -54,24 +54,24 @@ export class TableReader implements SnapshotReader {
     const common = { meta: meta.snapshot, summary: meta.summary, records };
     if (this.#ahead.length > 0) return { ...common, total: undefined };
     if (this.#count !== meta.count || !sameDigest(this.#sum, meta.sum)) {
-      throw new CorruptBytes(`the state table at ${meta.snapshot.index}`, 'count or sum of its records is wrong');
+      throw new CorruptBytes(`the state table at ${meta.snapshot.index}`, 'its record count or digest sum is wrong');
     }
     this.#done = true;
     return { ...common, total: { count: this.#count, digest: digestText(this.#sum) } };
   }
 
-  /** See the port. */
+  /** Releases the iterator and the view. */
   async close(): Promise<void> {
     this.#done = true;
     await this.#opened?.records.close();
     await this.#view.close();
   }
 
-  /** Pointer and meta record come from the same view as the records. */
+  /** Reads the table pointer and the meta record from the same view as the records. */
   async #open(): Promise<{ readonly meta: CutMeta; readonly records: DatabaseIterator }> {
     const snapshot = this.#view;
     const prefix = decodePointer(await this.#get(POINTER_KEY, 'the pointer to the state table'));
-    const meta = decodeCutMeta(await this.#get(metaKey(prefix), "the meta record of the state's cut"));
+    const meta = decodeCutMeta(await this.#get(metaKey(prefix), 'the snapshot meta record'));
     return { meta, records: this.#database.iterator({ ...recordRange(prefix), snapshot }) };
   }
 

@@ -1,4 +1,3 @@
-/** The store of one member: port `Store` over an open data directory. */
 import type { LogWrite } from '../raft/types.js';
 import type { SnapshotReader, Store, StoreListener } from '../replica/ports.js';
 import type { Cut, Loaded, SnapshotChunk } from '../replica/types.js';
@@ -7,13 +6,13 @@ import { WriteQueue } from './queue.js';
 import { TableReader } from './snapshot-reader.js';
 import { encodeCut } from './write-table.js';
 
-/** See the port for each method. */
+/** Implements the {@link Store} port over an open data directory. */
 export class LevelStore implements Store {
   loaded: Loaded;
   readonly #disk: DiskState;
   readonly #queue: WriteQueue;
 
-  /** `queue` is that of `disk`. */
+  /** `queue` must be the write queue of `disk`. */
   constructor(disk: DiskState, queue: WriteQueue, loaded: Loaded) {
     this.loaded = loaded;
     this.#disk = disk;
@@ -46,7 +45,7 @@ export class LevelStore implements Store {
 
   async close(): Promise<void> {
     await this.#queue.idle();
-    // The mark last: should closing fail, what it says is on the disk all the same.
+    // MARK closes last. If closing fails, the writes that it records are already durable.
     await this.#disk.database.close();
     await this.#disk.mark.close();
   }

@@ -1,24 +1,24 @@
-/** Number of records in a table and the order-free sum of their digests, kept from cut to cut (F4). */
+/** A table's record count and order-independent digest sum, which reveal lost, stale or damaged records. */
 import { BigMap } from '../base/big-map.js';
 import { addDigest, digestBytes, subtractDigest, ZERO_DIGEST, type Digest } from '../base/digest.js';
 import { pooledBytes } from './format/sealed.js';
 
-/** The digest of each record of one table. */
+/** Keeps the digest of each record, so that a snapshot can update the sum without reading the table. */
 export class TableSum {
   readonly #digests = new BigMap<string, Digest>();
   #sum = ZERO_DIGEST;
 
-  /** Records in the table. */
+  /** The number of records in the table. */
   get count(): number {
     return this.#digests.size;
   }
 
-  /** The sum over all records. */
+  /** The sum of all record digests. */
   get sum(): Digest {
     return this.#sum;
   }
 
-  /** A record was added, or took the place of the one under its key. */
+  /** Adds a record, or replaces the record with the same key. */
   put(key: Uint8Array, value: Uint8Array): void {
     const name = nameOf(key);
     this.#drop(name);
@@ -27,7 +27,7 @@ export class TableSum {
     this.#sum = addDigest(this.#sum, digest);
   }
 
-  /** The record under this key was removed, if there was one. */
+  /** Removes the record with this key, if it exists. */
   remove(key: Uint8Array): void {
     this.#drop(nameOf(key));
   }
@@ -40,7 +40,7 @@ export class TableSum {
   }
 }
 
-/** The digest of one record: of its key's length, its key and its value. */
+/** Hashes a record's key length, key and value. */
 export function recordDigest(key: Uint8Array, value: Uint8Array): Digest {
   const bytes = pooledBytes(2 + key.length + value.length);
   bytes[0] = key.length >>> 8;
@@ -51,6 +51,6 @@ export function recordDigest(key: Uint8Array, value: Uint8Array): Digest {
 }
 
 function nameOf(key: Uint8Array): string {
-  // A copy: asking a short array for its `buffer` moves it out of the heap, which costs more.
+  // Copying is cheaper than reading `key.buffer`, which makes V8 move a short array off the heap.
   return Buffer.from(key).toString('latin1');
 }

@@ -1,4 +1,4 @@
-/** Writes of the log: merged while they wait, one block each, lowered mark before what cuts. */
+/** Log writes. Queued writes merge into one block, and MARK is lowered before a write removes entries. */
 import { assert } from '../base/assert.js';
 import { digestText } from '../base/digest.js';
 import type { Entry, HardState, LogWrite, SnapshotMeta } from '../raft/types.js';
@@ -8,7 +8,7 @@ import { blockKey, metaKey, POINTER_KEY } from './format/keys.js';
 import { encodeBlock } from './format/log-block.js';
 import { encodeCutMeta, encodePointer } from './format/records.js';
 
-/** Several log writes as one. */
+/** One or more log writes that share a batch. */
 export interface MergedWrite {
   readonly seqs: readonly number[];
   readonly hard: HardState;
@@ -17,12 +17,12 @@ export interface MergedWrite {
   readonly install: SnapshotMeta | undefined;
 }
 
-/** One write, ready to take more. */
+/** Wraps one write so that later writes can merge into it. */
 export function single({ seq, hard, cutFrom, entries, install }: LogWrite): MergedWrite {
   return { seqs: [seq], hard, cutFrom, entries, install };
 }
 
-/** Both in one, the later after the earlier; undefined when the later must stand alone. */
+/** Merges `later` into `earlier`. Returns undefined if `later` installs a snapshot, which must start a new batch. */
 export function merge(earlier: MergedWrite, later: LogWrite): MergedWrite | undefined {
   if (later.install !== undefined) return undefined;
   const cut = later.cutFrom;
@@ -37,7 +37,7 @@ export function merge(earlier: MergedWrite, later: LogWrite): MergedWrite | unde
   };
 }
 
-/** Carries a write out: durable when this resolves. */
+/** Performs a write. It is durable when the promise resolves. */
 export async function performLogWrite(disk: DiskState, write: MergedWrite): Promise<void> {
   const operations: Operation[] = [];
   if (write.install !== undefined) operations.push(...(await switchTable(disk, write.install)));
@@ -47,12 +47,12 @@ export async function performLogWrite(disk: DiskState, write: MergedWrite): Prom
     const stays = disk.log.at(from - 1);
     assert(
       stays !== undefined && from > disk.table.snapshot.index,
-      () => `a cut from ${from} reaches below what was applied`,
+      () => `truncating the log from ${from} would remove applied entries`,
     );
     await disk.mark.lower(markAt(disk, stays));
     operations.push(...disk.log.cut(from).map(deleteBlock));
   }
-  // With nothing new, an empty block ends the one whose tail was cut off.
+  // A truncation without new entries writes an empty block, which marks where the previous block now ends.
   if (cuts || write.entries.length > 0) operations.push(appendBlock(disk, write.entries));
   await commit(disk, operations, write.hard);
 }
@@ -62,7 +62,7 @@ function appendBlock(disk: DiskState, entries: readonly Entry[]): Operation {
   const first = index + 1;
   const terms = entries.map((entry) => entry.term);
   for (const [i, entry] of entries.entries()) {
-    assert(entry.index === first + i, () => `entry ${entry.index} was given where ${first + i} belongs`);
+    assert(entry.index === first + i, () => `expected entry ${first + i}, found ${entry.index}`);
     assert(entry.term >= (terms[i - 1] ?? term), () => `entry ${entry.index} has a lower term than the one before it`);
   }
   const { value, chains } = encodeBlock(first, chain, entries);
@@ -70,15 +70,15 @@ function appendBlock(disk: DiskState, entries: readonly Entry[]): Operation {
   return { type: 'put', key: blockKey(first), value };
 }
 
-/** The part of a batch that puts the staged table in force and drops the log. */
+/** Lowers MARK, and returns the operations that make the staged table current and delete the log. */
 async function switchTable(disk: DiskState, meta: SnapshotMeta): Promise<readonly Operation[]> {
   const staged = checkStaged(disk.staging, meta);
   assert(
     meta.index >= disk.table.snapshot.index,
-    () => `snapshot ${meta.index} lies below cut ${disk.table.snapshot.index}`,
+    () => `snapshot ${meta.index} is older than the state table at ${disk.table.snapshot.index}`,
   );
   const stays = disk.log.at(Math.min(meta.index, disk.log.last.index));
-  assert(stays !== undefined, () => `snapshot ${meta.index} lies below the log's anchor ${disk.log.anchor.index}`);
+  assert(stays !== undefined, () => `snapshot ${meta.index} is below the compaction point ${disk.log.anchor.index}`);
   await disk.mark.lower(markAt(disk, stays));
   const { incarnation, history } = disk.genesis;
   const anchor = chainStart(disk.genesis, meta.index, meta.term);
@@ -95,15 +95,13 @@ async function switchTable(disk: DiskState, meta: SnapshotMeta): Promise<readonl
 
 function checkStaged(staging: Staging | undefined, meta: SnapshotMeta): Staging {
   if (staging?.meta.index !== meta.index || staging.meta.term !== meta.term) {
-    throw new Error(
-      `the snapshot at ${meta.index} is to be installed, but staged is ${staging?.meta.index ?? 'nothing'}`,
-    );
+    throw new Error(`cannot install the snapshot at ${meta.index}; staged index: ${staging?.meta.index ?? 'nothing'}`);
   }
   const { total, sum } = staging;
   if (total?.count !== sum.count || total.digest !== digestText(sum.sum)) {
     throw new Error(
       `the staged snapshot at ${meta.index} has ${sum.count} records with sum ${digestText(sum.sum)}; ` +
-        `its sender has ${total?.count ?? 'an unknown number'} with sum ${total?.digest ?? 'unknown'}`,
+        `its sender reported ${total?.count ?? 'an unknown number'} with sum ${total?.digest ?? 'unknown'}`,
     );
   }
   return staging;

@@ -1,4 +1,4 @@
-/** Writes of the state table: cuts, staged chunks, and the removal of prefixes that are out of use. */
+/** Writes to the state table: local snapshots, staged chunks, and the deletion of unused prefixes. */
 import { assert } from '../base/assert.js';
 import type { StateSummary } from '../lease/types.js';
 import type { SnapshotMeta } from '../raft/types.js';
@@ -10,7 +10,7 @@ import { blockKey, metaKey, prefixRange, tableKeys } from './format/keys.js';
 import { encodeCutMeta } from './format/records.js';
 import { TableSum } from './table-sum.js';
 
-/** Records that one step of a removal deletes; the log's writes come in between. */
+/** The number of records that one sweep step deletes. Log writes run between the steps. */
 const SWEEP_RECORDS = 2_000;
 
 interface EncodedRecord {
@@ -18,7 +18,7 @@ interface EncodedRecord {
   readonly value: Uint8Array;
 }
 
-/** A cut as bytes, made in the turn in which it was submitted: the state at exactly one index (S4.1). */
+/** A snapshot's changed records. They are encoded at submission, so later entries cannot leak into the snapshot. */
 export interface EncodedCut {
   readonly snapshot: SnapshotMeta;
   readonly summary: StateSummary;
@@ -27,24 +27,27 @@ export interface EncodedCut {
   readonly keepFrom: number;
 }
 
-/** Copies the cut out of the state machine's hands. */
+/** Encodes the changes, so that the queued job shares no records with the state machine. */
 export function encodeCut({ meta, changes, keepFrom }: Cut): EncodedCut {
   const { summary, put, remove } = changes;
   return { snapshot: meta, summary, put: put.map(encodeStateRecord), remove: remove.map(recordKey), keepFrom };
 }
 
-/** Writes a cut. It was handed over before a snapshot that replaces what it is of, and so it is written before (S4.2). */
+/**
+ * Saves a snapshot and compacts the log in one batch, so a crash cannot leave the log compacted beyond the table. The
+ * queue preserves submission order, so a snapshot of the old state never overwrites a table that was installed later.
+ */
 export async function performCut(disk: DiskState, cut: EncodedCut): Promise<void> {
   const { snapshot, summary } = cut;
   const { prefix, sum, snapshot: newest } = disk.table;
   assert(
     snapshot.index >= newest.index,
-    () => `a cut at ${snapshot.index} comes behind the table at ${newest.index} (S4.2)`,
+    () => `snapshot at ${snapshot.index} is older than the state table at ${newest.index}`,
   );
   const { last } = disk.log;
   assert(
     snapshot.index <= last.index,
-    () => `a cut at ${snapshot.index} overtook the log, which ends at ${last.index} (S2.4)`,
+    () => `snapshot at ${snapshot.index} is ahead of the log, which ends at ${last.index}`,
   );
   const operations: Operation[] = [];
   const keyOf = tableKeys(prefix);
@@ -67,7 +70,10 @@ export async function performCut(disk: DiskState, cut: EncodedCut): Promise<void
   await commit(disk, operations);
 }
 
-/** Writes a chunk under the staging prefix. The first one of a transfer begins a new prefix; returns the one it leaves. */
+/**
+ * Writes a chunk under the staging prefix. The first chunk of a transfer starts a new prefix. Returns the prefix of the
+ * transfer that this abandons, if any.
+ */
 export async function performStage(disk: DiskState, chunk: SnapshotChunk): Promise<number | undefined> {
   const left = disk.staging?.prefix;
   const begins = chunk.sequence === 0;
@@ -85,7 +91,7 @@ export async function performStage(disk: DiskState, chunk: SnapshotChunk): Promi
   }
   const { staging } = disk;
   if (staging?.term !== chunk.term || staging.request !== chunk.request || staging.nextSequence !== chunk.sequence) {
-    throw new Error(`chunk ${chunk.sequence} of transfer ${chunk.request} does not follow what is staged`);
+    throw new Error(`chunk ${chunk.sequence} of transfer ${chunk.request} does not follow the last staged chunk`);
   }
   const keyOf = tableKeys(staging.prefix);
   const operations = chunk.records.map((record): Operation => {
@@ -98,7 +104,10 @@ export async function performStage(disk: DiskState, chunk: SnapshotChunk): Promi
   return begins ? left : undefined;
 }
 
-/** Removes some of the records under a prefix that is out of use; true while there are more. Needs no sync: a start does it too. */
+/**
+ * Deletes some records under an unused prefix, and returns true if more remain. The deletion needs no sync, because
+ * every start deletes unused prefixes again.
+ */
 export async function sweepSome(disk: DiskState, prefix: number): Promise<boolean> {
   await disk.database.clear({ ...prefixRange(prefix), limit: SWEEP_RECORDS });
   const rest = await disk.database.keys({ ...prefixRange(prefix), limit: 1 }).all();

@@ -1,6 +1,6 @@
 /**
  * A running store ended before and after each write to the database and each operation on MARK, by a kill and by power
- * loss (S2). No copy may be refused, and each holds what was acknowledged, with or without the write under way.
+ * loss. Every copy must open and hold all acknowledged data, with or without the write in flight.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';

@@ -1,6 +1,6 @@
 /**
- * Every byte flipped, every file cut at every length, every file removed (P16, P17, F9): each is refused, or all that
- * was acknowledged is there. The oracle is the list of what was acknowledged, not what the code says of itself.
+ * Flips every byte, truncates every file at every length, and removes every file. Each start must fail or find all
+ * acknowledged data. The oracle is the list of acknowledged writes, which is independent of the store's own checks.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -61,7 +61,7 @@ async function judge(
     const loaded = await start(directory.path);
     if (loaded instanceof DirectoryRefused) {
       expect(loaded.message, what).toMatch(
-        /\. (Do not start this member|Correct the data directory|Name an empty|Form the)/,
+        /\. (Do not start this member|Correct the data directory|Use a directory that is empty|Bootstrap the)/,
       );
       // Nothing has changed, so nothing would be different.
       if (!directory.touched(change)) break;
@@ -186,7 +186,7 @@ describe('a member that was killed', () => {
       /database\/CURRENT: is missing\. Do not start this member/,
     );
     expect(await messageWithout('MARK')).toMatch(/MARK: is missing\./);
-    expect(await messageWithout('IDENTITY')).toMatch(/IDENTITY: is missing beside a member's data\./);
+    expect(await messageWithout('IDENTITY')).toMatch(/IDENTITY: is missing, but the directory holds a member's data\./);
   });
 });
 
@@ -221,7 +221,7 @@ describe("LevelDB's own log", () => {
   });
 });
 
-describe("a record of LevelDB's that is no part of a whole one", () => {
+describe('a LevelDB record fragment that is out of sequence', () => {
   it('is refused before LevelDB skips it', async () => {
     const name = [...killed.image.keys()].find((file) => file.endsWith('.log')) ?? '';
     const log = Buffer.from(killed.image.get(name) ?? []);
@@ -233,7 +233,7 @@ describe("a record of LevelDB's that is no part of a whole one", () => {
     directory.apply(change);
     const found = await start(directory.path);
     expect(found instanceof DirectoryRefused ? found.message : '').toContain(
-      'the record at 0 is no part of a whole one',
+      'the record at 0 is a fragment out of sequence',
     );
     expect(directory.touched(change)).toBe(false);
   });
@@ -241,8 +241,8 @@ describe("a record of LevelDB's that is no part of a whole one", () => {
 
 describe('a member that lost power', () => {
   /**
-   * MARK is as old as a second then. Damage in the same moment to what was written after it is the one thing that this
-   * node alone cannot tell (design 6); everything before it must be safe all the same.
+   * A power loss can leave MARK a second stale. The node cannot detect simultaneous damage to the writes of that
+   * second, but all earlier writes must still be protected.
    */
   it('may have lost what was written after MARK was last synced, to damage in that moment, and nothing else', async () => {
     const name = [...killed.image.keys()].find((file) => file.endsWith('.log')) ?? '';

@@ -25,14 +25,14 @@ describe('a data directory', () => {
     const directory = await prepareDirectory(path, EXPECTED);
     expect(await inspectDirectory(path, EXPECTED)).toEqual({ type: 'new', directory });
     expect(await prepareDirectory(path, EXPECTED)).toBe(directory);
-    await expect(openStore(path, EXPECTED)).rejects.toThrow('holds no member. Form the cluster');
+    await expect(openStore(path, EXPECTED)).rejects.toThrow('holds no member. Bootstrap the cluster');
     const genesis = genesisFor(directory);
     await storeGenesis(path, genesis, memberA(directory));
     expect(await inspectDirectory(path, EXPECTED)).toEqual({
       type: 'member',
       identity: { type: 'member', ...EXPECTED, directory, incarnation: genesis.incarnation },
     });
-    await expect(prepareDirectory(path, EXPECTED)).rejects.toThrow('holds a member of cluster "test" already');
+    await expect(prepareDirectory(path, EXPECTED)).rejects.toThrow('already holds a member of cluster "test"');
   });
 
   it('gets an id of its own each time', async () => {
@@ -61,7 +61,9 @@ describe('a data directory', () => {
     const path = await freshPath();
     await mkdir(path);
     await writeFile(join(path, 'thesis.txt'), 'mine');
-    await expect(prepareDirectory(path, EXPECTED)).rejects.toThrow(/contains thesis\.txt.*Name an empty directory/);
+    await expect(prepareDirectory(path, EXPECTED)).rejects.toThrow(
+      /contains thesis\.txt.*Use a directory that is empty/,
+    );
     expect(await readFile(join(path, 'thesis.txt'), 'utf8')).toBe('mine');
   });
 
@@ -77,7 +79,7 @@ describe('a data directory', () => {
   it('accepts one Genesis in its life, also one from before it was added', async () => {
     const { path, directory } = await newMember();
     await expect(storeGenesis(path, genesisFor(directory), memberA(directory))).rejects.toThrow(
-      'has accepted a Genesis record already',
+      'already holds a Genesis record',
     );
     const other = await freshPath();
     const otherId = await prepareDirectory(other, EXPECTED);
@@ -99,7 +101,7 @@ describe('a data directory', () => {
       memberA(directory),
     );
     await writeFile(join(one.path, 'IDENTITY'), await readFile(join(two, 'IDENTITY')));
-    await expect(openStore(one.path, EXPECTED)).rejects.toThrow('the Genesis record: is not that of IDENTITY');
+    await expect(openStore(one.path, EXPECTED)).rejects.toThrow('the Genesis record: does not match IDENTITY');
   });
 
   it('is used by one process at a time; a short overlap is waited for', async () => {

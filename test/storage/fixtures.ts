@@ -22,10 +22,10 @@ export const [A, B, C] = [member('a'), member('b'), member('c')];
 
 export const CONFIGURATION: Configuration = { voters: [A, B, C], outgoing: [], learners: [], addresses: [] };
 
-/** Genesis of a cluster in which the directory `directory` is node a's. */
-/** Of every state here. */
+/** The limits of every state in these fixtures. */
 export const LIMITS: StateLimits = { ...STATE_LIMITS, finishedRequests: 16 };
 
+/** Genesis of a three-node cluster in which node a has the directory id `directory`. */
 export function genesisFor(
   directory: DirectoryId,
   history: { base?: number; start?: number; startTerm?: number } = {},
@@ -42,14 +42,14 @@ export function genesisFor(
   };
 }
 
-/** The member that the fixtures are of, with this directory. */
+/** Node a with the given directory id. */
 export const memberA = (directory: DirectoryId): Member => ({ node: EXPECTED.node, directory });
 
 export const GENESIS = genesisFor(A.directory);
 
 export const hard = (term: number, vote?: Member): HardState => ({ term, vote });
 
-/** A command whose payload tells index and term, so that no two entries are alike. */
+/** A command entry whose payload encodes its index and term, so that entries differ. */
 export function entry(index: number, term: number, bytes = 8): Entry {
   const payload = new Uint8Array(bytes).fill(index);
   payload[0] = term;
@@ -63,7 +63,7 @@ export function configurationEntry(index: number, term: number, configuration: C
   return { index, term, kind: 'configuration', payload: encodeConfiguration(configuration), configuration };
 }
 
-/** A log write without the parts that most do not have. */
+/** A log write that neither truncates nor installs a snapshot, unless `more` says so. */
 export function logWrite(seq: number, term: number, written: readonly Entry[], more: Partial<LogWrite> = {}): LogWrite {
   return { seq, hard: hard(term), cutFrom: undefined, entries: written, install: undefined, ...more };
 }
@@ -74,7 +74,7 @@ export function meta(index: number, term: number): SnapshotMeta {
 
 export const SUMMARY: StateSummary = { forgotten: 0 as Revision, holding: false, limits: LIMITS };
 
-/** The record of a held domain; `token` makes it this lease's. */
+/** The record of a leased domain. The request id is derived from `token`. */
 export function domainRecord(domain: string, token: number, holder = 'h'): StateRecord {
   return {
     type: 'domain',
@@ -112,7 +112,7 @@ export function finishedRecord(...revisions: number[]): StateRecord {
   return { type: 'finished', lastRevision: (revisions.at(-1) ?? 0) as Revision, requests };
 }
 
-/** A waiter, a cool-down and a counting name, all of `name`. */
+/** A waiter, a cool-down and a semaphore record for `name`. */
 export function queueRecords(name: string, revision: number): StateRecord[] {
   const of = name as Domain;
   const at = revision as Revision;
@@ -134,7 +134,7 @@ export function cutAt(index: number, term: number, more: Partial<Cut['changes'] 
   return { meta: meta(index, term), changes: { summary: SUMMARY, put: [], remove: [], ...changes }, keepFrom };
 }
 
-/** Everything of a snapshot, as the chunks of one transfer. */
+/** Reads a whole snapshot as the chunks of one transfer. */
 export async function readChunks(reader: SnapshotReader, maxBytes: number, request = 1): Promise<SnapshotChunk[]> {
   const chunks: SnapshotChunk[] = [];
   try {
@@ -147,7 +147,7 @@ export async function readChunks(reader: SnapshotReader, maxBytes: number, reque
   return chunks;
 }
 
-/** Remembers what a store reports, and lets a test wait for it. */
+/** Records a store's reports, and lets a test wait for one. */
 export class Reports implements StoreListener {
   readonly lines: string[] = [];
   error: Error | undefined;
@@ -171,7 +171,7 @@ export class Reports implements StoreListener {
     for (const { reject } of this.#waiting) reject(error);
   }
 
-  /** Resolves when the line is there; rejects when the store fails first. */
+  /** Resolves when `line` has been reported. Rejects if the store fails first. */
   async until(line: string): Promise<void> {
     if (this.lines.includes(line)) return;
     if (this.error !== undefined) throw this.error;
@@ -187,7 +187,7 @@ export class Reports implements StoreListener {
 
 const made: string[] = [];
 
-/** A path in a fresh temporary directory; nothing is there yet. */
+/** Returns a path that does not exist yet, inside a new temporary directory. */
 export async function freshPath(): Promise<string> {
   const parent = await mkdtemp(join(tmpdir(), 'fencepost-storage-'));
   made.push(parent);
@@ -199,7 +199,7 @@ export async function removePaths(): Promise<void> {
   for (const path of made.splice(0)) await rm(path, { recursive: true, force: true });
 }
 
-/** What a killed process leaves: the files as they are now. */
+/** Copies a data directory as it is now, which is the state that a killed process would leave. */
 export async function copyOf(path: string): Promise<string> {
   const copy = await freshPath();
   await cp(path, copy, { recursive: true });

@@ -1,20 +1,20 @@
-/** Data directories held in memory, to be written out again with one thing wrong. */
+/** In-memory images of data directories, which tests write back to disk with damage. */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** Relative path → bytes. */
+/** File contents by relative path. */
 export type Image = ReadonlyMap<string, Buffer>;
 
-/** All files below `path`. */
+/** Reads all files under `path`. */
 export function readImage(path: string): Image {
   return new Map(namesBelow(path, '').map((name) => [name, readFileSync(join(path, name))]));
 }
 
-/** Files with other bytes than in the image, or (undefined) left out. */
+/** New contents for some files of an image. Undefined deletes the file. */
 export type Change = ReadonlyMap<string, Buffer | undefined>;
 
-/** A directory with the files of `image`, which can be made again and again with one thing wrong. */
+/** A directory with the files of `image`. A test can damage and restore it repeatedly. */
 export class ImageDirectory {
   readonly path = mkdtempSync(join(root(), 'case-'));
   readonly #image: Image;
@@ -26,7 +26,7 @@ export class ImageDirectory {
     this.#writeAll();
   }
 
-  /** Makes the change. */
+  /** Writes the change to disk. */
   apply(change: Change): void {
     for (const [name, bytes] of change) {
       if (bytes === undefined) rmSync(join(this.path, name));
@@ -34,13 +34,13 @@ export class ImageDirectory {
     }
   }
 
-  /** Whether LevelDB has opened it since: that always makes new files. */
+  /** Whether LevelDB has opened the directory since the change. Opening always creates new files. */
   touched(change: Change): boolean {
     const removed = [...change.entries()].filter(([, bytes]) => bytes === undefined).map(([name]) => name);
     return [...namesBelow(this.path, ''), ...removed].sort().join() !== this.#names;
   }
 
-  /** Undoes the change, and what was done to the directory after it. */
+  /** Undoes the change and all later modifications. */
   restore(change: Change): void {
     if (this.touched(change)) {
       for (const name of readdirSync(this.path)) rmSync(join(this.path, name), { recursive: true });
@@ -65,13 +65,13 @@ function namesBelow(path: string, below: string): string[] {
 
 let made: string | undefined;
 
-/** In memory where the system has such a file system: thousands of starts sync thousands of files. */
+/** Prefers a memory file system, because thousands of starts sync thousands of files. */
 function root(): string {
   made ??= mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'fencepost-images-'));
   return made;
 }
 
-/** Removes all directories made here. */
+/** Removes every {@link ImageDirectory}. */
 export function removeImages(): void {
   if (made !== undefined) rmSync(made, { recursive: true, force: true });
   made = undefined;

@@ -1,4 +1,4 @@
-/** A process that ends between any two file operations of its first start (S2.3). */
+/** A process that ends between any two file operations of its first start. */
 import { cp, rm } from 'node:fs/promises';
 import { afterAll, describe, expect, it } from 'vitest';
 import { inspectDirectory, prepareDirectory } from '../../src/storage/directory.js';

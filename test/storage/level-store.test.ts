@@ -72,7 +72,7 @@ describe('store on disk', () => {
     };
   }, 10);
 
-  it('syncs every batch: log, cut, chunk and switch (F4)', async () => {
+  it('syncs every batch: log write, snapshot, chunk and install', async () => {
     const path = await freshPath();
     const directory = await prepareDirectory(path, EXPECTED);
     const written: unknown[] = [];

@@ -37,7 +37,7 @@ function torn(bytes: Uint8Array, offset: number): Uint8Array {
 }
 
 describe('MARK', () => {
-  it('is lower in both slots before a cut: one torn write does not bring the higher one back (S2.1)', async () => {
+  it('is lowered in both slots before a truncation, so a torn write cannot restore the higher mark', async () => {
     for (const writes of [1, 2, 3, 4]) {
       const { ports, synced } = markFile();
       const mark = await MarkFile.open(ports, '', { ...markAt(0, 0), counter: 0 }, () => undefined);

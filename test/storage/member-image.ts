@@ -1,4 +1,4 @@
-/** A small member, stopped at a known moment, with all that it acknowledged. */
+/** Builds a small data directory, stopped at a known point, and lists the data that it acknowledged. */
 import type { Domain } from '../../src/base/ids.js';
 import type { Entry, HardState } from '../../src/raft/types.js';
 import type { Loaded } from '../../src/replica/types.js';
@@ -24,25 +24,25 @@ import {
 } from './fixtures.js';
 import { readImage, type Image } from './images.js';
 
-/** See {@link memberImage}. */
+/** The files of a data directory, and the data that a start must find in them. */
 export interface MemberImage {
   readonly image: Image;
-  /** MARK as it was a few writes earlier: what power loss may leave. */
+  /** MARK from a few writes earlier, as a power loss may leave it. */
   readonly oldMark: Buffer;
-  /** What `oldMark` knows of. */
+  /** The hard state and the last index in `oldMark`. */
   readonly oldHard: HardState;
   readonly oldLast: number;
-  /** Acknowledged. */
+  /** The acknowledged entries. `hard` and `state` were acknowledged too. */
   readonly entries: readonly Entry[];
   readonly hard: HardState;
   readonly state: Pick<Loaded, 'genesis' | 'snapshot' | 'summary' | 'records'>;
-  /** On the disk, but the process was killed before it knew: may be there or not. */
+  /** A write that reached the disk but was never acknowledged. A start may or may not find it. */
   readonly unacknowledged: { readonly entries: readonly Entry[]; readonly hard: HardState };
 }
 
 /**
- * A member whose database has a table file, superseded entries, two cuts, votes, and a write that reached the database
- * but not MARK. `stopped`: without that write, after a clean stop.
+ * Builds a member whose database has a LevelDB table file, truncated entries, two snapshots, votes, and a write that
+ * reached the database but not MARK. With `stopped`, the member stops cleanly before that last write.
  */
 export async function memberImage(stopped = false): Promise<MemberImage> {
   const path = await freshPath();
@@ -87,7 +87,7 @@ export async function memberImage(stopped = false): Promise<MemberImage> {
   );
   await reports.until('cut 9');
   const oldMark = readImage(path).get('MARK');
-  if (oldMark === undefined) throw new Error('no MARK');
+  if (oldMark === undefined) throw new Error('MARK is missing');
   store.write(logWrite(2, 4, entries(11, 12, 4), { hard: hard(4) }));
   await reports.until('written 2');
   store.write(logWrite(3, 5, [], { hard: hard(5, C) }));

@@ -72,7 +72,7 @@ describe('memory store', () => {
       expect(start({}, disk).store.loaded.entries).toEqual(entries(1, 2, 1));
     });
 
-    it('may lose an unsynced cut and keep later synced ones, which a start refuses (F4)', async () => {
+    it('may lose an unsynced snapshot and keep later synced ones, which a start rejects', async () => {
       let cuts = 0;
       const { disk, store, reports } = start({ sync: (kind) => kind !== 'cut' || ++cuts > 1 });
       store.write(logWrite(1, 1, entries(1, 9, 1)));

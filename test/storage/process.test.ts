@@ -161,7 +161,7 @@ describe('a process to which the disk refuses a write', () => {
       await (await openStore(path, EXPECTED)).close();
     } catch (error) {
       expect(error).toBeInstanceOf(DirectoryRefused);
-      expect(String(error)).toMatch(/No space left on device\. See that the file system has room/);
+      expect(String(error)).toMatch(/No space left on device\. Check that the file system has free space/);
     }
   };
 

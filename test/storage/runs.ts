@@ -4,23 +4,23 @@ import type { Store } from '../../src/replica/ports.js';
 import type { Genesis, Loaded } from '../../src/replica/types.js';
 import { Reports } from './fixtures.js';
 
-/** One data directory, or its twin. */
+/** A data directory on disk or in memory. */
 export interface Directory {
   readonly genesis: Genesis;
   open(): Promise<Store>;
-  /** The process is killed: what was handed to the kernel is there, nothing more is reported. */
+  /** Simulates a killed process: writes that reached the kernel survive, and the store reports nothing more. */
   kill(store: Store): Promise<void>;
-  /** The next write of `store`, or the one under way, fails. */
+  /** Makes the next write of `store`, or the one in flight, fail. */
   breakNextWrite(store: Store): void;
 }
 
-/** A store that is open, and what it reports. */
+/** An open store and its reports. */
 export interface Running {
   readonly store: Store;
   readonly reports: Reports;
 }
 
-/** The stores of the tests of one suite; what a test leaves open is closed behind it. */
+/** Tracks the open stores of a suite, and closes any that a test leaves open. */
 export class Runs {
   readonly #open: Store[] = [];
 
@@ -48,13 +48,13 @@ export class Runs {
     await directory.kill(store);
   }
 
-  /** What is found after a stop. */
+  /** Stops the store and returns the data that the next start loads. */
   async reopened(directory: Directory, store: Store): Promise<Loaded> {
     await this.stop(store);
     return await this.#found(directory);
   }
 
-  /** What is found after a kill. */
+  /** Kills the store and returns the data that the next start loads. */
   async killed(directory: Directory, store: Store): Promise<Loaded> {
     await this.kill(directory, store);
     return await this.#found(directory);

@@ -1,4 +1,4 @@
-/** What every store must do with snapshots: read them, stage them, put them in force. */
+/** The snapshot contract of every store: reading, staging and installing. */
 import { expect, it } from 'vitest';
 import type { Store } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
@@ -25,7 +25,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     await reports.until(`cut ${count}`);
   };
 
-  it('are read in pieces of the size asked for, from one moment', async () => {
+  it('are read in chunks of the requested size, from one point in time', async () => {
     const { store, reports } = await runs.start(await make());
     await fill(store, reports, 50);
     const before = store.loaded.records;
@@ -55,7 +55,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     expect(chunks).toMatchObject([{ records: [], total: { count: 0, digest: '0000000000000000' } }]);
   });
 
-  /** A follower with a log and a table of its own that a transfer replaces. */
+  /** A follower with its own log and table, and the chunks of a snapshot that replaces them. */
   const follower = async () => {
     const source = await runs.start(await make());
     await fill(source.store, source.reports, 50);
@@ -74,7 +74,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
   };
   const expected = Array.from({ length: 50 }, (_, i) => domainRecord(`d/${1000 + i}`, i + 1));
 
-  it('are staged beside the table and put in force by one write', async () => {
+  it('are staged next to the table and installed by one write', async () => {
     const { chunks, directory, stage, store, reports } = await follower();
     await stage(chunks);
     store.write(logWrite(2, 6, entries(51, 52, 6), { install: meta(50, 1), hard: hard(6, B) }));
@@ -98,7 +98,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     ]);
   });
 
-  it('leave nothing behind when they are not put in force', async () => {
+  it('leave no data behind unless they are installed', async () => {
     const { chunks, directory, stage, store } = await follower();
     await stage(chunks.slice(0, 2));
     const loaded = await runs.killed(directory, store);
@@ -106,7 +106,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     expect(loaded.entries).toEqual(entries(1, 5, 1));
   });
 
-  it('begin afresh with chunk 0', async () => {
+  it('restart at chunk 0', async () => {
     const { chunks, directory, stage, store, reports } = await follower();
     await stage(
       chunks.slice(0, 2).map((chunk) => ({ ...chunk, records: [domainRecord('stray', 1), ...chunk.records] })),
@@ -117,7 +117,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     expect((await runs.reopened(directory, store)).records).toEqual(expected);
   });
 
-  it('are refused when the sender has another sum, and the process ends', async () => {
+  it("fail the store when the sender's digest sum differs", async () => {
     const { chunks, directory, stage, store, reports } = await follower();
     await stage(
       chunks.map((chunk, i) =>
@@ -129,19 +129,19 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     expect((await runs.killed(directory, store)).records).toEqual([domainRecord('old', 2)]);
   });
 
-  it('are refused when a chunk is missing', async () => {
+  it('fail the store when a chunk is missing', async () => {
     const { chunks, stage, store, reports } = await follower();
     await stage(chunks.slice(0, -1));
     store.write(logWrite(2, 6, [], { install: meta(50, 1) }));
     await expect(reports.until('written 2')).rejects.toThrow(/snapshot at 50/);
   });
 
-  it('take no cut of the table that they replaced: the process ends (S4.2)', async () => {
+  it('fail the store when a snapshot of the replaced state follows the install', async () => {
     const { chunks, directory, stage, store, reports } = await follower();
     await stage(chunks);
     store.write(logWrite(2, 6, [], { install: meta(50, 1) }));
     store.cut(cutAt(5, 1, { put: [domainRecord('old', 5)] }));
-    await expect(reports.until('cut 5')).rejects.toThrow(/cut at 5 comes behind the table at 50/);
+    await expect(reports.until('cut 5')).rejects.toThrow(/snapshot at 5 is older than the state table at 50/);
     const loaded = await runs.killed(directory, store);
     expect(loaded.snapshot).toEqual(meta(50, 1));
     expect(loaded.records).toEqual(expected);

@@ -1,4 +1,4 @@
-/** Random sequences of writes, and what must be on the disk after them. */
+/** Random sequences of store operations, and a reference model of the data that they leave on disk. */
 import fc from 'fast-check';
 import { expect } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
@@ -7,7 +7,7 @@ import type { Store } from '../../src/replica/ports.js';
 import type { Loaded } from '../../src/replica/types.js';
 import { C, cutAt, domainRecord, entries, hard, logWrite, type Reports } from './fixtures.js';
 
-/** One thing that happens to a store. */
+/** One operation on a store. */
 export type Step =
   | { readonly type: 'append'; readonly count: number; readonly newTerm: boolean; readonly vote: boolean }
   | { readonly type: 'truncate'; readonly back: number; readonly count: number }
@@ -16,7 +16,7 @@ export type Step =
   | { readonly type: 'stop' };
 
 const small = (max: number) => fc.integer({ min: 0, max });
-/** Any of them. */
+/** Generates any step. */
 export const stepArbitrary: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ type: fc.constant('append' as const), count: small(5), newTerm: fc.boolean(), vote: fc.boolean() }),
   fc.record({ type: fc.constant('truncate' as const), back: small(7), count: small(4) }),
@@ -24,9 +24,9 @@ export const stepArbitrary: fc.Arbitrary<Step> = fc.oneof(
   fc.constantFrom({ type: 'kill' as const }, { type: 'stop' as const }),
 );
 
-/** What must be on the disk. */
+/** The expected contents of the disk. */
 export class Model {
-  /** Writes since the start, and whether there ever was one. */
+  /** The number of log writes since the last start. */
   #seq = 0;
   #wrote = false;
   #term = 1;
@@ -40,7 +40,7 @@ export class Model {
     this.#seq = 0;
   }
 
-  /** Everything submitted is reported: the last is always a log write. */
+  /** Waits for all submitted operations. The last one is always a log write, so its report is enough. */
   async settled(reports: Reports): Promise<void> {
     if (this.#seq > 0) await reports.until(`written ${this.#seq}`);
   }
@@ -73,7 +73,7 @@ export class Model {
             ? { remove: [{ type: 'domain' as const, domain: domain as Domain }] }
             : { put: [domainRecord(domain, token)] };
         store.cut(cutAt(index, this.#log[index - 1]?.term ?? 0, { ...changes, keepFrom: this.#keepFrom }));
-        // A cut's report does not tell it from an earlier one at the same index: the write behind it does.
+        // Two snapshots at one index have identical reports, so `settled` waits for this write instead.
         this.#write(store, undefined, 0);
         return;
       }

@@ -1,4 +1,4 @@
-/** What every store must do; run over the one on disk and over its memory twin. */
+/** The contract of every store. It runs against the disk store and the in-memory implementation. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
@@ -30,7 +30,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
   const runs = new Runs();
 
   describe('log', () => {
-    it('begins with what Genesis says', async () => {
+    it('starts from Genesis', async () => {
       const directory = await make();
       const { store } = await runs.start(directory);
       expect(store.loaded).toEqual({
@@ -67,7 +67,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect(loaded.anchor).toEqual({ index: 0, term: 0 });
     });
 
-    it('reports in the order submitted, also when writes wait together', async () => {
+    it('reports in submission order, even for merged writes', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 2, 1)));
@@ -83,7 +83,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect(loaded.records).toEqual([domainRecord('x', 2)]);
     });
 
-    it('cuts inside a block, at its beginning, over several blocks, and with nothing new', async () => {
+    it('truncates inside a block, at its start, across blocks, and without new entries', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 10, 1)));
@@ -105,7 +105,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect((await runs.reopened(directory, again.store)).entries).toEqual([...entries(1, 2, 1), ...entries(3, 9, 5)]);
     });
 
-    it('takes a cut beyond its end for none', async () => {
+    it('ignores a truncation beyond its end', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 2, 1), { cutFrom: 1 }));
@@ -116,7 +116,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
   });
 
   describe('state table', () => {
-    it('keeps each cut whole, and its position and summary', async () => {
+    it('stores each snapshot with its position and summary', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 9, 1)));
@@ -141,7 +141,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect(loaded.entries).toEqual(entries(1, 9, 1));
     });
 
-    it('keeps records of every kind, each under a key of its own, and removes each', async () => {
+    it('stores and removes records of every kind, each under its own key', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 9, 1)));
@@ -160,7 +160,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect(new Set(records)).toEqual(new Set([held, over, counting, ...y]));
     });
 
-    it('drops log behind a cut, as far as it is allowed to', async () => {
+    it('compacts the log up to the snapshot, as far as keepFrom allows', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       for (const [seq, from] of [1, 11, 21].entries()) {
@@ -173,7 +173,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect(loaded.anchor).toEqual({ index: 20, term: 1 });
       expect(loaded.entries).toEqual(entries(21, 30, 1));
       const again = await runs.start(directory);
-      // No further than to the cut itself, however much is allowed.
+      // Compaction stops at the snapshot, even if keepFrom allows more.
       again.store.cut(cutAt(30, 1, { keepFrom: 100 }));
       again.store.write(logWrite(1, 2, entries(31, 31, 2)));
       again.store.cut(cutAt(30, 1, { keepFrom: 100 }));
@@ -184,7 +184,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect(loaded.snapshot).toEqual(meta(30, 1));
     });
 
-    it('keeps at least what is wanted', async () => {
+    it('retains at least the entries from keepFrom on', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 10, 1)));
@@ -201,7 +201,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
   });
 
   describe('failure', () => {
-    it('is reported once, and nothing after it', async () => {
+    it('is reported once, and is the last report', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 3, 1), { hard: hard(1, B) }));
@@ -217,7 +217,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect(reports.lines).toEqual(['written 1', 'failed']);
       const again = await runs.start(directory);
       expect(again.store.loaded.entries.slice(0, 3)).toEqual(entries(1, 3, 1));
-      // What waited behind the failed write was not carried out.
+      // The jobs queued after the failed write did not run.
       expect(again.store.loaded.entries.length).toBeLessThan(5);
       expect(again.store.loaded.snapshot.index).toBe(0);
       expect(again.store.loaded.hard).toEqual(hard(1, B));
@@ -225,7 +225,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
   });
 
   describe('any sequence of writes', () => {
-    it('is found again after a kill and after a stop', async () => {
+    it('survives a kill and a stop', async () => {
       await fc.assert(
         fc.asyncProperty(fc.array(stepArbitrary, { minLength: 1, maxLength: 25 }), async (steps) => {
           const directory = await make();

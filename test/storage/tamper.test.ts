@@ -67,12 +67,12 @@ describe('a start', () => {
 
   // Blocks of the member: 1–6 (t1; 5 and 6 superseded, then dropped by a cut), 5–8 (t2), 9–10 (t3), 11–12 (t4).
   const refused: readonly (readonly [what: string, message: RegExp, tamper: (raw: Raw) => Promise<void>])[] = [
-    ['a lost last block', /ends at 10; MARK knows of entry 12/, (raw) => raw.del(blockKey(11))],
+    ['a lost last block', /ends at 10, but MARK records entry 12/, (raw) => raw.del(blockKey(11))],
     ['a lost block in the middle', /entries 9 to 10 are missing/, (raw) => raw.del(blockKey(9))],
     ['a lost first block', /entries 5 to 8 are missing/, (raw) => raw.del(blockKey(5))],
     [
-      'a lost block that superseded the tail of the one before it (F9.1)',
-      /log block 9: was written behind another entry/,
+      'a lost block that superseded the tail of the one before it',
+      /log block 9: does not continue the checksum chain/,
       async (raw) => {
         const { before } = decodeBlock(await valueOf(raw, blockKey(5)), '');
         await raw.put(blockKey(5), encodeBlock(5, before, entries(5, 8, 1)).value);
@@ -80,7 +80,7 @@ describe('a start', () => {
     ],
     [
       'other contents of the last entry, of the same index and term',
-      /has another entry 12 than MARK knows of/,
+      /entry 12 differs from the one that MARK records/,
       async (raw) => {
         const { before, entries: found } = decodeBlock(await valueOf(raw, blockKey(11)), '');
         const changed = found.map((entry) => ({ ...entry, payload: entry.payload.map((byte) => byte + 1) }));
@@ -89,7 +89,7 @@ describe('a start', () => {
     ],
     [
       'another last entry in the place of the one of MARK',
-      /has another entry 12 than MARK knows of/,
+      /entry 12 differs from the one that MARK records/,
       async (raw) => {
         const { before } = decodeBlock(await valueOf(raw, blockKey(11)), '');
         await raw.put(blockKey(11), encodeBlock(11, before, entries(11, 14, 3)).value);
@@ -105,33 +105,37 @@ describe('a start', () => {
     ],
     [
       'a block under the key of another',
-      /log block 13: says that it begins at 11/,
+      /log block 13: has first index 11 in its header/,
       async (raw) => raw.put(blockKey(13), await valueOf(raw, blockKey(11))),
     ],
     [
       'a lost vote',
-      /is that of write \d+; MARK knows of write/,
+      /is from write \d+, but MARK records write/,
       (raw) => rewriteHard(raw, { write: -1, term: 4, vote: undefined }),
     ],
-    ['another vote', /give different votes in term 5/, (raw) => rewriteHard(raw, { write: 0, term: 5, vote: B })],
+    [
+      'another vote',
+      /disagrees with MARK on the vote in term 5/,
+      (raw) => rewriteHard(raw, { write: 0, term: 5, vote: B }),
+    ],
     [
       'another vote by a later write',
-      /give different votes in term 5/,
+      /disagrees with MARK on the vote in term 5/,
       (raw) => rewriteHard(raw, { write: 1, term: 5, vote: B }),
     ],
     [
       'a withdrawn vote',
-      /give different votes in term 5/,
+      /disagrees with MARK on the vote in term 5/,
       (raw) => rewriteHard(raw, { write: 1, term: 5, vote: undefined }),
     ],
     [
       'a term that went back',
-      /has term 4; MARK knows of term 5/,
+      /has term 4, but MARK records term 5/,
       (raw) => rewriteHard(raw, { write: 1, term: 4, vote: C }),
     ],
     [
       'a term that moved without a write',
-      /give different terms for write/,
+      /disagrees with MARK on the term of write/,
       (raw) => rewriteHard(raw, { write: 0, term: 6, vote: C }),
     ],
     ['no hard state', /the hard-state record: is missing/, (raw) => raw.del(HARD_KEY)],
@@ -143,12 +147,12 @@ describe('a start', () => {
     ],
     [
       'an older record',
-      /the sum of its records is wrong/,
+      /the digest sum of its records is wrong/,
       (raw) => raw.put(stateKey('x', 2), encodeStateRecord(domainRecord('x', 1)).value),
     ],
     [
       'the records of two domains exchanged',
-      /the sum of its records is wrong/,
+      /the digest sum of its records is wrong/,
       async (raw) => {
         const [x, z] = [await valueOf(raw, stateKey('x', 2)), await valueOf(raw, stateKey('z', 7))];
         await raw.batch([
@@ -157,25 +161,21 @@ describe('a start', () => {
         ]);
       },
     ],
-    ['no meta record', /meta record of the state's cut: is missing/, (raw) => raw.del(metaKey(1))],
-    [
-      'a pointer to nothing',
-      /meta record of the state's cut: is missing/,
-      (raw) => raw.put(POINTER_KEY, encodePointer(7)),
-    ],
+    ['no meta record', /snapshot meta record: is missing/, (raw) => raw.del(metaKey(1))],
+    ['a pointer to nothing', /snapshot meta record: is missing/, (raw) => raw.put(POINTER_KEY, encodePointer(7))],
     [
       'the meta record of another table',
-      /is that of another table/,
+      /belongs to another table/,
       async (raw) => {
         await raw.put(metaKey(2), await valueOf(raw, metaKey(1)));
         await raw.put(POINTER_KEY, encodePointer(2));
       },
     ],
     ['a table ahead of its log', /ends at 12, before the state table, which is at 13/, (raw) => moveTable(raw, 13, 5)],
-    ['a table of another log', /has another entry 9 than the table/, (raw) => moveTable(raw, 9, 2)],
+    ['a table of another log', /disagrees with the state table on the term of entry 9/, (raw) => moveTable(raw, 9, 2)],
     [
       'a table of another history',
-      /not of the history that Genesis began/,
+      /different incarnation, base or start index than Genesis/,
       async (raw) => {
         const meta = decodeCutMeta(await valueOf(raw, metaKey(1)));
         await raw.put(metaKey(1), encodeCutMeta({ ...meta, history: { ...meta.history, start: 1 } }));
@@ -188,7 +188,7 @@ describe('a start', () => {
     });
   }
 
-  it('does not judge blocks below the anchor and tables out of use, which a power loss may bring back, and removes them (S2.2)', async () => {
+  it('ignores and removes compacted blocks and unused tables, which a power loss may restore', async () => {
     const stray = [blockKey(1), blockKey(3), tableKey(3, Uint8Array.of(1)), tableKey(0, Uint8Array.of(1)), metaKey(3)];
     const { path, loaded } = await startAfter((raw) =>
       raw.batch(stray.map((key) => ({ type: 'put' as const, key, value: Uint8Array.of(9, 9) }))),

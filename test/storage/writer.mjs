@@ -1,8 +1,8 @@
 /**
- * A process that writes to a store until it is killed or a write fails. Says on standard output what it submits (before
- * it does) and what was acknowledged, one line each; ends with exit code 74 when the disk refuses a write.
+ * A process that writes to a store until it is killed or a write fails. It prints one line before each submission and
+ * one for each acknowledgement. It exits with code 74 if a write fails.
  *
- *     node writer.mjs <data directory> <seed> <bytes of an entry's payload>
+ *     node writer.mjs <data directory> <seed> <payload bytes per entry>
  */
 import { writeSync } from 'node:fs';
 import process from 'node:process';

@@ -1,6 +1,6 @@
 /**
- * IDENTITY: whose directory this is. A text that people can read, with a checksum in its last line; it is compared
- * byte by byte with what this version would write, so nothing in it can be changed unnoticed.
+ * The IDENTITY file names the cluster and node that own a data directory. It is readable text whose last line is a
+ * checksum. The decoder re-encodes the parsed value and compares the bytes, so it detects changes of spelling too.
  */
 import { crc32c } from '../../base/digest.js';
 import { isHexId, isNodeId, type DirectoryId, type Incarnation, type NodeId } from '../../base/ids.js';
@@ -10,7 +10,7 @@ import { CorruptBytes } from '../../wire/codec/corrupt.js';
 const FORMAT = 1;
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
-/** A directory is `new` until database, Genesis and MARK stand; only a `member` demands them. */
+/** A directory is `new` until its database, Genesis and MARK are durable. Only a `member` requires them at start. */
 export type Identity =
   | { readonly type: 'new'; readonly cluster: string; readonly node: NodeId; readonly directory: DirectoryId }
   | {
@@ -21,7 +21,7 @@ export type Identity =
       readonly incarnation: Incarnation;
     };
 
-/** The file's bytes. */
+/** Encodes the contents of IDENTITY. */
 export function encodeIdentity(identity: Identity): Uint8Array {
   const lines = [
     `fencepost-identity ${FORMAT}`,
@@ -39,7 +39,7 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 export function decodeIdentity(bytes: Uint8Array): Identity {
   const identity = parse(bytes);
   if (identity === undefined || Buffer.compare(encodeIdentity(identity), bytes) !== 0) {
-    throw new CorruptBytes('IDENTITY', `is damaged, or not of format ${FORMAT}`);
+    throw new CorruptBytes('IDENTITY', `is damaged or is not in format ${FORMAT}`);
   }
   return identity;
 }

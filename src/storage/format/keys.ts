@@ -1,13 +1,13 @@
 /**
- * The keys of a data directory's database. One tag byte, then numbers of 8 bytes, big-endian, so that they sort.
+ * The database keys. A key starts with a tag byte. Numbers take 8 bytes, big-endian, so keys sort numerically.
  *
  *     01                      hard state        02   Genesis        04   pointer to the current table
  *     03 <first index>        log block
  *     05 <prefix> 00          meta record of the table under that prefix
- *     05 <prefix> 01 <key>    record of the state
+ *     05 <prefix> 01 <key>    state record
  *
- * The values are in disk-records.ts, disk-log.ts and state.ts; MARK and IDENTITY, which lie beside the database, in
- * disk-mark.ts and disk-identity.ts. Each value carries its own format version.
+ * `records.ts`, `log-block.ts` and `src/wire/record/state.ts` encode the values. Each value carries its own format
+ * version. MARK and IDENTITY are files outside the database; see `mark.ts` and `identity.ts`.
  */
 import { getUint64, setUint64, viewOf } from './sealed.js';
 
@@ -22,7 +22,7 @@ export const HARD_KEY = Uint8Array.of(1);
 export const GENESIS_KEY = Uint8Array.of(2);
 /** Key of the pointer to the current table. */
 export const POINTER_KEY = Uint8Array.of(4);
-/** Bytes before the codec's own key in a record's key. */
+/** The number of bytes in a database key before the state record's own key. */
 export const RECORD_KEY_OFFSET = 10;
 
 /** A half-open range of keys. */
@@ -36,7 +36,7 @@ export function blockKey(first: number): Uint8Array {
   return numbered(LOG_TAG, first, new Uint8Array(0));
 }
 
-/** The inverse of {@link blockKey}; undefined for a key that is none. */
+/** The inverse of {@link blockKey}. Returns undefined for any other key. */
 export function firstOfBlockKey(key: Uint8Array): number | undefined {
   return key.length === 9 && key[0] === LOG_TAG ? getUint64(viewOf(key), 1, 'a log key') : undefined;
 }
@@ -54,12 +54,12 @@ export function metaKey(prefix: number): Uint8Array {
   return numbered(TABLE_TAG, prefix, Uint8Array.of(META_PART));
 }
 
-/** Key of a record under `prefix`; `key` is the codec's. */
+/** Database key of the state record `key` under `prefix`. */
 export function tableKey(prefix: number, key: Uint8Array): Uint8Array {
   return tableKeys(prefix)(key);
 }
 
-/** {@link tableKey} of many records under one prefix: what their keys begin with is made once. */
+/** Returns a faster {@link tableKey} for many records under one prefix. The shared part is encoded once. */
 export function tableKeys(prefix: number): (key: Uint8Array) => Uint8Array {
   const head = numbered(TABLE_TAG, prefix, Uint8Array.of(RECORD_PART));
   return (key) => {
@@ -78,7 +78,7 @@ export function recordRange(prefix: number): KeyRange {
   };
 }
 
-/** Everything under `prefix`. */
+/** The whole table under `prefix`, including its meta record. */
 export function prefixRange(prefix: number): KeyRange {
   return {
     gte: numbered(TABLE_TAG, prefix, new Uint8Array(0)),
@@ -86,17 +86,17 @@ export function prefixRange(prefix: number): KeyRange {
   };
 }
 
-/** Everything of all tables. */
+/** The key range of all tables. */
 export function allTables(): KeyRange {
   return { gte: Uint8Array.of(TABLE_TAG), lt: Uint8Array.of(TABLE_TAG + 1) };
 }
 
-/** The prefix in a key of a table. */
+/** Returns the prefix of a table key. */
 export function prefixOf(key: Uint8Array): number {
-  return getUint64(viewOf(key), 1, 'a key of a table');
+  return getUint64(viewOf(key), 1, 'a table key');
 }
 
-/** Everything under prefixes below, and above, `prefix`. */
+/** The key ranges of all tables except the one under `prefix`. */
 export function otherPrefixes(prefix: number): readonly KeyRange[] {
   const { gte, lt } = prefixRange(prefix);
   return [

@@ -1,13 +1,13 @@
 /**
- * Log blocks: all entries of one write in one value.
+ * A log block stores all entries of one write as one database value.
  *
  *     format u8 · first index u64 · count u32 · before u32 · entries · checksum u32
  *     entry = index u64 · term u64 · kind u8 · payload (u32 length, bytes)
  *
- * The *chain value* of an entry is the CRC-32C of its bytes, continued from the chain value of the entry before; it
- * depends on every entry since the anchor, however they were divided into blocks. So a block of which a later one has
- * superseded the tail still has a chain value for the part that stays, and `before` names exactly what the block was
- * written behind. The checksum is the CRC of the header continued from the last entry's chain value: it covers all.
+ * The *chain value* of an entry is the CRC-32C of its bytes, seeded with the chain value of the previous entry. It
+ * depends on all earlier entries, but not on block boundaries, so a block with a truncated tail still has a chain value
+ * for each remaining entry. `before` is the chain value of the entry that the block was appended to. The block's
+ * checksum is the CRC of the header, seeded with the last chain value, so it covers every byte.
  */
 import { crc32c } from '../../base/digest.js';
 import type { Entry, EntryKind } from '../../raft/types.js';
@@ -19,16 +19,16 @@ const FORMAT = 1;
 const HEADER_BYTES = 1 + 8 + 4 + 4;
 const ENTRY_BYTES = 8 + 8 + 1 + 4;
 const CHECKSUM_BYTES = 4;
-/** Numbers on disk: never changed. */
+/** The position in this list is the kind's number on disk. Never reorder it. */
 const KINDS: readonly EntryKind[] = ['noop', 'command', 'configuration'];
 
-/** A block as bytes, with the chain value of each entry. */
+/** An encoded block, with the chain value of each entry. */
 export interface EncodedBlock {
   readonly value: Uint8Array;
   readonly chains: readonly number[];
 }
 
-/** A block read back. `entries` may be empty: such a block only ends the one before it. */
+/** A decoded block. A block without entries only truncates the previous block. */
 export interface DecodedBlock {
   readonly first: number;
   /** Chain value of the entry before `first`. */
@@ -37,7 +37,7 @@ export interface DecodedBlock {
   readonly chains: readonly number[];
 }
 
-/** One block of `entries`, consecutive from `first`, behind the entry whose chain value is `before`. */
+/** Encodes `entries`, which are consecutive from `first` and follow the entry whose chain value is `before`. */
 export function encodeBlock(first: number, before: number, entries: readonly Entry[]): EncodedBlock {
   const payloads = entries.reduce((bytes, entry) => bytes + entry.payload.length, 0);
   const value = pooledBytes(HEADER_BYTES + entries.length * ENTRY_BYTES + payloads + CHECKSUM_BYTES);
@@ -64,10 +64,10 @@ export function encodeBlock(first: number, before: number, entries: readonly Ent
   return { value, chains };
 }
 
-/** Reads a block and checks everything that it says of itself; `what` names it in messages. Throws {@link CorruptBytes}. */
+/** Decodes a block and verifies its checksum and indexes. `what` names it in errors. Throws {@link CorruptBytes}. */
 export function decodeBlock(bytes: Uint8Array, what: string): DecodedBlock {
   const end = bytes.length - CHECKSUM_BYTES;
-  if (end < HEADER_BYTES) throw new CorruptBytes(what, `${bytes.length} bytes are too few`);
+  if (end < HEADER_BYTES) throw new CorruptBytes(what, `is too short (${bytes.length} bytes)`);
   const view = viewOf(bytes);
   const before = view.getUint32(13);
   const begins: number[] = [];
@@ -76,7 +76,7 @@ export function decodeBlock(bytes: Uint8Array, what: string): DecodedBlock {
   let chain = before;
   for (let count = view.getUint32(9); count > 0; count--) {
     const next = at + ENTRY_BYTES > end ? end + 1 : at + ENTRY_BYTES + view.getUint32(at + 17);
-    if (next > end) throw new CorruptBytes(what, 'ends too early');
+    if (next > end) throw new CorruptBytes(what, 'is truncated');
     chain = crc32c(bytes.subarray(at, next), chain);
     begins.push(at);
     chains.push(chain);
@@ -97,9 +97,9 @@ function readEntry(bytes: Uint8Array, view: DataView, at: number, expected: numb
   const index = getUint64(view, at, what);
   const term = getUint64(view, at + 8, what);
   const kind = KINDS[view.getUint8(at + 16)];
-  if (index !== expected) throw new CorruptBytes(what, `entry ${index} stands where ${expected} belongs`);
-  if (kind === undefined) throw new CorruptBytes(what, `entry ${index} is of an unknown kind`);
-  // A plain array over the same memory, whatever class LevelDB's binding returns.
+  if (index !== expected) throw new CorruptBytes(what, `expected entry ${expected}, found ${index}`);
+  if (kind === undefined) throw new CorruptBytes(what, `entry ${index} has an unknown kind`);
+  // The payload shares the block's memory, but must be a plain Uint8Array even if LevelDB returned a Buffer.
   const payload = new Uint8Array(bytes.buffer, bytes.byteOffset + at + ENTRY_BYTES, view.getUint32(at + 17));
   const entry = { index, term, kind, payload };
   return kind === 'configuration' ? { ...entry, configuration: decodeConfiguration(payload) } : entry;

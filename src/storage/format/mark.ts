@@ -1,6 +1,7 @@
 /**
- * MARK: what a start must find at least. Two slots, written in turn; the valid one with the greater counter holds. They
- * lie in different pages and sectors, so that a write that was cut off damages one of them only.
+ * The MARK file records the last durable write, which the database must contain at start. Its two slots are written
+ * alternately, and the valid slot with the higher counter wins. The slots are in different pages and sectors, so a torn
+ * write damages only one.
  */
 import type { Member } from '../../raft/types.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
@@ -10,29 +11,29 @@ import { pooledBytes, RecordReader, RecordWriter, viewOf } from './sealed.js';
 const KIND = 0x4d;
 const FORMAT = 1;
 
-/** Bytes of a slot; more than any mark needs. */
+/** The size of a slot. Every mark fits into it. */
 export const MARK_SLOT_BYTES = 256;
-/** Where the two slots begin. */
+/** The file offsets of the two slots. */
 export const MARK_SLOT_OFFSETS = [0, 4096] as const;
 
 /** The state of the disk after a synced write. */
 export interface Mark {
-  /** Of the write; compared with the hard-state record's. */
+  /** The write number. At start it is compared with the number in the hard-state record. */
   readonly write: number;
   readonly term: number;
   readonly vote: Member | undefined;
-  /** The last entry, its term and its chain value. */
+  /** The index of the last entry. `indexTerm` and `chain` are that entry's term and chain value. */
   readonly index: number;
   readonly indexTerm: number;
   readonly chain: number;
 }
 
-/** A mark with its place in the order of marks. */
+/** A mark with the counter that orders the two slots. */
 export interface NumberedMark extends Mark {
   readonly counter: number;
 }
 
-/** One slot: length, sealed record, zeros. */
+/** Encodes one slot: a length, a sealed record and zero padding. */
 export function encodeMarkSlot(mark: NumberedMark): Uint8Array {
   const writer = new RecordWriter(KIND, FORMAT).uint64(mark.counter).uint64(mark.write).uint64(mark.term);
   writeVote(writer, mark.vote);
@@ -43,14 +44,14 @@ export function encodeMarkSlot(mark: NumberedMark): Uint8Array {
   return slot;
 }
 
-/** The mark that holds in `file`; throws {@link CorruptBytes} when neither slot is whole. */
+/** Returns the latest valid mark in `file`. Throws {@link CorruptBytes} if both slots are damaged. */
 export function decodeMarkFile(file: Uint8Array): NumberedMark {
   let newest: NumberedMark | undefined;
   for (const offset of MARK_SLOT_OFFSETS) {
     const mark = decodeSlot(file.subarray(offset, offset + MARK_SLOT_BYTES));
     if (mark !== undefined && (newest === undefined || mark.counter > newest.counter)) newest = mark;
   }
-  if (newest === undefined) throw new CorruptBytes('MARK', 'neither of its two slots is whole');
+  if (newest === undefined) throw new CorruptBytes('MARK', 'both of its slots are damaged');
   return newest;
 }
 

@@ -1,4 +1,4 @@
-/** The single records of a data directory's database: hard state, Genesis, the pointer to the table, a cut's meta. */
+/** The database's singleton records: hard state, Genesis, the table pointer and the table's meta record. */
 import type { Digest } from '../../base/digest.js';
 import { isHexId, isNodeId, type DirectoryId, type Incarnation } from '../../base/ids.js';
 import type { History, Revision } from '../../base/revision.js';
@@ -14,7 +14,7 @@ import { RecordReader, RecordWriter } from './sealed.js';
 const HARD = { kind: 0x48, format: 1, what: 'the hard-state record' } as const;
 const GENESIS = { kind: 0x47, format: 1, what: 'the Genesis record' } as const;
 const POINTER = { kind: 0x50, format: 1, what: 'the pointer to the state table' } as const;
-const META = { kind: 0x43, format: 1, what: "the meta record of the state's cut" } as const;
+const META = { kind: 0x43, format: 1, what: 'the snapshot meta record' } as const;
 
 /** Term and vote with the number of the synced write that wrote them. */
 export interface NumberedHardState extends HardState {
@@ -28,23 +28,23 @@ export interface ChainPosition {
   readonly chain: number;
 }
 
-/** What a cut says of itself (design 6; F4, S2.2, S4.5). */
+/** Describes the snapshot in a state table. It is written in the same batch as the snapshot's records. */
 export interface CutMeta {
   /** The prefix of the table that it describes. */
   readonly prefix: number;
-  /** The state is that at exactly this position. */
+  /** The table holds the state at exactly this applied position. */
   readonly snapshot: SnapshotMeta;
   readonly incarnation: Incarnation;
   readonly history: History;
-  /** The entry before the first kept one. Blocks at or below it are rubbish. */
+  /** The last compacted entry. Blocks that begin at or below it are obsolete. */
   readonly anchor: ChainPosition;
-  /** Records in the table, and the sum of their digests. */
+  /** The number of records in the table. With `sum`, the sum of their digests, it reveals a lost or stale record. */
   readonly count: number;
   readonly sum: Digest;
   readonly summary: StateSummary;
 }
 
-/** A vote inside another record. */
+/** Writes a vote as part of another record. */
 export function writeVote(writer: RecordWriter, vote: Member | undefined): void {
   writer.uint8(vote === undefined ? 0 : 1);
   if (vote !== undefined) writer.text(vote.node).text(vote.directory);
@@ -55,11 +55,11 @@ export function readVote(reader: RecordReader, what: string): Member | undefined
   if (reader.uint8() === 0) return undefined;
   const node = reader.text();
   const directory = reader.text();
-  if (!isNodeId(node) || !isHexId(directory)) throw new CorruptBytes(what, 'the vote names no member');
+  if (!isNodeId(node) || !isHexId(directory)) throw new CorruptBytes(what, 'the vote has an invalid member id');
   return { node, directory: directory as DirectoryId };
 }
 
-/** Written with every batch. */
+/** Encodes the hard-state record, which every synced batch includes. */
 export function encodeHardState(hard: NumberedHardState): Uint8Array {
   const writer = new RecordWriter(HARD.kind, HARD.format).uint64(hard.write).uint64(hard.term);
   writeVote(writer, hard.vote);
@@ -75,7 +75,7 @@ export function decodeHardState(bytes: Uint8Array): NumberedHardState {
   return { write, term, vote };
 }
 
-/** Genesis with a checksum around it. */
+/** Encodes Genesis as a sealed record. */
 export function sealGenesis(genesis: Genesis): Uint8Array {
   return new RecordWriter(GENESIS.kind, GENESIS.format).bytes(encodeGenesis(genesis)).seal();
 }
@@ -88,7 +88,7 @@ export function unsealGenesis(bytes: Uint8Array): Genesis {
   return genesis;
 }
 
-/** Names the prefix under which the current table lies. */
+/** Encodes the table pointer, which holds the prefix of the current table. */
 export function encodePointer(prefix: number): Uint8Array {
   return new RecordWriter(POINTER.kind, POINTER.format).uint64(prefix).seal();
 }
@@ -101,7 +101,7 @@ export function decodePointer(bytes: Uint8Array): number {
   return prefix;
 }
 
-/** A cut's meta record. */
+/** Encodes a table's meta record. */
 export function encodeCutMeta(meta: CutMeta): Uint8Array {
   const { snapshot, anchor } = meta;
   return new RecordWriter(META.kind, META.format)
@@ -123,7 +123,7 @@ export function encodeCutMeta(meta: CutMeta): Uint8Array {
     .seal();
 }
 
-/** The inverse of {@link encodeCutMeta}. */
+/** The inverse of {@link encodeTableMeta}. */
 export function decodeCutMeta(bytes: Uint8Array): CutMeta {
   const reader = new RecordReader(bytes, META.kind, META.format, META.what);
   const prefix = reader.uint64();
@@ -137,7 +137,7 @@ export function decodeCutMeta(bytes: Uint8Array): CutMeta {
   const sum = { high: reader.uint32(), low: reader.uint32() };
   const summary = decodeSummary(reader.bytes());
   reader.end();
-  if (!isHexId(incarnation)) throw new CorruptBytes(META.what, 'the incarnation is none');
+  if (!isHexId(incarnation)) throw new CorruptBytes(META.what, 'the incarnation is not 32 hex digits');
   return {
     prefix,
     snapshot: { index, term, configuration, configurationIndex },

@@ -1,6 +1,6 @@
 /**
- * Sealed records: how small values lie on disk. `kind`, `format`, fields, CRC-32C over all before it. Numbers are
- * big-endian, so that keys sort by number; texts and byte strings carry their length.
+ * A sealed record is the disk format of small values: a kind byte, a format byte, the fields, and a CRC-32C of all
+ * preceding bytes. Numbers are big-endian, as in keys. Strings and byte arrays have a length prefix.
  */
 import { crc32c } from '../../base/digest.js';
 import { encodeUtf8 } from '../../base/utf8.js';
@@ -16,10 +16,10 @@ export function setUint64(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, value % TWO_32);
 }
 
-/** Reads 8 bytes as a safe integer; `what` names it when it is none. */
+/** Reads 8 bytes as a safe integer. Throws {@link CorruptBytes}, naming `what`, for a larger value. */
 export function getUint64(view: DataView, at: number, what: string): number {
   const value = view.getUint32(at) * TWO_32 + view.getUint32(at + 4);
-  if (!Number.isSafeInteger(value)) throw new CorruptBytes(what, 'a number is greater than 2^53');
+  if (!Number.isSafeInteger(value)) throw new CorruptBytes(what, 'a number is above 2^53 - 1');
   return value;
 }
 
@@ -28,7 +28,7 @@ export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** So many zeros; a few hundred come from Node's pool, for memory of their own costs more than filling them. */
+/** Returns `length` zero bytes. Small arrays come from Node's Buffer pool, which is cheaper than allocating. */
 export function pooledBytes(length: number): Uint8Array {
   const { buffer, byteOffset } = Buffer.allocUnsafe(length);
   return new Uint8Array(buffer, byteOffset, length).fill(0);
@@ -40,7 +40,7 @@ export class RecordWriter {
   #view = viewOf(this.#bytes);
   #length = 0;
 
-  /** `kind` tells the records of one directory apart; `format` is the version of that kind. */
+  /** `kind` identifies the record type, and `format` is the version of that type. */
   constructor(kind: number, format: number) {
     this.uint8(kind).uint8(format);
   }
@@ -74,18 +74,18 @@ export class RecordWriter {
     return this;
   }
 
-  /** Length and UTF-8. */
+  /** Length and UTF-8 bytes. */
   text(value: string): this {
     return this.bytes(encodeUtf8(value));
   }
 
-  /** The record with its checksum. */
+  /** Appends the checksum and returns the record. */
   seal(): Uint8Array {
     this.uint32(crc32c(this.#bytes.subarray(0, this.#length)));
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** Room for so many bytes. Comes before `#bytes` and `#view` are used, which it may replace. */
+  /** Reserves `count` bytes and returns their offset. It may replace `#bytes` and `#view`, so call it first. */
   #take(count: number): number {
     const at = this.#length;
     this.#length += count;
@@ -99,7 +99,7 @@ export class RecordWriter {
   }
 }
 
-/** Reads the fields of one sealed record in the order in which they were written; the checksum is checked first. */
+/** Verifies the checksum of a sealed record, and then reads its fields in the order in which they were written. */
 export class RecordReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -107,13 +107,13 @@ export class RecordReader {
   readonly #end: number;
   #at = 0;
 
-  /** `what` names the record in messages. Throws {@link CorruptBytes} unless it is an undamaged one of `kind` in `format`. */
+  /** Throws {@link CorruptBytes}, naming `what`, unless `bytes` is an intact record of this `kind` and `format`. */
   constructor(bytes: Uint8Array, kind: number, format: number, what: string) {
     this.#bytes = bytes;
     this.#view = viewOf(bytes);
     this.#what = what;
     this.#end = bytes.length - CHECKSUM_BYTES;
-    if (this.#end < 2) throw new CorruptBytes(what, `${bytes.length} bytes are too few`);
+    if (this.#end < 2) throw new CorruptBytes(what, `is too short (${bytes.length} bytes)`);
     if (this.#view.getUint32(this.#end) !== crc32c(bytes.subarray(0, this.#end))) {
       throw new CorruptBytes(what, 'the checksum is wrong');
     }
@@ -139,31 +139,31 @@ export class RecordReader {
     return getUint64(this.#view, this.#take(8), this.#what);
   }
 
-  /** Length and bytes; a copy. */
+  /** Length and bytes. Returns a copy. */
   bytes(): Uint8Array {
     const length = this.uint32();
     const at = this.#take(length);
     return Uint8Array.prototype.slice.call(this.#bytes, at, at + length);
   }
 
-  /** Length and UTF-8. */
+  /** Length and UTF-8 bytes. */
   text(): string {
     const bytes = this.bytes();
     try {
       return decoder.decode(bytes);
     } catch {
-      throw new CorruptBytes(this.#what, 'a text is not UTF-8');
+      throw new CorruptBytes(this.#what, 'a string is not valid UTF-8');
     }
   }
 
-  /** Throws unless everything has been read. */
+  /** Throws if unread bytes remain. */
   end(): void {
-    if (this.#at !== this.#end) throw new CorruptBytes(this.#what, `${this.#end - this.#at} bytes too many`);
+    if (this.#at !== this.#end) throw new CorruptBytes(this.#what, `has ${this.#end - this.#at} trailing bytes`);
   }
 
   #take(count: number): number {
     const at = this.#at;
-    if (count > this.#end - at) throw new CorruptBytes(this.#what, 'ends too early');
+    if (count > this.#end - at) throw new CorruptBytes(this.#what, 'is truncated');
     this.#at += count;
     return at;
   }

@@ -1,4 +1,4 @@
-/** LevelDB: how it is opened, and what its own log says of damage. */
+/** Opens LevelDB databases, and checks LevelDB's diagnostic log for reports of damage. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
@@ -17,7 +17,7 @@ const OPTIONS = { keyEncoding: 'view', valueEncoding: 'view', compression: false
 /** A process that was just killed may hold the lock for a moment longer. */
 const LOCK_TRIES = 20;
 const LOCK_RETRY_MS = 100;
-/** LevelDB says so, and goes on, when it has skipped damaged bytes. */
+/** LevelDB logs one of these phrases when it skips damaged bytes, and then continues. */
 const DAMAGE = /dropping \d+ bytes|ignoring error|Corruption: /i;
 
 /** Databases on disk. */
@@ -58,7 +58,7 @@ async function openLevel(location: string): Promise<Database> {
         throw new DirectoryRefused(
           join(location, 'LOCK'),
           'another process has this data directory open',
-          'Stop that process, or give this node a directory of its own; do not delete LOCK',
+          'Stop that process, or give this node its own directory; do not delete LOCK',
           { cause },
         );
       }
@@ -68,8 +68,8 @@ async function openLevel(location: string): Promise<Database> {
 }
 
 /**
- * The database as it is but for its batches, which are given to LevelDB operation by operation: as a list each of them is
- * copied, looked through and taken apart again, ten times the work in the turn of the loop that begins the write (measured).
+ * Adapts LevelDB to the port. A batch is built one operation at a time. The array form of `batch` copies, validates and
+ * unpacks each operation, which costs about ten times as much event-loop time.
  */
 function asDatabase(level: NodeLevel): Database {
   const database: Database = level;
@@ -91,7 +91,7 @@ function asDatabase(level: NodeLevel): Database {
   };
 }
 
-/** Twice before it is refused: another process that has the database open may have replaced files meanwhile. */
+/** Retries once, because another process that has the database open may replace files during the check. */
 async function checkFiles(location: string, files: Files): Promise<void> {
   try {
     await checkDatabaseFiles(location, files);
@@ -101,8 +101,8 @@ async function checkFiles(location: string, files: Files): Promise<void> {
 }
 
 /**
- * Throws {@link DirectoryRefused} when LevelDB's own log, of this run or the one before, tells of skipped bytes. Looked
- * at before opening as well: LevelDB deletes what it could not read, and a second start would find nothing wrong.
+ * Throws {@link DirectoryRefused} if LevelDB's diagnostic log of this run or the previous run reports skipped bytes. It
+ * also runs before opening, because LevelDB deletes unreadable data and a second start would otherwise find no damage.
  */
 async function checkLevelLog(location: string, files: Files): Promise<void> {
   for (const name of ['LOG', 'LOG.old']) {

@@ -1,6 +1,6 @@
 /**
- * LevelDB's record files (the write-ahead log and MANIFEST), read without LevelDB: blocks of 32 KiB with records of
- * checksum u32, length u16, type u8, all little-endian. Format: doc/log_format.md of LevelDB.
+ * Reads LevelDB's record files (the write-ahead log and MANIFEST) without LevelDB. A file consists of 32 KiB blocks.
+ * Each record starts with checksum u32, length u16 and type u8, all little-endian. See LevelDB's doc/log_format.md.
  */
 import { crc32c } from '../../base/digest.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
@@ -20,8 +20,8 @@ export function maskedCrc(bytes: Uint8Array, seed?: number): number {
 }
 
 /**
- * The records of a file. A record that was cut off at the end of the file is left out, as LevelDB does: whether it was
- * acknowledged, MARK knows. Throws {@link CorruptBytes} for anything that LevelDB would skip.
+ * Returns the records of a file. Like LevelDB, it ignores a torn record at the end; the MARK check later detects
+ * whether that record was acknowledged. Throws {@link CorruptBytes} for any other bytes that LevelDB would skip.
  */
 export function readRecords(bytes: Uint8Array, what: string): readonly Uint8Array[] {
   const view = viewOf(bytes);
@@ -37,14 +37,14 @@ export function readRecords(bytes: Uint8Array, what: string): readonly Uint8Arra
         if (end - block < BLOCK_BYTES) return records;
         throw new CorruptBytes(what, `the record at ${at} is longer than its block`);
       }
-      // Space that the file system had set aside.
+      // The rest of the block is preallocated space.
       if (type === ZERO && length === 0) break;
       if (view.getUint32(at, true) !== maskedCrc(bytes.subarray(at + 6, next))) {
         throw new CorruptBytes(what, `the record at ${at} has a wrong checksum`);
       }
       const begins = type === FULL || type === FIRST;
       if (type < FULL || type > LAST || begins !== (parts.length === 0)) {
-        throw new CorruptBytes(what, `the record at ${at} is no part of a whole one`);
+        throw new CorruptBytes(what, `the record at ${at} is a fragment out of sequence`);
       }
       parts.push(bytes.subarray(at + HEADER_BYTES, next));
       if (type === FULL || type === LAST) {
@@ -68,12 +68,12 @@ export class VarintReader {
     this.#what = what;
   }
 
-  /** Whether everything has been read. */
+  /** Whether all bytes have been read. */
   get done(): boolean {
     return this.#at >= this.#bytes.length;
   }
 
-  /** A number; LevelDB's are below 2^56, and all that are used here below 2^53. */
+  /** Reads a varint. LevelDB's numbers are below 2^56, and those used here are below 2^53. */
   number(): number {
     let value = 0;
     for (let factor = 1; factor <= 2 ** 56; factor *= 128) {
@@ -82,19 +82,19 @@ export class VarintReader {
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) return value;
     }
-    throw new CorruptBytes(this.#what, 'a number ends too early');
+    throw new CorruptBytes(this.#what, 'a number is truncated');
   }
 
-  /** So many bytes. */
+  /** Reads `length` bytes. */
   take(length: number): Uint8Array {
     const end = this.#at + length;
-    if (end > this.#bytes.length) throw new CorruptBytes(this.#what, 'a string ends too early');
+    if (end > this.#bytes.length) throw new CorruptBytes(this.#what, 'a string is truncated');
     const taken = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return taken;
   }
 
-  /** A length and so many bytes. */
+  /** Reads a length-prefixed byte string. */
   string(): Uint8Array {
     return this.take(this.number());
   }

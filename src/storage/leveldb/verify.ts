@@ -1,8 +1,7 @@
 /**
- * Checks the files of a LevelDB database before LevelDB opens it. LevelDB itself does not: it reads tables without
- * looking at their checksums, ends the process by an assertion when a damaged block does not make sense, skips damaged
- * parts of its write-ahead log, and then deletes that log, so that nobody can examine it. Formats: doc/impl.md,
- * doc/table_format.md of LevelDB.
+ * Verifies the files of a database before LevelDB opens it. LevelDB reads tables without verifying their checksums, and
+ * aborts the process on some damaged blocks. It also skips damaged parts of its write-ahead log and then deletes that
+ * log, which destroys the evidence. See LevelDB's doc/impl.md and doc/table_format.md for the formats.
  */
 import { join } from 'node:path';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
@@ -11,21 +10,21 @@ import { viewOf } from '../format/sealed.js';
 import { maskedCrc, readRecords, VarintReader } from './record-file.js';
 
 const FOOTER_BYTES = 48;
-/** LevelDB's magic number, as its eight bytes stand in the file. */
+/** LevelDB's magic number, in file byte order. */
 const MAGIC = '57fb808b247547db';
-/** Type byte and checksum behind each block. */
+/** The type byte and checksum after each block. */
 const TRAILER_BYTES = 5;
 const UNCOMPRESSED = 0;
 
-/** What MANIFEST says is in force. */
+/** The live files according to MANIFEST. */
 interface Version {
-  /** Number → size of the tables. */
+  /** The size in bytes of each table, by file number. */
   readonly tables: ReadonlyMap<number, number>;
   /** Write-ahead logs below this number have been moved into tables. */
   readonly firstLog: number;
 }
 
-/** Throws {@link CorruptBytes} unless every file in use is there and every checksum in it is right. */
+/** Throws {@link CorruptBytes} if a live file is missing or has a wrong checksum. */
 export async function checkDatabaseFiles(location: string, files: Files): Promise<void> {
   const version = await readVersion(location, files);
   for (const [number, size] of version.tables) {
@@ -37,14 +36,14 @@ export async function checkDatabaseFiles(location: string, files: Files): Promis
   const names = (await files.list(location)) ?? [];
   const logs = names.filter((name) => name.endsWith('.log') && Number.parseInt(name, 10) >= version.firstLog);
   if (logs.length === 0)
-    throw new CorruptBytes('the write-ahead log', `is missing (a file from ${version.firstLog} on, .log)`);
+    throw new CorruptBytes('the write-ahead log', `is missing (no .log file numbered ${version.firstLog} or higher)`);
   for (const name of logs) readRecords(await required(location, name, files), name);
 }
 
 async function readVersion(location: string, files: Files): Promise<Version> {
   const current = Buffer.from(await required(location, 'CURRENT', files)).toString('latin1');
   const name = /^(MANIFEST-\d+)\n$/.exec(current)?.[1];
-  if (name === undefined) throw new CorruptBytes('CURRENT', 'names no MANIFEST');
+  if (name === undefined) throw new CorruptBytes('CURRENT', 'does not name a MANIFEST file');
   const tables = new Map<number, number>();
   let firstLog = 0;
   for (const record of readRecords(await required(location, name, files), name)) {
@@ -54,7 +53,7 @@ async function readVersion(location: string, files: Files): Promise<Version> {
   return { tables, firstLog };
 }
 
-/** One field of a version edit; returns the number of the first log when that is what it says. */
+/** Applies one field of a version edit. Returns the number of the first live log if the field sets it. */
 function applyField(edit: VarintReader, tables: Map<number, number>, what: string): number | undefined {
   const tag = edit.number();
   switch (tag) {
@@ -72,12 +71,12 @@ function applyField(edit: VarintReader, tables: Map<number, number>, what: strin
       edit.number();
       edit.string();
       return undefined;
-    case 6: // table that is gone: level, number
+    case 6: // deleted table: level, number
       edit.number();
       tables.delete(edit.number());
       return undefined;
     case 7: {
-      // new table: level, number, size, least and greatest key
+      // new table: level, number, size, smallest key, largest key
       edit.number();
       const number = edit.number();
       tables.set(number, edit.number());
@@ -90,10 +89,10 @@ function applyField(edit: VarintReader, tables: Map<number, number>, what: strin
   }
 }
 
-/** Every block's checksum: of the index, and of all that it and the index of filters name. */
+/** Verifies the checksums of the metaindex block, the index block and every block that they reference. */
 function checkTable(bytes: Uint8Array, what: string): void {
   const footer = bytes.subarray(-FOOTER_BYTES);
-  if (Buffer.from(footer.subarray(-8)).toString('hex') !== MAGIC) throw new CorruptBytes(what, 'is no table');
+  if (Buffer.from(footer.subarray(-8)).toString('hex') !== MAGIC) throw new CorruptBytes(what, 'is not a table file');
   const reader = new VarintReader(footer, what);
   for (let indexes = 0; indexes < 2; indexes++) {
     for (const [offset, size] of handlesIn(checkedBlock(bytes, reader.number(), reader.number(), what), what)) {
@@ -112,14 +111,14 @@ function checkedBlock(bytes: Uint8Array, offset: number, size: number, what: str
   return bytes.subarray(offset, end);
 }
 
-/** The values of an index block: offset and size of other blocks. */
+/** Yields the offset and size of each block that an index block references. */
 function* handlesIn(block: Uint8Array, what: string): Iterable<readonly [offset: number, size: number]> {
   const restarts = block.length < 4 ? Infinity : viewOf(block).getUint32(block.length - 4, true);
   const end = block.length - 4 * (1 + restarts);
   if (end < 0) throw new CorruptBytes(what, 'an index block is too short');
   const reader = new VarintReader(block.subarray(0, end), what);
   while (!reader.done) {
-    reader.number(); // bytes shared with the key before
+    reader.number(); // bytes shared with the previous key
     const [keyBytes, valueBytes] = [reader.number(), reader.number()];
     reader.take(keyBytes);
     const value = new VarintReader(reader.take(valueBytes), what);
