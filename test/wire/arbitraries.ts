@@ -20,7 +20,7 @@ import type { FormRequest, FormResponse, Genesis, Hello, SnapshotChunk } from '.
 import type { CutMeta } from '../../src/storage/format/records.js';
 import { encodeConfiguration } from '../../src/wire/record/configuration.js';
 
-/** 0 to 2^53 − 1, both ends often. */
+/** An integer from 0 to 2^53 − 1, biased towards both ends. */
 export const count = fc.oneof(
   fc.maxSafeNat(),
   fc.nat(1_000),
@@ -49,11 +49,11 @@ export const domain = fc
 
 /** A number of slots. */
 const slots = fc.integer({ min: 1, max: 1_000 });
-/** A counting name: short enough for the numbers of its slots. */
+/** A semaphore name, short enough to take a slot suffix. */
 export const countingName = fc
   .oneof(fc.array(segment, { minLength: 1, maxLength: 4 }), fc.constant(['x'.repeat(247)]))
   .map((segments) => segments.join('/') as Domain);
-/** A domain, or a slot of a counting name. */
+/** A domain or a semaphore slot. */
 export const leasedDomain = fc.oneof(
   { arbitrary: domain, weight: 2 },
   {
@@ -62,7 +62,7 @@ export const leasedDomain = fc.oneof(
   },
 );
 
-/** Any Unicode text that the API lets in: well formed and without U+FFFD. */
+/** Any string that the API accepts: well formed and without U+FFFD. */
 export const text = fc.string({ unit: 'binary', maxLength: 30 }).map((value) => value.replaceAll('\ufffd', '?'));
 export const name = text.filter((value) => value !== '');
 export const digest = chosen('0123456789abcdef', 16, 16);
@@ -98,7 +98,7 @@ const entryBody: fc.Arbitrary<Omit<Entry, 'index'>> = fc.oneof(
     configuration: value,
   })),
 );
-/** Consecutive from `first`. */
+/** Entries with consecutive indexes from `first`. */
 export const entriesFrom = (first: number): fc.Arbitrary<readonly Entry[]> =>
   fc.array(entryBody, { maxLength: 5 }).map((bodies) => bodies.map((body, at) => ({ index: first + at, ...body })));
 
@@ -119,7 +119,7 @@ const limitsChange: fc.Arbitrary<Partial<ChangeableLimits>> = fc.record(
 const key = { domain: leasedDomain, token };
 const passing = { detached: fc.array(requestId, { maxLength: 3 }) };
 const freeing = { ...passing, atUnixMs: count };
-/** What an acquire and a waiter have in common. */
+/** The fields that an Acquire and a waiter share. */
 const asks = {
   domain,
   requestId,
@@ -311,5 +311,5 @@ export const cutMeta: fc.Arbitrary<CutMeta> = fc.record({
   summary,
 });
 
-/** One for each change of a value. */
+/** Seeds for mutating a value, one per mutation. */
 export const seeds = fc.array(fc.integer({ min: 0, max: 2 ** 32 - 1 }), { minLength: 20, maxLength: 20 });

@@ -1,4 +1,4 @@
-/** Random calls and answers of the public API, all within the limits. */
+/** Random calls and responses of the public API, all within the limits. */
 import fc from 'fast-check';
 import type {
   Answer,

@@ -1,4 +1,4 @@
-/** Random calls that are passed on, and their results. */
+/** Random forwarded calls and their results. */
 import fc from 'fast-check';
 import type { Call, ForwardableCall } from '../../src/base/api.js';
 import type { CallResult } from '../../src/replica/types.js';

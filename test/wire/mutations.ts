@@ -1,6 +1,6 @@
 /**
- * Valid bytes made wrong: blindly, as a bad disk or network would, and along the structure of a protobuf message, as a
- * newer, older or foreign implementation would. All chance is from the `Random` given, so a failing seed says it all.
+ * Fuzzing mutations of valid bytes. Byte-level mutations imitate a bad disk or network. Structural mutations imitate a
+ * newer, older or unrelated implementation. All randomness comes from the given `Random`, so a seed replays a failure.
  */
 import protobuf from 'protobufjs';
 import { nextInt, nextUint32, type Random } from '../../src/base/random.js';
@@ -11,14 +11,14 @@ const LENGTH_DELIMITED = 2;
 const START_GROUP = 3;
 const FIXED_32 = 5;
 
-/** One field on the wire: what follows its tag, for length-delimited ones without the length. */
+/** One encoded field. `body` holds the bytes after the tag, without the length prefix of a length-delimited field. */
 interface WireField {
   readonly id: number;
   readonly wire: number;
   readonly body: Uint8Array;
 }
 
-/** Varints at the edges of what numbers hold: 0, 1, 2^31, 2^32 − 1, 2^32, 2^53 − 1, 2^53, 2^63, 2^64 − 1, an unended one. */
+/** Boundary varints: 0, 1, 2^31, 2^32 − 1, 2^32, 2^53 − 1, 2^53, 2^63, 2^64 − 1, and an unterminated one. */
 const EDGES: readonly (readonly number[])[] = [
   [0],
   [1],
@@ -32,7 +32,7 @@ const EDGES: readonly (readonly number[])[] = [
   [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff],
 ];
 
-/** Texts that are special somewhere: in JavaScript, in UTF-8, in the rules for names. */
+/** Strings that are edge cases in JavaScript, in UTF-8 or in the naming rules. */
 const TEXTS: readonly (string | readonly number[])[] = [
   '',
   '__proto__',
@@ -51,7 +51,7 @@ const TEXTS: readonly (string | readonly number[])[] = [
   [0xf4, 0x90, 0x80, 0x80],
 ];
 
-/** `bytes` with one thing wrong; `other` is valid too and gives parts for splices. */
+/** Applies one byte-level mutation. `other` is a second valid message, which supplies bytes for splices. */
 export function blindly(bytes: Uint8Array, other: Uint8Array, random: Random): Uint8Array {
   const at = nextInt(random, 0, bytes.length);
   const end = nextInt(random, at, Math.min(bytes.length, at + 20));
@@ -76,7 +76,7 @@ export function blindly(bytes: Uint8Array, other: Uint8Array, random: Random): U
   }
 }
 
-/** The message `bytes` with one field, at any depth, changed, dropped, doubled, moved or added. */
+/** Changes, drops, duplicates, moves or adds one field of the message, at any depth. */
 export function structurally(bytes: Uint8Array, random: Random): Uint8Array {
   const fields = fieldsOf(bytes);
   const at = nextInt(random, 0, (fields?.length ?? 0) - 1);
@@ -89,9 +89,9 @@ export function structurally(bytes: Uint8Array, random: Random): Uint8Array {
   return encode(changed(fields, at, field, random));
 }
 
-/** Deep in groups or in messages within messages: what a recursive reader could fall over. */
+/** Returns deeply nested groups and deeply nested messages, which could overflow a recursive decoder's stack. */
 export function deep(depth: number): readonly Uint8Array[] {
-  // From the inside: each head says how much lies behind it.
+  // The headers are built from the inside out, because each holds the length of the bytes after it.
   const heads: Uint8Array[] = [];
   for (let level = 0, length = 0; level < depth; level++) {
     const head = protobuf.Writer.create().uint32(((1 + (level % 3)) << 3) | LENGTH_DELIMITED);
@@ -126,7 +126,7 @@ function special(wire: number, random: Random): Uint8Array {
   return typeof text === 'string' ? Uint8Array.from(Buffer.from(text)) : Uint8Array.from(text);
 }
 
-/** A field of a number that no file has, or that one may have, of any wire type. */
+/** A field with a random wire type, and a number that the schema may or may not use. */
 function unknownField(random: Random): WireField {
   const wires = [VARINT, FIXED_64, LENGTH_DELIMITED, FIXED_32];
   const wire = wires[nextInt(random, 0, wires.length - 1)] ?? VARINT;
@@ -134,7 +134,7 @@ function unknownField(random: Random): WireField {
   return { id, wire, body: special(wire, random) };
 }
 
-/** The fields of a message; undefined for bytes that are none. */
+/** Splits a message into its fields. Returns undefined for malformed bytes. */
 function fieldsOf(bytes: Uint8Array): readonly WireField[] | undefined {
   const reader = protobuf.Reader.create(bytes);
   const fields: WireField[] = [];

@@ -1,4 +1,4 @@
-/** What every decoded value must be, whatever its type: a second, independent statement of the rules of fields. */
+/** Invariants of every decoded value. They restate the field rules independently of the decoders. */
 import { expect } from 'vitest';
 
 const HEX_128 = /^[0-9a-f]{32}$/;
@@ -15,8 +15,8 @@ const FORMS: Readonly<Record<string, RegExp>> = {
 };
 
 /**
- * Fails unless all numbers are safe integers from 0 on, texts and names have their form, metadata its order, entries
- * their places. `texts` false: texts that are only shown may hold anything.
+ * Fails unless numbers are non-negative safe integers, strings are well formed, metadata is sorted and entries
+ * are consecutive. If `texts` is false, free-form strings may contain anything.
  */
 export function expectSane(value: unknown, texts: boolean, key = ''): void {
   if (typeof value === 'number') {
@@ -24,7 +24,7 @@ export function expectSane(value: unknown, texts: boolean, key = ''): void {
   } else if (typeof value === 'string') {
     const form = FORMS[key];
     if (form !== undefined) expect(value, key).toMatch(form);
-    // The message of a failure is for people only.
+    // A failure's message is only displayed, so it may contain damaged characters.
     else if (texts && key !== 'message') {
       expect(value.isWellFormed() && !value.includes('\ufffd'), `${key} ${JSON.stringify(value)}`).toBe(true);
     }
@@ -38,9 +38,9 @@ export function expectSane(value: unknown, texts: boolean, key = ''): void {
 }
 
 interface Placed {
-  /** Of an Append. */
+  /** Set in an Append. */
   readonly prev?: { readonly index: number };
-  /** Of a log block. */
+  /** Set in a log block. */
   readonly first?: number;
   readonly entries?: readonly { readonly index: number }[];
 }
@@ -54,7 +54,7 @@ function expectConsecutive({ prev, first, entries }: Placed): void {
 function expectSorted(pairs: readonly (readonly [string, string])[]): void {
   let before: string | undefined;
   for (const [key] of pairs) {
-    if (before !== undefined && key <= before) expect.fail(`metadata has ${key} behind ${before}`);
+    if (before !== undefined && key <= before) expect.fail(`metadata has ${key} after ${before}`);
     before = key;
   }
 }

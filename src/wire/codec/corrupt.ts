@@ -1,10 +1,10 @@
 /**
- * Thrown by every decoder of this room for bytes that no encoder of this or an older version made. The message says
- * what was being read, which part is wrong and why. Nothing half-decoded is ever returned beside it.
+ * Thrown by the internal decoders for bytes that no encoder of this or an older version could have written. The message
+ * names the record, the field and the problem. A decoder never returns a partial result.
  */
 export class CorruptBytes extends Error {
   override readonly name = 'CorruptBytes';
-  /** What was being read, e.g. `command acquire`. */
+  /** The record or message that was being decoded, e.g. `command acquire`. */
   readonly what: string;
 
   constructor(what: string, fault: string, options?: ErrorOptions) {

@@ -1,5 +1,5 @@
 /**
- * Reads the parts of a decoded message strictly. Each function returns a checked value or throws `CorruptBytes` that
+ * Strict accessors for the fields of a decoded message. Each returns a validated value, or throws a `CorruptBytes` that
  * names the message (`what`) and the field.
  */
 import { assert } from '../../base/assert.js';
@@ -22,12 +22,12 @@ import { type Fields, FORMAT } from './schema.js';
 
 const REPLACEMENT = '\ufffd';
 
-/** Refuses a record without a format, and one of a newer format. */
+/** Rejects a record whose format version is missing or newer than this build's. */
 export function checkFormat(fields: Fields, what: string): void {
   const format = integer(fields, 'format', what);
   if (format === 0) throw new CorruptBytes(what, 'has no format version');
   if (format > FORMAT) {
-    throw new CorruptBytes(what, `has format ${format}, this version reads up to ${FORMAT}: start a newer version`);
+    throw new CorruptBytes(what, `has format ${format}, but this version reads up to ${FORMAT}; start a newer version`);
   }
 }
 
@@ -48,7 +48,7 @@ export function positive(fields: Fields, field: string, what: string): number {
   return value;
 }
 
-/** A revision, or 0 where "none" is allowed. */
+/** A revision, or 0 for none. */
 export function revision(fields: Fields, field: string, what: string): Revision {
   return integer(fields, field, what) as Revision;
 }
@@ -58,38 +58,41 @@ export function token(fields: Fields, field: string, what: string): Revision {
   return positive(fields, field, what) as Revision;
 }
 
-/** True or false. */
+/** A boolean. */
 export function flag(fields: Fields, field: string, what: string): boolean {
   const value = fields[field];
-  if (typeof value !== 'boolean') throw new CorruptBytes(what, `${field} is no truth value`);
+  if (typeof value !== 'boolean') throw new CorruptBytes(what, `${field} is not a boolean`);
   return value;
 }
 
-/** Text of any length. Bytes that were no UTF-8 show as U+FFFD or lone surrogates, and two different names must never become one. */
+/**
+ * A string of any length. Invalid UTF-8 decodes to U+FFFD or lone surrogates. Both are rejected, because two different
+ * names could otherwise decode to the same string.
+ */
 export function text(fields: Fields, field: string, what: string): string {
   const value = anyText(fields, field, what);
   if (!isClean(value)) throw new CorruptBytes(what, `${field} is not valid UTF-8`);
   return value;
 }
 
-/** Text for people, where a damaged character does no harm. */
+/** A string that may contain damaged characters, such as a message that is only displayed. */
 export function anyText(fields: Fields, field: string, what: string): string {
   const value = fields[field];
-  if (typeof value !== 'string') throw new CorruptBytes(what, `${field} is no text`);
+  if (typeof value !== 'string') throw new CorruptBytes(what, `${field} is not a string`);
   return value;
 }
 
-/** Text of at least one character. */
+/** A non-empty string. */
 export function name(fields: Fields, field: string, what: string): string {
   const value = text(fields, field, what);
   if (value === '') throw new CorruptBytes(what, `${field} is empty`);
   return value;
 }
 
-/** The name of a member. */
+/** A node id. */
 export function nodeId(fields: Fields, field: string, what: string): NodeId {
   const value = text(fields, field, what);
-  if (!isNodeId(value)) throw new CorruptBytes(what, `${field} '${value}' is no node id`);
+  if (!isNodeId(value)) throw new CorruptBytes(what, `${field} '${value}' is not a valid node id`);
   return value;
 }
 
@@ -98,21 +101,21 @@ export function directoryId(fields: Fields, field: string, what: string): Direct
   return hexId(fields, field, what) as DirectoryId;
 }
 
-/** The identity of a history. */
+/** The id of a cluster incarnation. */
 export function incarnation(fields: Fields, field: string, what: string): Incarnation {
   return hexId(fields, field, what) as Incarnation;
 }
 
-/** The identity of a run of a process. */
+/** The id of one run of a process. */
 export function bootId(fields: Fields, field: string, what: string): BootId {
   return hexId(fields, field, what) as BootId;
 }
 
-/** A request id in its stored form. */
+/** A request id in its canonical, lower-case form. */
 export function requestId(fields: Fields, field: string, what: string): RequestId {
   const value = text(fields, field, what);
   const id = parseRequestId(value);
-  if (id !== value) throw new CorruptBytes(what, `${field} '${value}' is no request id`);
+  if (id !== value) throw new CorruptBytes(what, `${field} '${value}' is not a valid request id`);
   return id;
 }
 
@@ -123,12 +126,12 @@ export function slotCount(fields: Fields, field: string, what: string): number {
   return value;
 }
 
-/** A checked ownership domain or counting name. */
+/** A domain or a semaphore name. */
 export function domain(fields: Fields, field: string, what: string): Domain {
   return checkedDomain(fields, field, what, domainFault);
 }
 
-/** What a lease may be of: a domain, or a slot of a counting name. */
+/** A name that can be leased: a domain or a semaphore slot. */
 export function leasedDomain(fields: Fields, field: string, what: string): Domain {
   return checkedDomain(fields, field, what, leasedDomainFault);
 }
@@ -145,63 +148,60 @@ function checkedDomain(
   return value as Domain;
 }
 
-/** Request ids in order; none when they were not on the wire. */
+/** A repeated field of request ids. It is empty if absent. */
 export function requestIds(fields: Fields, field: string, what: string): readonly RequestId[] {
   const value = fields[field];
-  if (!Array.isArray(value)) throw new CorruptBytes(what, `${field} is no list`);
+  if (!Array.isArray(value)) throw new CorruptBytes(what, `${field} is not a list`);
   const elements: readonly unknown[] = value;
   return elements.map((element) => requestId({ [field]: element }, field, what));
 }
 
-/** Bytes; empty when they were not on the wire. */
+/** A bytes field. It is empty if absent. */
 export function bytes(fields: Fields, field: string, what: string): Uint8Array {
   const value = fields[field];
-  // An absent field is an empty array, an empty one a Buffer.
+  // protobufjs returns an empty Array for an absent field, and an empty Buffer for an empty one.
   if (Array.isArray(value) || (value instanceof Uint8Array && value.length === 0)) return new Uint8Array(0);
   if (value instanceof Uint8Array) return value;
-  throw new CorruptBytes(what, `${field} is no bytes`);
+  throw new CorruptBytes(what, `${field} is not a byte array`);
 }
 
-/** A part that must be there. */
+/** A required nested message. */
 export function part(fields: Fields, field: string, what: string): Fields {
   const value = fields[field];
   if (!isFields(value)) throw new CorruptBytes(what, `${field} is missing`);
   return value;
 }
 
-/** Parts in order; none when they were not on the wire. */
+/** A repeated field of nested messages. It is empty if absent. */
 export function parts(fields: Fields, field: string, what: string): readonly Fields[] {
   const value = fields[field];
-  if (!Array.isArray(value)) throw new CorruptBytes(what, `${field} is no list`);
-  // Array.isArray says any[]; each element is looked at before use.
+  if (!Array.isArray(value)) throw new CorruptBytes(what, `${field} is not a list`);
+  // Array.isArray narrows to any[], so the elements are widened to unknown and checked.
   const elements: readonly unknown[] = value;
   for (const element of elements)
-    if (!isFields(element)) throw new CorruptBytes(what, `${field} is no list of messages`);
+    if (!isFields(element)) throw new CorruptBytes(what, `${field} is not a list of messages`);
   return elements as readonly Fields[];
 }
 
-/** Which member of a oneof was set. */
+/** The name of the field that is set in a oneof. */
 export function variant(fields: Fields, oneof: string, what: string): string {
   const value = fields[oneof];
   if (typeof value !== 'string')
-    throw new CorruptBytes(what, `${oneof} is not set, or is of a kind that this version does not know`);
+    throw new CorruptBytes(what, `${oneof} is not set, or has a kind that this version does not know`);
   return value;
 }
 
-/**
- * The names of an enumeration in the program, in the order of their numbers from 1 on; 0 is "unspecified" in every
- * enumeration and is never written.
- */
+/** An enum's values, in the order of their wire numbers from 1. Number 0 means "unspecified" and is never written. */
 export type Names<T extends string> = readonly T[];
 
-/** The number on the wire. */
+/** Returns the wire number of an enum value. */
 export function enumNumber<T extends string>(names: Names<T>, value: T): number {
   const at = names.indexOf(value);
   assert(at >= 0, () => `'${value}' has no number on the wire`);
   return at + 1;
 }
 
-/** The name of the number on the wire; 0 and unknown numbers are refused. */
+/** Reads an enum field. Rejects 0 and unknown numbers. */
 export function enumName<T extends string>(names: Names<T>, fields: Fields, field: string, what: string): T {
   const number = integer(fields, field, what);
   const value = names[number - 1];
@@ -209,9 +209,9 @@ export function enumName<T extends string>(names: Names<T>, fields: Fields, fiel
   return value;
 }
 
-/** `value` if it is well formed: a lone surrogate would come back as another text. A failed assertion otherwise. */
+/** Returns `value`, and asserts that it has no lone surrogate or U+FFFD. Such a string would not survive decoding. */
 export function wellFormed(value: string, what: string): string {
-  assert(isClean(value), () => `${what} is not well-formed text`);
+  assert(isClean(value), () => `${what} is not a well-formed string`);
   return value;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The one place where 64-bit integers of the wire become numbers of the program and back. Inside, every integer is a
- * number at or below 2^53 − 1; the wire could carry more, and protobuf libraries round without a word.
+ * Converts between the 64-bit integers of internal messages and JavaScript numbers. Every internal integer is at most
+ * 2^53 − 1. The wire can carry larger values, and protobuf libraries round them silently.
  */
 import { assert } from '../../base/assert.js';
 import { CorruptBytes } from './corrupt.js';
@@ -12,16 +12,16 @@ interface Halves {
   readonly low: number;
 }
 
-/** `value` if it is an integer from 0 to 2^53 − 1; a failed assertion otherwise: such a number was made by a defect. */
+/** Returns `value`, and asserts that it is an integer from 0 to 2^53 − 1. Any other value is a bug. */
 export function uint64(value: number, what: string): number {
-  // The message is made only for a wrong number: it would cost more than the bytes of a right one.
+  // The message closure is created only on failure, because it costs more than encoding the number.
   if (!Number.isSafeInteger(value) || value < 0) {
     assert(false, () => `${what} is ${value}; it must be an integer from 0 to 2^53 - 1`);
   }
   return value;
 }
 
-/** `value` if it is an integer from 0 to 2^32 − 1; a failed assertion otherwise. */
+/** Returns `value`, and asserts that it is an integer from 0 to 2^32 − 1. */
 export function uint32(value: number, what: string): number {
   if (!Number.isInteger(value) || value < 0 || value > MAX_UINT32) {
     assert(false, () => `${what} is ${value}; it must be an integer from 0 to 2^32 - 1`);
@@ -30,12 +30,12 @@ export function uint32(value: number, what: string): number {
 }
 
 /**
- * The number that a decoder found: a plain one for 32-bit fields, two halves for 64-bit fields.
- * Throws {@link CorruptBytes} for anything else and above 2^53 − 1.
+ * Converts a decoded integer. protobufjs returns a number for a 32-bit field, and a Long for a 64-bit field.
+ * Throws {@link CorruptBytes} for any other type and for a value above 2^53 − 1.
  */
 export function fromWire(value: unknown, what: string, field: string): number {
   if (typeof value === 'number' && value >= 0) return value;
-  if (!isHalves(value)) throw new CorruptBytes(what, `${field} is no unsigned integer`);
+  if (!isHalves(value)) throw new CorruptBytes(what, `${field} is not an unsigned integer`);
   const number = (value.high >>> 0) * 2 ** 32 + (value.low >>> 0);
   if (number > Number.MAX_SAFE_INTEGER) throw new CorruptBytes(what, `${field} is above 2^53 - 1`);
   return number;

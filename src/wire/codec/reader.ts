@@ -1,15 +1,15 @@
 /**
- * The reader of `protobufjs` with a cheaper way to texts. Most of them are short, ASCII, and came a moment ago (members,
- * holders, principals, the domain of a release): they are found again instead of made again, and leases share them.
+ * A `protobufjs` reader that caches strings. Most strings are short, ASCII and recently seen: members, holders,
+ * principals, the domain of a release. The cache saves allocating them again, and lets leases share them.
  */
 import protobuf from 'protobufjs';
 
-/** Longer texts, in bytes, are left to the library. */
+/** The longest cached string, in bytes. The library decodes longer ones. */
 const SHORT = 64;
-/** The text that was read last for each value of a hash. A text that finds its place taken is only made anew. */
+/** The last string read for each hash bucket. A collision only costs an allocation. */
 const RECENT = new Array<string>(1_024).fill('');
 
-/** Reads one message; gives and throws what the library's reader does. */
+/** Reads one message, with the same results and errors as the library's reader. */
 export class FieldReader extends protobuf.Reader {
   override string(): string {
     const { buf: bytes, pos } = this;

@@ -1,6 +1,6 @@
 /**
- * The message types of `proto/fencepost/internal/v1`, read once when the process starts. The `.proto` files are the
- * schema; the files beside this one map messages to the types that the pure rooms own.
+ * The message types of `proto/fencepost/internal/v1`, loaded once at process start. The `.proto` files are the schema.
+ * `../peer` and `../record` map the messages to the types of the `raft`, `lease` and `replica` modules.
  */
 import { isAbsolute, join } from 'node:path';
 import protobuf from 'protobufjs';
@@ -8,10 +8,10 @@ import { PROTO_DIRECTORY } from '../public/proto-path.js';
 import { CorruptBytes } from './corrupt.js';
 import { FieldReader } from './reader.js';
 
-/** The format that this version writes. Readers refuse a greater one: it says "made by a newer version". */
+/** The format version that this build writes. Readers reject a higher one, which comes from a newer build. */
 export const FORMAT = 1;
 
-/** A decoded message before its parts are checked; read it with `fields.ts` only. */
+/** A decoded message whose fields are not yet validated. Read it only through `fields.ts`. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 const root = new protobuf.Root();
@@ -19,22 +19,22 @@ root.resolvePath = (_origin, target) => (isAbsolute(target) ? target : join(PROT
 root.loadSync(['fencepost/internal/v1/record.proto', 'fencepost/internal/v1/peer.proto']);
 root.resolveAll();
 
-/** The type of one internal message, by its short name. Throws for a name that the files do not have. */
+/** Looks up an internal message type by its short name. Throws for an unknown name. */
 export function messageType(name: string): protobuf.Type {
   return root.lookupType(`fencepost.internal.v1.${name}`);
 }
 
-/** An enumeration's numbers by name. Throws for a name that the files do not have. */
+/** Returns an enum's numbers by value name. Throws for an unknown enum. */
 export function enumNumbers(name: string): Readonly<Record<string, number>> {
   return root.lookupEnum(`fencepost.internal.v1.${name}`).values;
 }
 
-/** The bytes of `fields`. Integers are given as plain numbers that `numbers.ts` has checked. */
+/** Encodes `fields`. Integers must be plain numbers that `numbers.ts` has checked. */
 export function encodeFields(type: protobuf.Type, fields: Fields): Uint8Array {
   return plain(type.encode(fields).finish());
 }
 
-/** The parts of a message, unchecked. Throws {@link CorruptBytes} naming `what` when the bytes are no message at all. */
+/** Decodes a message without validating its fields. Throws {@link CorruptBytes}, naming `what`, for malformed bytes. */
 export function decodeFields(type: protobuf.Type, bytes: Uint8Array, what: string): Fields {
   try {
     // A decoded message is a plain object with default values on its prototype.
@@ -44,7 +44,7 @@ export function decodeFields(type: protobuf.Type, bytes: Uint8Array, what: strin
   }
 }
 
-/** The same bytes without the class `Buffer`: its `slice` shares memory, and the pure rooms know no such thing. */
+/** Drops the `Buffer` class without copying. `Buffer.slice` shares memory, which the pure modules do not expect. */
 function plain(bytes: Uint8Array): Uint8Array {
   return bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

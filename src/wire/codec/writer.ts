@@ -1,43 +1,43 @@
 /**
- * Writes messages of `proto/fencepost/internal/v1` without a table of their fields, for the few that are written for every
- * entry: what `protobufjs` makes of an object of fields costs several times as much. Byte for byte the same, as a test
- * shows: fields in the order of their numbers, and each of them, also where it is 0 or empty.
+ * A hand-written protobuf writer for hot paths, such as the messages that are encoded for every entry. Encoding an
+ * object with `protobufjs` costs several times as much. A test checks that both produce the same bytes, so callers
+ * write every field in number order, even if it is 0 or empty.
  */
 import { encodeUtf8 } from '../../base/utf8.js';
 
 const VARINT = 0;
 const BYTES = 2;
 
-/** At most so many bytes has a varint of a number up to 2^53 − 1. */
+/** The maximum size of a varint for a number up to 2^53 − 1. */
 const MAX_VARINT = 8;
-/** Messages share memory in pieces of this size: one of its own for each costs more than the bytes in it. */
+/** Messages share buffers of this size, because allocating one per message costs more than encoding it. */
 const PIECE_BYTES = 16 * 1024;
 
-/** Writes one message after the other. */
+/** Writes messages one after another. */
 export class FieldWriter {
   #bytes = new Uint8Array(PIECE_BYTES);
-  /** Where the message under way begins. */
+  /** The offset of the current message. */
   #start = 0;
   #at = 0;
 
-  /** Begins a message; what was written of one that failed is gone. */
+  /** Starts a message, and discards the bytes of an unfinished one. */
   clear(): void {
     this.#at = this.#start;
   }
 
-  /** An integer from 0 to 2^53 − 1, which `numbers.ts` has checked. */
+  /** Writes an integer from 0 to 2^53 − 1. The caller checks the range with `numbers.ts`. */
   integer(field: number, value: number): void {
     this.#reserve(1 + MAX_VARINT);
     this.#tag(field, VARINT);
     this.#varint(value);
   }
 
-  /** True or false. */
+  /** Writes a boolean. */
   flag(field: number, value: boolean): void {
     this.integer(field, value ? 1 : 0);
   }
 
-  /** Bytes, or a message that is encoded already. */
+  /** Writes bytes or an encoded message. */
   bytes(field: number, value: Uint8Array): void {
     this.#reserve(1 + MAX_VARINT + value.length);
     this.#tag(field, BYTES);
@@ -46,7 +46,7 @@ export class FieldWriter {
     this.#at += value.length;
   }
 
-  /** Well-formed text. */
+  /** Writes a string, which must be well formed. */
   text(field: number, text: string): void {
     const { length } = text;
     this.#reserve(1 + MAX_VARINT + length);
@@ -58,7 +58,7 @@ export class FieldWriter {
     for (let i = 0; i < length; i++) {
       const unit = text.charCodeAt(i);
       if (unit >= 0x80) {
-        // Rare: it has more bytes than units.
+        // A non-ASCII string has more bytes than code units, so the length prefix is wrong. This case is rare.
         this.#at = start;
         this.bytes(field, encodeUtf8(text));
         return;
@@ -68,15 +68,15 @@ export class FieldWriter {
     this.#at = at;
   }
 
-  /** Begins a message within; what is written up to {@link end} is its fields. Gives what `end` needs. */
+  /** Starts a nested message. Returns the offset to pass to {@link end} after its fields are written. */
   begin(field: number): number {
     this.#reserve(2);
     this.#tag(field, BYTES);
-    // Mostly its length will have one byte.
+    // One byte is enough for most lengths. `end` moves the contents if the length needs more.
     return this.#at++ - this.#start;
   }
 
-  /** Ends the message that began at `begun`. */
+  /** Ends the nested message for which {@link begin} returned `begun`. */
   end(begun: number): void {
     this.#reserve(MAX_VARINT);
     const start = this.#start + begun + 1;
@@ -92,7 +92,7 @@ export class FieldWriter {
     this.#at += length;
   }
 
-  /** The bytes of what was written. Nothing else writes into them; the next message begins behind. */
+  /** Returns the finished message. Its bytes are never overwritten, because the next message starts after them. */
   take(): Uint8Array {
     const taken = this.#bytes.subarray(this.#start, this.#at);
     this.#start = this.#at;

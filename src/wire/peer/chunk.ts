@@ -1,6 +1,6 @@
 /**
- * Pieces of a snapshot ↔ bytes with their own checksum: 4 bytes CRC-32C of the rest, most significant first, then a
- * SnapshotChunk (`peer.proto`). TLS and TCP check the way; this checks what was put in and taken out at its ends.
+ * Encodes a snapshot chunk as a big-endian CRC-32C followed by a SnapshotChunk (`peer.proto`). TLS and TCP protect only
+ * the connection. This checksum also covers the buffers at both ends.
  */
 import { crc32c } from '../../base/digest.js';
 import type { SnapshotChunk } from '../../replica/types.js';
@@ -15,7 +15,7 @@ import { readSummary, summaryFields } from '../record/summary.js';
 const CHUNK = messageType('SnapshotChunk');
 const CRC_BYTES = 4;
 
-/** A chunk with its checksum in front. */
+/** Encodes a chunk and prepends its checksum. */
 export function encodeChunk(chunk: SnapshotChunk): Uint8Array {
   const body = encodeFields(CHUNK, {
     format: FORMAT,
@@ -36,7 +36,7 @@ export function encodeChunk(chunk: SnapshotChunk): Uint8Array {
   return out;
 }
 
-/** Throws {@link CorruptBytes}, also when the checksum differs. */
+/** Throws {@link CorruptBytes} for a wrong checksum or a malformed chunk. */
 export function decodeChunk(bytes: Uint8Array): SnapshotChunk {
   const what = 'snapshot chunk';
   if (bytes.length < CRC_BYTES) throw new CorruptBytes(what, 'is too short');

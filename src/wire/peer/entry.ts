@@ -1,4 +1,4 @@
-/** Entries of the log ↔ their messages. An entry's index is not written: it follows from its place. */
+/** Encodes and decodes the log entries of an Append. Indexes are not sent; they follow from the entries' order. */
 import { assert } from '../../base/assert.js';
 import type { Entry, EntryKind } from '../../raft/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
@@ -11,11 +11,11 @@ import { decodeConfiguration } from '../record/configuration.js';
 /** In the order of their numbers on the wire. */
 export const ENTRY_KINDS: Names<EntryKind> = ['noop', 'command', 'configuration'];
 
-/** As a part of another message; the entries must be consecutive. */
+/** Writes `entries`, which must be consecutive, as a repeated field. */
 export function writeEntries(writer: FieldWriter, field: number, entries: readonly Entry[]): void {
   let next = entries[0]?.index ?? 0;
   for (const { index, term, kind, payload } of entries) {
-    assert(index === next, () => `entry ${index} stands where ${next} belongs`);
+    assert(index === next, () => `expected entry ${next}, found ${index}`);
     next++;
     const entry = writer.begin(field);
     writer.integer(1, uint64(term, 'term'));
@@ -25,7 +25,7 @@ export function writeEntries(writer: FieldWriter, field: number, entries: readon
   }
 }
 
-/** From the field `entries` of another message. */
+/** Reads the `entries` field of a message, and numbers the entries from `firstIndex`. */
 export function readEntries(fields: Fields, firstIndex: number, what: string): readonly Entry[] {
   const entries = parts(fields, 'entries', what);
   if (!Number.isSafeInteger(firstIndex + entries.length)) {

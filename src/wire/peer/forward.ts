@@ -1,6 +1,6 @@
 /**
- * Clients' calls on their way to the leader and back ↔ `peer.proto`, ForwardedCall and ForwardedResult. A call travels
- * as its public request message and an answer as its public response, so there is one mapping of each.
+ * Encodes and decodes forwarded calls and their results (ForwardedCall and ForwardedResult in `peer.proto`). They embed
+ * the public request and response messages, so each call needs only one codec.
  */
 import type { ForwardableCall } from '../../base/api.js';
 import { ERRORS, type Failure, type Outcome, type Reason } from '../../base/errors.js';
@@ -30,7 +30,10 @@ import { parseRequest, type TtlLimits } from '../public/request-parse.js';
 const CALL = messageType('ForwardedCall');
 const RESULT = messageType('ForwardedResult');
 
-/** In the order of their numbers on the wire: the closed list of what may be forwarded (S6). */
+/**
+ * The calls that a node may forward, in the order of their wire numbers. Internal commands such as Expire are absent on
+ * purpose: only the leader's own clock may end a lease by time.
+ */
 export const FORWARDED_METHODS: Names<ForwardableCall['type']> = [
   'acquire',
   'renew',
@@ -47,29 +50,29 @@ export const FORWARDED_METHODS: Names<ForwardableCall['type']> = [
 /** In the order of their numbers on the wire. */
 export const FAILURE_OUTCOMES: Names<Outcome> = ['not-done', 'unknown'];
 
-/** The node that took the call has applied its limits and filled in the defaults. */
+/** The forwarding node has already applied its TTL limits and its default TTL. */
 const NO_TTL_LIMITS: TtlLimits = { minTtlMs: 1, maxTtlMs: MAX_TTL_MS, defaultTtlMs: 0 };
 
-/** A call that is passed on. */
+/** A client call that is forwarded to the leader. */
 export interface ForwardedCall {
   readonly id: CallId;
-  /** The term of the leader for whom it is. */
+  /** The term of the leader that the call is addressed to. */
   readonly term: number;
   readonly principal: Principal;
-  /** What is left of the client's deadline; sent as whole milliseconds, rounded up. */
+  /** The time until the client's deadline. It is rounded up to whole milliseconds. */
   readonly timeoutMs: number;
-  /** How long it may still be held if it is queued; sent as whole milliseconds, rounded down. */
+  /** The remaining long-poll time if the call is queued. It is rounded down to whole milliseconds. */
   readonly holdMs: number;
   readonly call: ForwardableCall;
 }
 
-/** What became of it. */
+/** The result of a forwarded call. */
 export interface ForwardedResult {
   readonly id: CallId;
   readonly result: CallResult;
 }
 
-/** The bytes of a call that is passed on. */
+/** Encodes a ForwardedCall. */
 export function encodeForwardedCall(forwarded: ForwardedCall): Uint8Array {
   return encodeFields(CALL, {
     id: uint64(forwarded.id, 'id'),
@@ -83,7 +86,7 @@ export function encodeForwardedCall(forwarded: ForwardedCall): Uint8Array {
   });
 }
 
-/** Throws {@link CorruptBytes}, also for a call that breaks a limit: the node that passed it on should have refused it. */
+/** Throws {@link CorruptBytes}, even for a call that only exceeds a limit: the sender should have rejected it. */
 export function decodeForwardedCall(bytes: Uint8Array): ForwardedCall {
   const what = 'forwarded call';
   const fields = decodeFields(CALL, bytes, what);
@@ -98,7 +101,7 @@ export function decodeForwardedCall(bytes: Uint8Array): ForwardedCall {
   };
 }
 
-/** The bytes of a result on its way back. */
+/** Encodes a ForwardedResult. */
 export function encodeForwardedResult({ id, result }: ForwardedResult): Uint8Array {
   return encodeFields(RESULT, { id: uint64(id, 'id'), ...resultFields(result) });
 }
@@ -112,13 +115,13 @@ export function decodeForwardedResult(bytes: Uint8Array): ForwardedResult {
   const body = part(fields, type, what);
   switch (type) {
     case 'answer':
-      return { id, result: readAnswer(body, 'forwarded answer') };
+      return { id, result: readAnswer(body, 'forwarded response') };
     case 'failure':
       return { id, result: { type, failure: readFailure(body, 'forwarded failure') } };
     case 'notLeader':
       return { id, result: { type, outcome: enumName(FAILURE_OUTCOMES, body, 'outcome', what) } };
     default:
-      throw new CorruptBytes(what, `is of a kind '${type}' that this version does not know`);
+      throw new CorruptBytes(what, `has kind '${type}', which this version does not know`);
   }
 }
 
@@ -126,7 +129,7 @@ function readCall(type: ForwardableCall['type'], bytes: Uint8Array, what: string
   const parsed = parseRequest(METHOD_OF[type].requestDeserialize(asBuffer(bytes)), NO_TTL_LIMITS);
   if ('faults' in parsed) throw new CorruptBytes(what, parsed.faults.join('; '));
   const call = parsed.ok;
-  if (call.type === 'getStatus' || call.type === 'getStateHash') throw new CorruptBytes(what, 'is never forwarded');
+  if (call.type === 'getStatus' || call.type === 'getStateHash') throw new CorruptBytes(what, 'cannot be forwarded');
   if (call.type !== 'acquire') return call;
   const { requestId } = call;
   if (requestId === undefined) throw new CorruptBytes(what, 'request_id is missing');
@@ -149,7 +152,7 @@ function resultFields(result: CallResult): Fields {
   }
 }
 
-/** Only what may be forwarded is answered: anything else is a failed assertion. */
+/** Returns the method's wire number, and asserts that the method can be forwarded. */
 function numberOf(type: string): number {
   return enumNumber<string>(FORWARDED_METHODS, type);
 }
@@ -180,7 +183,7 @@ function readFailure(fields: Fields, what: string): Failure {
   if (!isReason(reason)) throw new CorruptBytes(what, `reason '${reason}' is not known to this version`);
   return {
     reason,
-    // For people: shown as it is.
+    // The message is only displayed, so damaged characters are harmless.
     message: anyText(fields, 'message', what),
     outcome: enumName(FAILURE_OUTCOMES, fields, 'outcome', what),
     ...(has(fields, 'revision') ? { revision: integer(fields, 'revision', what) } : {}),

@@ -1,9 +1,9 @@
 /**
- * The frames of the streams between nodes (`peer.proto`: ControlRequest, AppendRequest, ForwardRequest and so on), as
- * an outer shell whose parts stay bytes: a frame carries many parts, each with a codec of its own.
+ * Encodes and decodes the frames of peer streams (ControlRequest, AppendRequest, ForwardRequest and others in
+ * `peer.proto`). A frame carries many parts. They stay encoded here, because each kind of part has its own codec.
  *
- * All frames have one shape: field 1 is a Hello, field 2 a repeated message (or the chunk), field 3 repeated numbers.
- * Encoded frames put one behind the other are the frame with the parts of all, as for every protobuf message.
+ * All frames share one layout: field 1 is a Hello, field 2 holds the messages or the chunk, and field 3 holds numbers.
+ * As with any protobuf message, concatenating encoded frames yields one frame with all of their parts.
  */
 import protobuf from 'protobufjs';
 import { CorruptBytes } from '../codec/corrupt.js';
@@ -15,16 +15,16 @@ const NUMBER = 3;
 const VARINT = 0;
 const LENGTH_DELIMITED = 2;
 
-/** A frame taken apart; each part is a view into the frame's bytes. */
+/** A decoded frame. Each part is a view into the frame's bytes. */
 export interface Frame {
-  /** An encoded Hello; the last one, should there be several. */
+  /** An encoded Hello. If the frame has several, the last one wins. */
   readonly hello: Uint8Array | undefined;
   readonly parts: readonly Uint8Array[];
   /** ForwardRequest: ids of cancelled calls. */
   readonly numbers: readonly number[];
 }
 
-/** A frame that carries an encoded Hello only: the first one of a stream. */
+/** The first frame of a stream, which carries only an encoded Hello. */
 export function helloFrame(hello: Uint8Array): Uint8Array {
   return delimited(HELLO, hello);
 }
@@ -44,7 +44,7 @@ export function doneFrame(request: number): Uint8Array {
   return protobuf.Writer.create().uint32(tag(PART, VARINT)).uint64(request).finish();
 }
 
-/** Takes a frame apart; `what` names it in the {@link CorruptBytes} thrown for bytes that are none. Unknown fields are passed over. */
+/** Splits a frame into its parts and skips unknown fields. Throws {@link CorruptBytes}, naming `what`. */
 export function decodeFrame(bytes: Uint8Array, what: string): Frame {
   let hello: Uint8Array | undefined;
   const parts: Uint8Array[] = [];
@@ -62,7 +62,7 @@ export function decodeFrame(bytes: Uint8Array, what: string): Frame {
   return { hello, parts, numbers };
 }
 
-/** Reads an InstallSnapshotResponse after the first: the request that is done, or undefined for an empty one. */
+/** Decodes an InstallSnapshotResponse after the handshake. Returns the finished transfer's request number, if any. */
 export function decodeDone(bytes: Uint8Array): number | undefined {
   const what = 'snapshot response';
   let request: number | undefined;

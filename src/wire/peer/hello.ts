@@ -1,4 +1,4 @@
-/** What members say of themselves ↔ `peer.proto`: Hello, FormRequest, FormResponse. */
+/** Encodes and decodes the handshake and bootstrap messages of `peer.proto`: Hello, FormRequest and FormResponse. */
 import type { FormRequest, FormResponse, Hello } from '../../replica/types.js';
 import {
   bootId,
@@ -22,7 +22,7 @@ const HELLO = messageType('Hello');
 const FORM_REQUEST = messageType('FormRequest');
 const FORM_RESPONSE = messageType('FormResponse');
 
-/** The bytes of a Hello alone; streams carry it in their first frame, see `peer-frames.ts`. */
+/** Encodes a Hello. A stream carries it in its first frame; see `frames.ts`. */
 export function encodeHello(hello: Hello): Uint8Array {
   return encodeFields(HELLO, helloFields(hello));
 }
@@ -32,7 +32,7 @@ export function decodeHello(bytes: Uint8Array): Hello {
   return readHello(decodeFields(HELLO, bytes, 'hello'));
 }
 
-/** A question or an offer. */
+/** Encodes a bootstrap probe, which may offer Genesis. */
 export function encodeFormRequest(request: FormRequest): Uint8Array {
   return encodeFields(FORM_REQUEST, requestFields(request));
 }
@@ -42,7 +42,7 @@ export function decodeFormRequest(bytes: Uint8Array): FormRequest {
   return readRequest(decodeFields(FORM_REQUEST, bytes, 'form request'), 'form request');
 }
 
-/** What the asked one is and has. */
+/** Encodes the response to a bootstrap probe. */
 export function encodeFormResponse(response: FormResponse): Uint8Array {
   return encodeFields(FORM_RESPONSE, { forming: response.forming, ...requestFields(response) });
 }
@@ -54,7 +54,7 @@ export function decodeFormResponse(bytes: Uint8Array): FormResponse {
   return { forming: flag(fields, 'forming', what), ...readRequest(fields, what) };
 }
 
-/** As a part of a frame. */
+/** Returns the fields of a nested Hello. */
 export function helloFields(hello: Hello): Fields {
   return {
     cluster: wellFormed(hello.cluster, 'cluster'),
@@ -67,7 +67,7 @@ export function helloFields(hello: Hello): Fields {
   };
 }
 
-/** From a part of a frame. A greater format than ours is no fault here: the older side decides what is spoken. */
+/** Reads a Hello. It accepts a newer format, so that an upgraded node can still connect. */
 export function readHello(fields: Fields): Hello {
   const what = 'hello';
   const memoryQuotaBytes = integer(fields, 'memoryQuotaBytes', what);

@@ -1,4 +1,4 @@
-/** Messages of the consensus core from `peer.proto`, CoreMessage; `message-bytes.ts` writes them. */
+/** Decodes Raft messages (CoreMessage in `peer.proto`). `message-encode.ts` encodes them. */
 import type { AppendReply, Message, Position } from '../../raft/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { flag, integer, part, variant } from '../codec/fields.js';
@@ -13,7 +13,7 @@ export function decodeMessage(bytes: Uint8Array): Message {
   return readMessage(decodeFields(MESSAGE, bytes, 'message'));
 }
 
-/** From a part of a frame. */
+/** Validates the fields of a decoded CoreMessage. */
 export function readMessage(fields: Fields): Message {
   const type = variant(fields, 'body', 'message');
   const what = `message ${type}`;
@@ -71,7 +71,7 @@ export function readMessage(fields: Fields): Message {
     case 'notMember':
       return { type, from, to, term };
     default:
-      throw new CorruptBytes(what, 'is of a kind that this version does not know');
+      throw new CorruptBytes(what, 'has a kind that this version does not know');
   }
 }
 

@@ -1,4 +1,4 @@
-/** The bytes of the core's messages (`peer.proto`, CoreMessage); `message.ts` reads them. */
+/** Encodes Raft messages (CoreMessage in `peer.proto`). `message-decode.ts` decodes them. */
 import { assert, unreachable } from '../../base/assert.js';
 import type { Member, Message, Position } from '../../raft/types.js';
 import { uint64 } from '../codec/numbers.js';
@@ -9,7 +9,7 @@ import { writeEntries } from './entry.js';
 
 const META = messageType('SnapshotMeta');
 
-/** The members of the oneof. */
+/** The field numbers of the `body` oneof. */
 const BODY: Readonly<Record<Message['type'], number>> = {
   preVote: 4,
   preVoteReply: 5,
@@ -26,7 +26,7 @@ const BODY: Readonly<Record<Message['type'], number>> = {
 
 const writer = new FieldWriter();
 
-/** The bytes of one message; streams carry messages in frames, see `peer-frames.ts`. */
+/** Encodes one message. Streams carry messages in frames; see `frames.ts`. */
 export function encodeMessage(message: Message): Uint8Array {
   writer.clear();
   writeMember(1, message.from);

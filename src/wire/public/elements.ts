@@ -13,7 +13,7 @@ interface ListLimit {
   readonly fault: (count: number) => string;
 }
 
-/** The repeated or map field of each request message that has one. No message has two; a test checks both. */
+/** The limit on each request's repeated or map field. A test checks that every such field is here, one per message. */
 export const LIST_LIMITS: Readonly<Record<string, ListLimit>> = {
   RenewRequest: {
     most: MAX_RENEW_LEASES,
@@ -38,7 +38,7 @@ const FREE_ELEMENTS = 8_192;
 
 const LENGTH_DELIMITED = 2;
 
-/** What a message contains. */
+/** The result of counting a message's elements. */
 export interface ElementCount {
   /** Nested messages and map entries at every depth. */
   elements: number;
@@ -53,13 +53,13 @@ export function countElements(type: protobuf.Type, reader: protobuf.Reader, end:
   return count;
 }
 
-/** Describes a message whose elements are too many for its size to be valid; otherwise undefined. */
+/** Returns an error message if `elements` valid elements cannot fit into `bytes` bytes, and otherwise undefined. */
 export function densityFault(elements: number, bytes: number): string | undefined {
   if (elements <= FREE_ELEMENTS + bytes / MIN_ELEMENT_BYTES) return undefined;
   return `the message has ${elements} elements in ${bytes} bytes; most of them are empty`;
 }
 
-/** Says why a message must not be decoded; undefined when it may be. Throws for malformed bytes. */
+/** Returns the reason why a message must not be decoded, or undefined if there is none. Throws for malformed bytes. */
 export function elementsFault(type: protobuf.Type, bytes: Uint8Array): string | undefined {
   const { elements, fault } = countElements(type, protobuf.Reader.create(bytes), bytes.length);
   return fault ?? densityFault(elements, bytes.length);
@@ -68,7 +68,7 @@ export function elementsFault(type: protobuf.Type, bytes: Uint8Array): string | 
 let root: protobuf.Root | undefined;
 const requestTypes = new Map<string, protobuf.Type>();
 
-/** The request message of the method at a gRPC path. The files are read at first use, which a client never makes. */
+/** Returns the request type of the method at a gRPC path. The files load on first use, so a client never loads them. */
 export function requestTypeOf(path: string): protobuf.Type {
   const known = requestTypes.get(path);
   if (known !== undefined) return known;
@@ -82,7 +82,7 @@ export function requestTypeOf(path: string): protobuf.Type {
   return type;
 }
 
-/** How to pass over each field of a message, by field number. Asking protobufjs for each element would be slow. */
+/** A table for skipping a message's fields, by field number. Asking protobufjs for each element would be slow. */
 interface Shape {
   readonly fields: readonly (FieldShape | undefined)[];
   readonly limit: ListLimit | undefined;

@@ -1,4 +1,4 @@
-/** The messages of the public API as bytes, by `@grpc/proto-loader`; read once when the process starts. */
+/** Encodes and decodes the public API's messages with `@grpc/proto-loader`. The files load once at process start. */
 import { loadSync, type MethodDefinition, type ServiceDefinition } from '@grpc/proto-loader';
 import protobuf from 'protobufjs';
 import { assert } from '../../base/assert.js';
@@ -14,7 +14,7 @@ const definition = loadSync(['fencepost/v1/lease.proto', 'fencepost/v1/cluster.p
   oneofs: true,
 });
 
-/** Which method answers which call: service and method by the names in the files. */
+/** The service and method of each call, as named in the `.proto` files. */
 const METHODS = {
   acquire: ['LeaseService', 'Acquire'],
   renew: ['LeaseService', 'Renew'],
@@ -33,32 +33,32 @@ const METHODS = {
 
 const definitions = new Map(Object.keys(METHODS).map((type) => [type, definitionOf(type as CallType)]));
 
-/** `/package.Service/Method`. */
+/** Returns the call's gRPC path, `/package.Service/Method`. */
 export function pathOf(type: CallType): string {
   return loaded(type).path;
 }
 
-/** The bytes of a request message. */
+/** Encodes a request message. */
 export function encodeRequest<T extends CallType>(type: T, message: RequestMessages[T]): Buffer {
   return loaded(type).requestSerialize(message);
 }
 
-/** The request message in `bytes`; throws for bytes that are no message. */
+/** Decodes a request message. Throws for malformed bytes. */
 export function decodeRequest<T extends CallType>(type: T, bytes: Uint8Array): RequestMessages[T] {
   return loaded(type).requestDeserialize(strict(bytes)) as RequestMessages[T];
 }
 
-/** The bytes of a response message. */
+/** Encodes a response message. */
 export function encodeResponse<T extends CallType>(type: T, message: ResponseMessages[T]): Buffer {
   return loaded(type).responseSerialize(message);
 }
 
-/** The response message in `bytes`; throws for bytes that are no message. */
+/** Decodes a response message. Throws for malformed bytes. */
 export function decodeResponse<T extends CallType>(type: T, bytes: Uint8Array): ResponseMessages[T] {
   return loaded(type).responseDeserialize(strict(bytes)) as ResponseMessages[T];
 }
 
-/** A method whose answer is a stream: its path, and its messages as bytes. The decoders throw for bytes that are none. */
+/** The path and codecs of a server-streaming method. The decoders throw for malformed bytes. */
 export interface StreamMessages<Request extends object, Response extends object> {
   readonly path: string;
   readonly encodeRequest: (message: Request) => Buffer;
@@ -67,7 +67,7 @@ export interface StreamMessages<Request extends object, Response extends object>
   readonly decodeResponse: (bytes: Uint8Array) => Response;
 }
 
-/** A streaming method by the names in the files; the caller says of which types its messages are. */
+/** Looks up a streaming method by its names in the `.proto` files. The message types are not checked. */
 export function streamMessages<Request extends object, Response extends object>(
   service: string,
   method: string,
@@ -94,24 +94,27 @@ function definitionOf(type: CallType): MethodDefinition<object, object> {
 }
 
 function find(service: string, method: string): MethodDefinition<object, object> {
-  // proto-loader's types do not tell a service from a message; the names above are those of services.
+  // proto-loader's types do not distinguish services from messages. Callers pass only service names.
   const found = (definition[`fencepost.v1.${service}`] as ServiceDefinition | undefined)?.[method];
   assert(found !== undefined, () => `the files in ${PROTO_DIRECTORY} have no method ${service}.${method}`);
   return found;
 }
 
-/** protobufjs cuts a text that would end behind its message, where every other field throws: `d` for `domain`. */
+/**
+ * Rejects a string that extends past the end of the input. protobufjs throws for other field types but silently
+ * truncates a string, which could turn the name `domain` into `d`.
+ */
 export class StrictReader extends protobuf.BufferReader {
   override string(): string {
     const start = this.pos;
     const length = this.uint32();
-    if (length > this.len - this.pos) throw new RangeError('a text ends behind the message');
+    if (length > this.len - this.pos) throw new RangeError('a string extends past the end of the message');
     this.pos = start;
     return super.string();
   }
 }
 
-/** The decoders that proto-loader makes hand their bytes to protobufjs as they are, which takes a reader as well. */
+/** proto-loader's decoders pass their argument unchanged to protobufjs, which accepts a reader in place of a Buffer. */
 function strict(bytes: Uint8Array): Buffer {
   const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   return new StrictReader(buffer) as unknown as Buffer;

@@ -1,7 +1,7 @@
 /**
- * The public API on the wire, for the server and the client: raw gRPC method definitions whose serialisers map bytes
- * to the types of `base/api.ts`. It has exactly the methods that this version serves; others of the files are not
- * registered and answer UNIMPLEMENTED.
+ * The gRPC method definitions of the public API, for server and client. Their serializers map bytes to the types of
+ * `base/api.ts`. Only the methods that this version serves are listed (Pipeline is in `pipeline.ts`). Any other method
+ * in the `.proto` files is not registered and fails with UNIMPLEMENTED.
  */
 import type { Call, GetAnswer } from '../../base/api.js';
 import { elementsFault, requestTypeOf } from './elements.js';
@@ -14,14 +14,14 @@ import { UnexpectedResponse } from './unexpected-response.js';
 import { addWaiters, takeWaiters } from './waiters.js';
 import { WATCH_METHOD } from './watch.js';
 
-/** A unary method as grpc-js takes it, on both sides. */
+/** A unary method definition for grpc-js servers and clients. */
 export interface PublicMethod {
   readonly path: string;
   readonly requestStream: false;
   readonly responseStream: false;
-  /** A client makes the request by `requestOf(call)`. */
+  /** A client builds the request with `requestOf(call)`. */
   readonly requestSerialize: (request: WireRequest) => Buffer;
-  /** Never throws: a request that cannot be read has no message, and `parseRequest` says so. */
+  /** Never throws. A malformed request has no `message`, which `parseRequest` reports. */
   readonly requestDeserialize: (bytes: Buffer) => WireRequest;
   readonly responseSerialize: (response: PublicResponse) => Buffer;
   /** Throws `UnexpectedResponse`. */
@@ -50,7 +50,7 @@ export const CLUSTER_SERVICE = {
   GetStateHash: method('getStateHash'),
 } as const;
 
-/** The method of a call. */
+/** The method definition for each call type. */
 export const METHOD_OF: Readonly<Record<CallType, PublicMethod>> = {
   acquire: LEASE_SERVICE.Acquire,
   renew: LEASE_SERVICE.Renew,
@@ -67,13 +67,13 @@ export const METHOD_OF: Readonly<Record<CallType, PublicMethod>> = {
   getStateHash: CLUSTER_SERVICE.GetStateHash,
 };
 
-/** The bytes of a call's request message. */
+/** Encodes a call as its request message. */
 export function encodeCall(call: Call): Buffer {
   return serializeRequest(requestOf(call));
 }
 
 function serializeRequest(request: WireRequest): Buffer {
-  if (request.message === undefined) throw new TypeError(`the request of ${request.type} has no message`);
+  if (request.message === undefined) throw new TypeError(`the ${request.type} request has no message`);
   return encodeRequest(request.type, request.message);
 }
 
@@ -92,11 +92,11 @@ function method(type: CallType): PublicMethod {
     responseDeserialize: (bytes) => {
       try {
         if (type === 'get') return readGetResponse(bytes);
-        // The pair is of one type by construction, which the type checker does not follow through a type parameter.
+        // `type` and `message` always match, but the type checker cannot follow that through the union.
         return readResponse({ type, message: decodeResponse(type, bytes) } as WireResponse);
       } catch (error) {
         if (error instanceof UnexpectedResponse) throw error;
-        throw new UnexpectedResponse('the response', 'is no message', { cause: error });
+        throw new UnexpectedResponse('the response', 'is not a valid message', { cause: error });
       }
     },
   };

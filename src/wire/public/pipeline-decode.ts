@@ -1,6 +1,6 @@
 /**
- * The messages of a pipeline → requests and responses as the plain calls have them, which are then checked by the same
- * code: `public-parse.ts` for a server, `public-read.ts` for a client. Only what is peculiar to a pipeline is read here.
+ * Decodes pipeline messages into the same requests and responses that unary calls use. The same code then validates
+ * both: `request-parse.ts` on the server and `response-decode.ts` on the client.
  */
 import protobuf from 'protobufjs';
 import type { Header } from '../../base/api.js';
@@ -31,21 +31,21 @@ import type {
 } from './types.js';
 import { UnexpectedResponse } from './unexpected-response.js';
 
-/** An operation that is not checked yet. */
+/** An operation that is not yet validated. */
 export interface PipelineOperation {
   readonly id: number;
   /** 0 when the client set none. */
   readonly timeoutMs: number;
-  /** Undefined when none is set, more than one is, or one that this version does not know. */
+  /** Undefined if the operation sets no request, several requests, or a kind that this version does not know. */
   readonly request: PipelineRequest | undefined;
   /** Set when the request was not decoded because it has too many elements. */
   readonly fault?: string;
 }
 
-/** A request of one of the four kinds. */
+/** An Acquire, Renew, Release or Withdraw request. */
 export type PipelineRequest = Extract<WireRequest, { readonly type: PipelineCall['type'] }>;
 
-/** How one operation ended. */
+/** The result of one operation, as the client decodes it. */
 export type PipelineResult =
   | { readonly id: number; readonly type: 'answer'; readonly answer: PipelineAnswer }
   | ({ readonly id: number; readonly type: 'failure' } & ReceivedFailure);
@@ -60,7 +60,7 @@ const OPERATIONS = 1;
 /** Decodes the id of an Operation and skips the rest. */
 const OPERATION_ID = new protobuf.Type('OperationId').add(new protobuf.Field('id', 1, 'uint32'));
 
-/** The operations in a PipelineRequest. Throws {@link UnreadablePipeline}. */
+/** Decodes the operations of a PipelineRequest. Throws {@link UnreadablePipeline}. */
 export function readOperations(bytes: Buffer): readonly PipelineOperation[] {
   try {
     const reader = new StrictReader(bytes);
@@ -75,7 +75,7 @@ export function readOperations(bytes: Buffer): readonly PipelineOperation[] {
     });
   } catch (error) {
     if (error instanceof UnreadablePipeline) throw error;
-    throw new UnreadablePipeline('the bytes are no PipelineRequest', { cause: error });
+    throw new UnreadablePipeline('the bytes are not a valid PipelineRequest', { cause: error });
   }
 }
 
@@ -90,7 +90,7 @@ interface FoundOperation {
   readonly fault: string | undefined;
 }
 
-/** Counts everything before anything is decoded. An operation with too many elements fails alone. */
+/** Locates the operations and counts their elements before decoding. An operation with too many fails on its own. */
 function findOperations(reader: protobuf.Reader): FoundOperation[] {
   const found: FoundOperation[] = [];
   let count = 0;
@@ -117,28 +117,28 @@ function findOperations(reader: protobuf.Reader): FoundOperation[] {
   return found;
 }
 
-/** The header and the results of a PipelineResponse. Throws {@link UnexpectedResponse}. */
+/** Decodes the header and results of a PipelineResponse. Throws {@link UnexpectedResponse}. */
 export function readResults(bytes: Buffer): { readonly header: Header; readonly results: readonly PipelineResult[] } {
   let message: { readonly header: Raw<WireHeader> | null; readonly results: readonly RawResult[] };
   try {
     message = PIPELINE_RESPONSE.decode(new StrictReader(bytes)) as unknown as typeof message;
   } catch (error) {
-    throw new UnexpectedResponse('the response', 'is no PipelineResponse', { cause: error });
+    throw new UnexpectedResponse('the response', 'is not a valid PipelineResponse', { cause: error });
   }
   if (message.header === null) throw new UnexpectedResponse('header', 'is missing');
-  // Field by field: what is not on the wire is on the prototype.
+  // A spread would miss absent fields, because their defaults are on the prototype.
   const { cluster, incarnation, revision, nodeId, leaderId } = message.header;
   const header = readHeader({ cluster, incarnation, revision: int64(revision), nodeId, leaderId });
   return { header, results: message.results.map(resultIn) };
 }
 
-/** What protobufjs makes of an `int64`. */
+/** An `int64` as protobufjs decodes it. */
 interface Halves {
   readonly low: number;
   readonly high: number;
   toString(): string;
 }
-/** A message whose 64-bit integers and enumerations are as protobufjs hands them out. */
+/** A message as protobufjs decodes it: 64-bit integers are Longs and enums are numbers. */
 type Raw<T> = {
   readonly [K in keyof T]: bigint extends T[K]
     ? Halves
@@ -179,7 +179,7 @@ function requestIn(raw: RawOperation): PipelineRequest | undefined {
   return raw.withdraw === null ? undefined : { type: 'withdraw', message: raw.withdraw };
 }
 
-/** How many kinds are set: a message that says two is none. */
+/** Counts the kinds that are set. A message that sets more than one is invalid. */
 function kindsOf(raw: Readonly<Record<PipelineCall['type'], unknown>>): number {
   let kinds = 0;
   for (const type of PIPELINE_CALLS) if (raw[type] !== null) kinds++;
@@ -189,7 +189,7 @@ function kindsOf(raw: Readonly<Record<PipelineCall['type'], unknown>>): number {
 function resultIn(raw: RawResult): PipelineResult {
   const { id, error } = raw;
   const set = kindsOf(raw) + (error === null ? 0 : 1);
-  if (set !== 1) throw new UnexpectedResponse(`result ${id}`, `has ${set} outcomes, or one that is not known`);
+  if (set !== 1) throw new UnexpectedResponse(`result ${id}`, `has ${set} known outcomes; it must have exactly one`);
   if (error !== null) {
     const { reason: name, message, outcomeUnknown, retryDelayMs } = error;
     const revision = safe(error.revision);
@@ -197,7 +197,7 @@ function resultIn(raw: RawResult): PipelineResult {
     const said = { name, message, outcome, retryDelayMs, revision: revision > 0 ? revision : undefined } as const;
     return { id, type: 'failure', ...receivedFailure(said) };
   }
-  // Of the same type as the response by construction.
+  // The result has the type of the response, which is always a pipeline call's.
   return { id, type: 'answer', answer: readResponse(responseIn(raw)).answer as PipelineAnswer };
 }
 
@@ -257,13 +257,13 @@ function refOrNull(ref: Raw<WireLeaseRef> | null): WireLeaseRef | null {
   return ref === null ? null : refIn(ref);
 }
 
-/** Exact for every value: the checks behind decide what may be, and tell the number that was sent. */
+/** Converts a Long without rounding, so that validation can report the value that was sent. */
 function int64(value: Halves): WireInt64 {
   const number = safe(value);
   return Number.isSafeInteger(number) ? number : BigInt(value.toString());
 }
 
-/** Exact where it is a safe integer; the high half is signed. */
+/** Converts a Long to a number. The high word is signed. The result is exact only if it is a safe integer. */
 function safe({ high, low }: Halves): number {
   return high * 2 ** 32 + (low >>> 0);
 }

@@ -1,7 +1,7 @@
 /**
- * Calls and answers → the messages inside a pipeline, written field by field: on this path there are tens of thousands
- * a second, and a message object with its `bigint`s for each would cost more than the bytes. A test holds what is written
- * here to the codecs of the plain calls.
+ * Encodes the calls and responses of a pipeline field by field. This path handles tens of thousands of operations per
+ * second, and building a message object with `bigint`s for each would cost more than encoding it. A test checks these
+ * encoders against the codecs of the unary calls.
  */
 import protobuf from 'protobufjs';
 import type { Answer, EndedView, Header, LeaseRef, LeaseState, LeaseView, Metadata } from '../../base/api.js';
@@ -43,7 +43,7 @@ export function writeCall(to: Writer, call: PipelineCall): void {
   unreachable(call);
 }
 
-/** Writes an answer as the fields of its response message, without a header. */
+/** Writes the fields of a response message, without its header. */
 export function writeAnswer(to: Writer, answer: Extract<Answer, { readonly type: PipelineCall['type'] }>): void {
   switch (answer.type) {
     case 'acquire':
@@ -92,16 +92,16 @@ export function begin(to: Writer, field: number): void {
   to.uint32(key(field, LENGTH_DELIMITED)).fork();
 }
 
-/** A `uint32` field; 0 is left out. */
+/** Writes a `uint32` field, unless it is 0. */
 export function uint32(to: Writer, field: number, value: number): void {
-  // The message is made only for a wrong number: it would cost more than the bytes of a right one.
+  // The message closure is created only on failure, because it costs more than encoding the number.
   if (!Number.isInteger(value) || value < 0 || value > MAX_UINT32) {
     assert(false, () => `field ${field} is ${value}; it must be an integer from 0 to 2^32 - 1`);
   }
   if (value !== 0) to.uint32(key(field, VARINT)).uint32(value);
 }
 
-/** An `int64` field; 0 is left out. Every number of the program is exact up to 2^53 − 1, and none is negative. */
+/** Writes an `int64` field, unless it is 0. Internal integers are never negative or above 2^53 − 1. */
 function int64(to: Writer, field: number, value: number): void {
   if (!Number.isSafeInteger(value) || value < 0) {
     assert(false, () => `field ${field} is ${value}; it must be an integer from 0 to 2^53 - 1`);
@@ -177,7 +177,7 @@ function ended(to: Writer, field: number, view: EndedView): void {
   to.ldelim();
 }
 
-/** A map is a message of key and value for each pair. */
+/** Writes a protobuf map: one nested key-value message for each pair. */
 function metadata(to: Writer, field: number, pairs: Metadata): void {
   for (const [name, value] of pairs) {
     begin(to, field);

@@ -1,4 +1,4 @@
-/** The messages of a pipeline as `protobufjs` knows them, and their enumerations as numbers; read once when the process starts. */
+/** The `protobufjs` types, field numbers and enum numbers of pipeline messages, loaded once at process start. */
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import type { Answer, Call, EndReason, NotGrantedReason } from '../../base/api.js';
@@ -6,15 +6,15 @@ import { assert } from '../../base/assert.js';
 import { PROTO_DIRECTORY } from './proto-path.js';
 import { END_REASONS, NOT_GRANTED_REASONS } from './response-encode.js';
 
-/** What a pipeline carries. */
+/** A call that a pipeline can carry. */
 export type PipelineCall = Extract<Call, { readonly type: 'acquire' | 'renew' | 'release' | 'withdraw' }>;
-/** What it is answered with. */
+/** The response to a {@link PipelineCall}. */
 export type PipelineAnswer = Extract<Answer, { readonly type: PipelineCall['type'] }>;
 
-/** By the names of the fields, which are those of the calls. */
+/** The call types of a pipeline. They are also the names of the oneof's fields. */
 export const PIPELINE_CALLS = ['acquire', 'renew', 'release', 'withdraw'] as const satisfies readonly Call['type'][];
 
-/** Operations that one message may hold. */
+/** The maximum number of operations in one message. */
 export const MAX_MESSAGE_OPERATIONS = 1_000;
 
 /** Numbers of the oneof's fields in an Operation. */
@@ -48,22 +48,22 @@ const NOT_GRANTED_REASON = root.lookupEnum('fencepost.v1.NotGrantedReason');
 const END_REASON_NUMBERS = numbersOf(END_REASONS, END_REASON);
 const NOT_GRANTED_NUMBERS = numbersOf(NOT_GRANTED_REASONS, NOT_GRANTED_REASON);
 
-/** Its number in the file. */
+/** Returns the wire number of an EndReason. */
 export function endReasonNumber(reason: EndReason): number {
   return END_REASON_NUMBERS[reason];
 }
 
-/** Its number in the file. */
+/** Returns the wire number of a NotGrantedReason. */
 export function notGrantedReasonNumber(reason: NotGrantedReason): number {
   return NOT_GRANTED_NUMBERS[reason];
 }
 
-/** Its name in the file, or the number when this version does not know it. */
+/** Returns the proto name of an EndReason, or the number if this version does not know it. */
 export function endReasonName(value: number): string | number {
   return END_REASON.valuesById[value] ?? value;
 }
 
-/** Its name in the file, or the number when this version does not know it. */
+/** Returns the proto name of a NotGrantedReason, or the number if this version does not know it. */
 export function notGrantedReasonName(value: number): string | number {
   return NOT_GRANTED_REASON.valuesById[value] ?? value;
 }

@@ -1,6 +1,6 @@
 /**
- * `LeaseService.Pipeline` on the wire, for the server and the client: one message holds many operations or many results.
- * The method is registered raw, bytes in and bytes out; this file makes the bytes and `public-pipeline-read.ts` reads them.
+ * The wire form of `LeaseService.Pipeline`, for server and client. One message holds many operations or many results.
+ * The method is registered with raw bytes. This file builds the messages, and `pipeline-decode.ts` decodes them.
  */
 import protobuf from 'protobufjs';
 import type { Header } from '../../base/api.js';
@@ -14,17 +14,17 @@ import {
   RESULT_FIELDS,
 } from './pipeline-messages.js';
 
-/** A message is closed when it has this many bytes; what one operation adds is far below the limit of a message. */
+/** A batch is full at this size. One more operation still leaves it far below the message size limit. */
 const MESSAGE_BYTES = 256 * 1024;
 
-/** How one operation ended, as a server says it. */
+/** The result of one operation, as the server encodes it. */
 export type OperationOutcome =
   | { readonly type: 'answer'; readonly answer: PipelineAnswer }
   | { readonly type: 'failure'; readonly failure: Failure };
 
 const asIs = (bytes: Buffer): Buffer => bytes;
 
-/** As grpc-js takes it, on both sides. */
+/** The method definition for grpc-js servers and clients. */
 export const PIPELINE_METHOD = {
   path: '/fencepost.v1.LeaseService/Pipeline',
   requestStream: true,
@@ -40,17 +40,17 @@ export class RequestBatch {
   readonly #writer = protobuf.Writer.create();
   #count = 0;
 
-  /** How many it has. */
+  /** The number of operations in the batch. */
   get count(): number {
     return this.#count;
   }
 
-  /** True when nothing more should be added: {@link finish} it. */
+  /** Whether the caller should {@link finish} the batch before adding more. */
   get full(): boolean {
     return this.#count >= MAX_MESSAGE_OPERATIONS || this.#writer.len >= MESSAGE_BYTES;
   }
 
-  /** Adds an operation; `timeoutMs` is a whole number from 1 on. */
+  /** Adds an operation. `timeoutMs` must be a positive integer. */
   add(id: number, timeoutMs: number, call: PipelineCall): void {
     const writer = this.#writer;
     this.#count++;
@@ -62,7 +62,7 @@ export class RequestBatch {
     writer.ldelim().ldelim();
   }
 
-  /** The bytes of what was added; the batch is empty again. */
+  /** Returns the encoded message and empties the batch. */
   finish(): Buffer {
     this.#count = 0;
     return finished(this.#writer);
@@ -74,7 +74,7 @@ export class ResponseBatch {
   readonly #writer = protobuf.Writer.create();
   #count = 0;
 
-  /** How many it has. */
+  /** The number of results in the batch. */
   get count(): number {
     return this.#count;
   }
@@ -84,7 +84,7 @@ export class ResponseBatch {
     return this.#writer.len;
   }
 
-  /** True when nothing more should be added: {@link finish} it. */
+  /** Whether the caller should {@link finish} the batch before adding more. */
   get full(): boolean {
     return this.#writer.len >= MESSAGE_BYTES;
   }
@@ -105,7 +105,7 @@ export class ResponseBatch {
     writer.ldelim().ldelim();
   }
 
-  /** The bytes of what was added, under one header; the batch is empty again. */
+  /** Returns the encoded message, with one header for all results, and empties the batch. */
   finish(header: Header): Buffer {
     this.#count = 0;
     begin(this.#writer, 1);

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 
 /**
- * The folder of the `.proto` files. It lies beside `src` in the repository and beside `dist` in the package, so the
- * same relative path serves the sources, the build and an installed package.
+ * The folder of the `.proto` files. It is next to `src` in the repository and next to `dist` in the package, so one
+ * relative path works for the sources, the build and an installed package.
  */
 export const PROTO_DIRECTORY = fileURLToPath(new URL('../../../proto/', import.meta.url));

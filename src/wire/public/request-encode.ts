@@ -2,7 +2,7 @@ import type { Call, LeaseRef, MemberChange } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import type { WireChangeMembersRequest, WireLeaseRef, WireRequest } from './types.js';
 
-/** The request message of a call: what a client sends, and what a node passes on to the leader. */
+/** Builds the request message of a call. Clients send it, and nodes forward it to the leader. */
 export function requestOf(call: Call): WireRequest {
   switch (call.type) {
     case 'acquire':
@@ -52,12 +52,12 @@ export function requestOf(call: Call): WireRequest {
   return unreachable(call);
 }
 
-/** A lease's name as its message. */
+/** Builds a LeaseRef message. */
 export function wireRef(ref: LeaseRef): WireLeaseRef {
   return { domain: ref.domain, token: BigInt(ref.token) };
 }
 
-/** Exactly one member of the oneof. */
+/** Sets exactly one field of the oneof. */
 function wireChange(change: MemberChange): Omit<WireChangeMembersRequest, 'force'> {
   const { node: nodeId } = change;
   switch (change.type) {

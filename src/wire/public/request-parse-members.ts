@@ -1,4 +1,4 @@
-/** ChangeMembersRequest → what shall become of the members. */
+/** Validates a ChangeMembersRequest. */
 import { parseAddress } from '../../base/address.js';
 import type { MemberChange } from '../../base/api.js';
 import { isNodeId, type NodeId } from '../../base/ids.js';
@@ -6,7 +6,7 @@ import { MAX_ADDRESS_BYTES } from '../../base/limits.js';
 import { utf8Length } from '../../base/utf8.js';
 import type { WireChangeMembersRequest } from './types.js';
 
-/** Every check adds to `faults`; what is returned counts only when none was added. */
+/** Appends validation errors to `problems`. The result is valid only if none were added. */
 export function parseMemberChange(
   { add, promote, remove, replace, setAddress }: Omit<WireChangeMembersRequest, 'force'>,
   faults: string[],

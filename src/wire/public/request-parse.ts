@@ -1,6 +1,6 @@
 /**
- * Requests as they came → calls within every limit, or the list of all faults, each naming the field by its name in
- * the `.proto` file, what it is and what it may be.
+ * Validates requests. The result is a call that is within all limits, or a list of all problems. Each problem names the
+ * field as in the `.proto` file, and gives its value and its allowed range.
  */
 import type { AcquireCall, Call, Freshness, LeaseRef, Metadata } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
@@ -33,29 +33,29 @@ import type {
   WireRequest,
 } from './types.js';
 
-/** The limits that a node may set for itself, in milliseconds. */
+/** The TTL limits that each node configures, in milliseconds. */
 export interface TtlLimits {
   readonly minTtlMs: number;
   readonly maxTtlMs: number;
-  /** Taken for `ttl_ms` 0. */
+  /** The TTL for a request whose `ttl_ms` is 0. */
   readonly defaultTtlMs: number;
 }
 
-/** A checked Acquire; without an id when the client left it to the node that takes the call. */
+/** A validated Acquire. `requestId` is undefined if the client left it to the receiving node to choose one. */
 export type ParsedAcquire = Omit<AcquireCall, 'requestId'> & { readonly requestId: RequestId | undefined };
-/** A checked call. */
+/** A validated call. */
 export type ParsedCall = Exclude<Call, AcquireCall> | ParsedAcquire;
-/** The call, or everything that is wrong with it. */
+/** A validated call, or all of its validation errors. */
 export type Parsed = { readonly ok: ParsedCall } | { readonly faults: readonly string[] };
 
-/** Faults of one list that are listed; more are counted. */
+/** The maximum number of problems reported for one repeated field. Further problems are only counted. */
 const MAX_LISTED = 20;
 const REPLACEMENT = '\ufffd';
 
 /** Checks every field of a request against its limits. */
 export function parseRequest(request: WireRequest, limits: TtlLimits): Parsed {
   if (request.message === undefined) {
-    return { faults: [request.fault ?? `the bytes are no request message of ${request.type}`] };
+    return { faults: [request.fault ?? `the bytes are not a valid ${request.type} request`] };
   }
   const faults: string[] = [];
   const ok = callOf(request as ReadableRequest, limits, faults);
@@ -66,7 +66,7 @@ type ReadableRequest = {
   readonly [T in WireRequest['type']]: { readonly type: T; readonly message: RequestMessages[T] };
 }[WireRequest['type']];
 
-/** Every check adds to `faults`; what is returned counts only when none was added. */
+/** Appends validation errors to `problems`. The result is valid only if none were added. */
 function callOf(request: ReadableRequest, limits: TtlLimits, faults: string[]): ParsedCall {
   switch (request.type) {
     case 'acquire':
@@ -150,10 +150,10 @@ function leases(message: WireRenewRequest, faults: string[]): readonly LeaseRef[
 }
 
 function list({ prefix, pageSize, pageToken, freshness: fresh }: WireListRequest, faults: string[]): ParsedCall {
-  if (!isText(prefix)) faults.push('prefix is not well-formed UTF-8, or holds U+FFFD');
+  if (!isText(prefix)) faults.push('prefix is not well-formed UTF-8, or contains U+FFFD');
   if (pageSize > MAX_PAGE_SIZE) faults.push(`page_size is ${pageSize}; it must be from 0 to ${MAX_PAGE_SIZE}`);
   if (pageToken !== '' && leasedDomainFault(pageToken) !== undefined) {
-    faults.push('page_token is none that this cluster gave: take next_page_token of the page before');
+    faults.push('page_token is not valid; use the next_page_token of the previous page');
   }
   return {
     type: 'list',
@@ -173,7 +173,7 @@ function forceRelease(message: WireForceReleaseRequest, faults: string[]): Parse
   };
 }
 
-/** At least one limit, each in its range. */
+/** Requires at least one limit, and checks the range of each. */
 function limitsChange(message: WireChangeLimitsRequest, faults: string[]): LimitsChange {
   const change: { -readonly [K in keyof LimitsChange]: LimitsChange[K] } = {};
   for (const name of LIMIT_NAMES) {
@@ -195,10 +195,10 @@ function limitsChange(message: WireChangeLimitsRequest, faults: string[]): Limit
   return change;
 }
 
-/** Adds the first faults of a list, and how many more it has. */
+/** Appends the first problems of a repeated field, and a count of the rest. */
 function pushSome(field: string, found: readonly string[], faults: string[]): void {
   faults.push(...found.slice(0, MAX_LISTED));
-  if (found.length > MAX_LISTED) faults.push(`${field}: ${found.length - MAX_LISTED} more faults`);
+  if (found.length > MAX_LISTED) faults.push(`${field}: ${found.length - MAX_LISTED} more errors`);
 }
 
 /** `queueLimit` → `queue_limit`. */
@@ -265,7 +265,7 @@ function metadata(map: Readonly<Record<string, string>>, faults: string[]): Meta
   let bytes = 0;
   for (const [key, value] of pairs) bytes += utf8Length(key) + utf8Length(value);
   if (!pairs.flat().every(isText)) {
-    faults.push('metadata has a key or a value that is not well-formed UTF-8, or holds U+FFFD');
+    faults.push('metadata has a key or a value that is not well-formed UTF-8, or contains U+FFFD');
   }
   if (bytes > MAX_METADATA_BYTES) {
     faults.push(`metadata has ${bytes} bytes in keys and values; at most ${MAX_METADATA_BYTES} are allowed`);
@@ -276,7 +276,7 @@ function metadata(map: Readonly<Record<string, string>>, faults: string[]): Meta
 function sized(field: string, value: string, maxBytes: number, faults: string[]): string {
   const bytes = utf8Length(value);
   if (bytes < 1 || bytes > maxBytes) faults.push(`${field} has ${bytes} bytes; it must have 1 to ${maxBytes}`);
-  if (!isText(value)) faults.push(`${field} is not well-formed UTF-8, or holds U+FFFD`);
+  if (!isText(value)) faults.push(`${field} is not well-formed UTF-8, or contains U+FFFD`);
   return value;
 }
 
@@ -296,11 +296,11 @@ function freshness(value: WireEnum, faults: string[]): Freshness {
 function member(value: string, faults: string[]): NodeId | undefined {
   if (value === '') return undefined;
   if (isNodeId(value)) return value;
-  faults.push('to_node_id must be 1 to 63 characters of [A-Za-z0-9._-], or empty for the voter furthest ahead');
+  faults.push('to_node_id must be 1 to 63 characters of [A-Za-z0-9._-], or empty for the most up-to-date voter');
   return undefined;
 }
 
-/** Bytes that are no UTF-8 arrive as U+FFFD or lone surrogates: two different names would become one. */
+/** Invalid UTF-8 decodes to U+FFFD or lone surrogates. Accepting those could make two different names equal. */
 export function isText(value: string): boolean {
   return value.isWellFormed() && !value.includes(REPLACEMENT);
 }

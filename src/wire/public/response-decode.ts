@@ -1,6 +1,7 @@
 /**
- * Response messages → answers: what a client reads. A newer server may say what this version does not know; then a
- * lease counts as not granted, not live, ended for a reason unknown. What no server says is {@link UnexpectedResponse}.
+ * Validates response messages on the client. A newer server may send values that this version does not know. They are
+ * read conservatively: the lease is not granted, or has ended for an unspecified reason. A value that no server version
+ * sends throws {@link UnexpectedResponse}.
  */
 import type {
   AcquireAnswer,
@@ -49,7 +50,7 @@ import type {
 } from './types.js';
 import { UnexpectedResponse } from './unexpected-response.js';
 
-/** Says nothing but "over". */
+/** The fallback for a lease state that this version does not know. */
 const ENDED_SOMEHOW: EndedView = {
   lease: undefined,
   reason: 'unspecified',
@@ -58,10 +59,10 @@ const ENDED_SOMEHOW: EndedView = {
   currentToken: ZERO_REVISION,
 };
 
-/** What an outcome is that this version does not know. */
+/** The fallback for an Acquire outcome that this version does not know. */
 const NOTHING_SAID = { reason: 0, current: null, queueLength: 0, coolDownLeftMs: 0 };
 
-/** The answer in a response message. Throws {@link UnexpectedResponse}. */
+/** Validates a response message and converts it. Throws {@link UnexpectedResponse}. */
 export function readResponse(response: WireResponse): PublicResponse {
   const { message } = response;
   const header = 'header' in message && message.header !== null ? readHeader(message.header) : undefined;
@@ -119,7 +120,7 @@ function readAnswer(response: Exclude<WireResponse, { readonly type: 'getStatus'
 
 function readAcquire(message: WireAcquireResponse): AcquireAnswer {
   const requestId = parseRequestId(message.requestId);
-  if (requestId === undefined) throw new UnexpectedResponse('requestId', 'is no UUID');
+  if (requestId === undefined) throw new UnexpectedResponse('requestId', 'is not a UUID');
   const outcome = (): AcquireAnswer['outcome'] => {
     if (message.granted !== undefined) return { type: 'granted', lease: readLease(message.granted) };
     if (message.ended !== undefined) return { type: 'ended', ended: readEnded(message.ended) };
@@ -144,7 +145,7 @@ function readState(live: WireLive | undefined, ended: WireEnded | undefined): Le
   return { type: 'ended', ended: ended === undefined ? ENDED_SOMEHOW : readEnded(ended) };
 }
 
-/** An end. Throws {@link UnexpectedResponse}. */
+/** Converts an Ended message. Throws {@link UnexpectedResponse}. */
 export function readEnded(ended: WireEnded): EndedView {
   return {
     lease: ended.lease === null ? undefined : readRef(ended.lease),
@@ -155,7 +156,7 @@ export function readEnded(ended: WireEnded): EndedView {
   };
 }
 
-/** A lease. Throws {@link UnexpectedResponse}. */
+/** Converts a Lease message. Throws {@link UnexpectedResponse}. */
 export function readLease(lease: WireLease): LeaseView {
   const { domain: of, token } = readRef(lease);
   return {
@@ -176,7 +177,7 @@ function readRef(ref: WireLeaseRef): LeaseRef {
 
 function readGet(of: WireDomain | null): Omit<GetAnswer, 'type'> {
   if (of === null) throw new UnexpectedResponse('domain', 'is missing');
-  // `takeWaiters` has removed them from the message.
+  // `takeWaiters` has already removed the waiters from the message and decoded them.
   return { ...readDomain(of), waiters: [] };
 }
 
@@ -195,7 +196,7 @@ function readMetadata(metadata: WireLease['metadata']): Metadata {
   return Object.entries(metadata).sort(([left], [right]) => (left < right ? -1 : 1));
 }
 
-/** The header that comes with an answer. Throws {@link UnexpectedResponse}. */
+/** Converts a ResponseHeader. Throws {@link UnexpectedResponse}. */
 export function readHeader(header: WireHeader): Header {
   return {
     cluster: header.cluster,
@@ -269,7 +270,7 @@ export function revision(field: string, value: WireInt64): Revision {
 }
 
 function node(field: string, value: string): NodeId {
-  if (!isNodeId(value)) throw new UnexpectedResponse(field, 'is no node id');
+  if (!isNodeId(value)) throw new UnexpectedResponse(field, 'is not a valid node id');
   return value;
 }
 

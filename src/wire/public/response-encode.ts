@@ -1,4 +1,4 @@
-/** Answers → response messages: what a server sends. */
+/** Builds the response messages that a server sends. */
 import type {
   Answer,
   DomainView,
@@ -15,16 +15,16 @@ import { unreachable } from '../../base/assert.js';
 import { wireRef } from './request-encode.js';
 import type { WireDomain, WireEnded, WireHeader, WireLease, WireLive, WireMember, WireResponse } from './types.js';
 
-/** An answer with what is around it. */
+/** A response with its header and the server's version. */
 export interface PublicResponse {
-  /** Undefined only in answers of the cluster service that carry none, and inside a forward. */
+  /** Undefined only in forwarded responses, and in the ClusterService responses that have no header. */
   readonly header: Header | undefined;
   readonly answer: Answer;
-  /** The version of the software that answers; in GetStatus only, else ''. */
+  /** The server's software version in a GetStatus response, and '' in any other. */
   readonly version: string;
 }
 
-/** By the names in the files. */
+/** The proto name of each end reason. */
 export const END_REASONS = {
   unspecified: 'END_REASON_UNSPECIFIED',
   expired: 'END_REASON_EXPIRED',
@@ -36,7 +36,7 @@ export const END_REASONS = {
   left_queue: 'END_REASON_LEFT_QUEUE',
 } as const satisfies Record<EndReason, string>;
 
-/** By the names in the files. */
+/** The proto name of each role. */
 export const ROLES = {
   follower: 'ROLE_FOLLOWER',
   candidate: 'ROLE_CANDIDATE',
@@ -44,7 +44,7 @@ export const ROLES = {
   stopped: 'ROLE_STOPPED',
 } as const satisfies Record<RoleView, string>;
 
-/** By the names in the files. */
+/** The proto name of each reason for not granting a lease. */
 export const NOT_GRANTED_REASONS = {
   held: 'NOT_GRANTED_REASON_HELD',
   wait_over: 'NOT_GRANTED_REASON_WAIT_OVER',
@@ -54,7 +54,7 @@ export const NOT_GRANTED_REASONS = {
   recovering: 'NOT_GRANTED_REASON_RECOVERING',
 } as const satisfies Record<NotGrantedReason, string>;
 
-/** The response message of an answer. */
+/** Builds the message for a response. */
 export function responseOf({ header: of, answer, version }: PublicResponse): WireResponse {
   const header = of === undefined ? null : wireHeader(of);
   switch (answer.type) {
@@ -143,7 +143,7 @@ export function responseOf({ header: of, answer, version }: PublicResponse): Wir
   return unreachable(answer);
 }
 
-/** A header as its message. */
+/** Builds a ResponseHeader message. */
 export function wireHeader(header: Header): WireHeader {
   return {
     cluster: header.cluster,
@@ -154,7 +154,7 @@ export function wireHeader(header: Header): WireHeader {
   };
 }
 
-/** A lease as its message. */
+/** Builds a Lease message. */
 export function wireLease(lease: LeaseView): WireLease {
   return {
     domain: lease.domain,
@@ -183,7 +183,7 @@ function wireDomain(view: DomainView): WireDomain {
   };
 }
 
-/** An end as its message. */
+/** Builds an Ended message. */
 export function wireEnded(ended: EndedView): WireEnded {
   return {
     lease: ended.lease === undefined ? null : wireRef(ended.lease),

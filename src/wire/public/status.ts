@@ -1,32 +1,32 @@
 /**
- * Failures ↔ what a gRPC call ends with: a status code, a message and trailing metadata. Three plain text trailers that
- * any client can read, and the same as `google.rpc.Status` with ErrorInfo and RetryInfo in `grpc-status-details-bin`,
- * written by hand because those messages belong to files that this project does not carry.
+ * Converts between failures and gRPC statuses: a code, a message and trailers. Plain-text trailers let any client read
+ * the failure. `grpc-status-details-bin` repeats it as a `google.rpc.Status` with ErrorInfo and RetryInfo. Those
+ * messages are encoded by hand, because this project does not include their `.proto` files.
  */
 import protobuf from 'protobufjs';
 import { ERRORS, type Failure, type Outcome, type Reason } from '../../base/errors.js';
 
-/** Key of the stable name of the error. */
+/** The trailer with the error's stable name. */
 export const TRAILER_REASON = 'fencepost-reason';
-/** Key of `not-done` or `unknown`. */
+/** The trailer with the outcome, `not-done` or `unknown`. */
 export const TRAILER_OUTCOME = 'fencepost-outcome';
-/** Key of the time to wait before the next try, in milliseconds; absent when a retry cannot help. */
+/** The trailer with the delay before a retry, in milliseconds. It is absent if a retry cannot help. */
 export const TRAILER_RETRY_DELAY = 'retry-delay-ms';
-/** Key of a revision that a new request id may carry as seen; only with REQUEST_TOO_OLD. */
+/** The trailer with a revision to use as `seen_revision` of a new request id. Only REQUEST_TOO_OLD sets it. */
 export const TRAILER_REVISION = 'fencepost-revision';
-/** Key of the encoded `google.rpc.Status`. */
+/** The trailer with the encoded `google.rpc.Status`. */
 export const TRAILER_DETAILS = 'grpc-status-details-bin';
 
-/** `ErrorInfo.domain` of every error of this product. */
+/** The `ErrorInfo.domain` of every Fencepost error. */
 const ERROR_DOMAIN = 'fencepost';
 
 /**
- * The percent-encoded length of an error message. The trailers carry the message twice, and most gRPC clients replace an
- * error whose trailers exceed 8 KiB by one of their own.
+ * The maximum percent-encoded length of an error message. The trailers carry the message twice, and most gRPC clients
+ * substitute their own error if the trailers exceed 8 KiB.
  */
 const MAX_MESSAGE_LENGTH = 3_000;
 
-/** How a call fails. Values of keys that end in `-bin` are bytes. */
+/** The status of a failed call. Trailers whose key ends in `-bin` have binary values. */
 export interface CallStatus {
   /** gRPC status code. */
   readonly code: number;
@@ -39,14 +39,14 @@ export interface Trailers {
   get(key: string): readonly (string | Uint8Array)[];
 }
 
-/** A failure as a client finds it. */
+/** A failure as a client receives it. */
 export interface ReceivedFailure {
   readonly failure: Failure;
   /** 0 when a retry cannot help. */
   readonly retryDelayMs: number;
 }
 
-/** What a server ends the call with. */
+/** Builds the status with which a server fails a call. */
 export function failureToStatus(whole: Failure): CallStatus {
   const failure = { ...whole, message: shortened(whole.message) };
   const { code, retryDelayMs } = ERRORS[failure.reason];
@@ -73,20 +73,20 @@ function shortened(message: string): string {
 }
 
 /**
- * The failure in the trailers of a call, or undefined when they are not those of a Fencepost node (the call did not
- * reach one, or its answer got lost). A reason from a newer server counts as LEADER_CHANGED when the node says that a
- * retry may help, else as INTERNAL; the message then begins with it.
+ * Reads the failure in a call's trailers. Returns undefined if they do not come from a Fencepost node, because the call
+ * did not reach one or its response was lost. An unknown reason from a newer server becomes LEADER_CHANGED if it has a
+ * retry delay, and INTERNAL otherwise. The original reason is then prepended to the message.
  */
 export function failureFromTrailers(message: string, trailers: Trailers): ReceivedFailure | undefined {
   const name = textOf(trailers, TRAILER_REASON);
   if (name === undefined) return undefined;
   const retryDelayMs = digitsOf(trailers, TRAILER_RETRY_DELAY) ?? 0;
-  // Whatever is not clearly "not done" may have happened.
+  // Unless the trailer says `not-done`, the call may have taken effect.
   const outcome = textOf(trailers, TRAILER_OUTCOME) === ('not-done' satisfies Outcome) ? 'not-done' : 'unknown';
   return receivedFailure({ name, message, outcome, retryDelayMs, revision: digitsOf(trailers, TRAILER_REVISION) });
 }
 
-/** As {@link failureFromTrailers}, for a failure whose parts were read already. */
+/** Like {@link failureFromTrailers}, for a failure whose fields are already decoded. */
 export function receivedFailure(said: {
   readonly name: string;
   readonly message: string;
@@ -137,7 +137,7 @@ function encodeStatus(failure: Failure, code: number, retryDelayMs: number): Uin
   return status.finish();
 }
 
-/** google.rpc.ErrorInfo: reason = 1, domain = 2, metadata = 3 (map of text to text). */
+/** google.rpc.ErrorInfo: reason = 1, domain = 2, metadata = 3 (map of string to string). */
 function errorInfo(failure: Failure): Uint8Array {
   const info = protobuf.Writer.create();
   info.uint32(key(1, LENGTH_DELIMITED)).string(failure.reason);

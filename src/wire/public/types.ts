@@ -1,15 +1,15 @@
 /**
- * The messages of `proto/fencepost/v1` as proto-loader hands them out: 64-bit integers are `bigint`, enumerations are
- * their names (a number when this version does not know it), an unset message is null, an unset member of a oneof is
- * absent and the oneof's own name says which is set. A test holds these types to the files.
+ * The messages of `proto/fencepost/v1` as proto-loader decodes them. A 64-bit integer is a `bigint`. An enum value is
+ * its name, or a number if this version does not know it. An unset message is null. An unset oneof field is absent,
+ * and the oneof's own property names the field that is set. A test checks these types against the `.proto` files.
  */
 import type { Call } from '../../base/api.js';
 
-/** Which call. */
+/** The type tag of a call. */
 export type CallType = Call['type'];
-/** A name of an enumeration; a number from a newer version. */
+/** The name of an enum value, or its number if it comes from a newer version. */
 export type WireEnum = string | number;
-/** An `int64`: proto-loader gives a `bigint`; a pipeline gives a number where that is exact. */
+/** An `int64`. proto-loader returns a `bigint`; the pipeline decoder returns a number if that is exact. */
 export type WireInt64 = bigint | number;
 
 /** LeaseRef. */
@@ -124,7 +124,7 @@ export interface RequestMessages {
   readonly getStateHash: WireEmpty;
 }
 
-/** A request that is not checked yet. `message` is undefined when the bytes were no such message. */
+/** A request that is not yet validated. `message` is undefined if the bytes were not decoded. */
 export type WireRequest = {
   readonly [T in CallType]: {
     readonly type: T;
@@ -346,7 +346,7 @@ export interface ResponseMessages {
   readonly getStateHash: WireGetStateHashResponse;
 }
 
-/** A response as its message. */
+/** A response message, tagged with its call type. */
 export type WireResponse = {
   readonly [T in CallType]: { readonly type: T; readonly message: ResponseMessages[T] };
 }[CallType];

@@ -1,8 +1,8 @@
-/** Thrown when a response is not what a Fencepost node says: another service answered, or a broken one. */
+/** Thrown for a response that no Fencepost node would send. The server is another service, or is broken. */
 export class UnexpectedResponse extends Error {
   override readonly name = 'UnexpectedResponse';
 
-  /** `field` by its name in the program; `fault` says what it is. */
+  /** `field` is the field's TypeScript name, and `problem` completes the sentence. */
   constructor(field: string, fault: string, options?: ErrorOptions) {
     super(`${field} ${fault}`, options);
   }

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the waiters of a GetResponse by hand. A response lists up to 100 waiters with up to 4 096 metadata
- * pairs each. The generic codec turns each map into three objects, which blocks the event loop for half a second.
+ * Encodes and decodes the waiters of a GetResponse by hand. A response lists up to 100 waiters with up to 4 096
+ * metadata pairs each. The generic codec turns each map into three objects, which blocks the loop for half a second.
  */
 import type { GetAnswer, Metadata } from '../../base/api.js';
 import { FieldWriter } from '../codec/writer.js';
@@ -50,7 +50,7 @@ export function takeWaiters(response: Buffer): { readonly rest: Buffer; readonly
   return { rest, waiters };
 }
 
-/** Copies `message`. Each nested message in `field` is replaced by the result of `replace`, or dropped for undefined. */
+/** Copies `message`, and maps each nested message in `field` through `replace`. A result of undefined drops it. */
 function replaceField(message: Buffer, field: number, replace: (nested: Buffer) => Buffer | undefined): Buffer {
   const reader = new StrictReader(message);
   const parts: Uint8Array[] = [];

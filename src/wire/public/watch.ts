@@ -1,4 +1,4 @@
-/** `Watch` on the wire, for the server and the client: calls and news ↔ messages ↔ bytes. */
+/** The wire form of `LeaseService.Watch`, for server and client. */
 import type { Header } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import { MAX_DOMAIN_BYTES } from '../../base/domain.js';
@@ -18,28 +18,28 @@ export interface WatchMessage {
   readonly news: WatchNews;
 }
 
-/** A message as a client reads it: without news when they are of a kind that this version does not know. */
+/** A message as a client decodes it. Its payload is undefined if this version does not know the kind. */
 export interface ReadWatchMessage {
   readonly header: Header;
   readonly news: WatchNews | undefined;
 }
 
-/** The method as grpc-js takes it, on both sides. */
+/** The method definition for grpc-js servers and clients. */
 export interface WatchMethod {
   readonly path: string;
   readonly requestStream: false;
   readonly responseStream: true;
   readonly requestSerialize: (call: WatchCall) => Buffer;
-  /** Never throws: a request that cannot be read has no message, and {@link parseWatch} says so. */
+  /** Never throws. A malformed request has no `message`, which {@link parseWatch} reports. */
   readonly requestDeserialize: (bytes: Buffer) => UnreadWatch;
   readonly responseSerialize: (message: WatchMessage) => Buffer;
   /** Throws `UnexpectedResponse`. */
   readonly responseDeserialize: (bytes: Buffer) => ReadWatchMessage;
 }
 
-/** A request that is not checked yet. */
+/** A request that is not yet validated. */
 export interface UnreadWatch {
-  /** Undefined when the bytes were no such message. */
+  /** Undefined if the bytes were malformed. */
   readonly message: WireWatchRequest | undefined;
 }
 
@@ -65,23 +65,23 @@ export const WATCH_METHOD: WatchMethod = {
       return readMessage(messages.decodeResponse(bytes));
     } catch (error) {
       if (error instanceof UnexpectedResponse) throw error;
-      throw new UnexpectedResponse('the message', 'is none of a watch', { cause: error });
+      throw new UnexpectedResponse('the message', 'is not a valid WatchResponse', { cause: error });
     }
   },
 };
 
-/** Checks a request: the call, or everything that is wrong with it. */
+/** Validates a request. Returns the call, or all of its validation errors. */
 export function parseWatch({
   message,
 }: UnreadWatch): { readonly ok: WatchCall } | { readonly faults: readonly string[] } {
-  if (message === undefined) return { faults: ['the bytes are no request message of watch'] };
+  if (message === undefined) return { faults: ['the bytes are not a valid watch request'] };
   const { prefix, startRevision } = message;
   const faults: string[] = [];
-  // Longer than any name, and kept for as long as the watch.
+  // A longer prefix matches no domain, and would stay in memory for the life of the watch.
   if (utf8Length(prefix) > MAX_DOMAIN_BYTES) {
     faults.push(`prefix has ${utf8Length(prefix)} bytes; at most ${MAX_DOMAIN_BYTES} are allowed`);
   }
-  if (!isText(prefix)) faults.push('prefix is not well-formed UTF-8, or holds U+FFFD');
+  if (!isText(prefix)) faults.push('prefix is not well-formed UTF-8, or contains U+FFFD');
   if (startRevision < 0n || startRevision > Number.MAX_SAFE_INTEGER) {
     faults.push(`start_revision is ${startRevision.toString()}; it must be from 0 to 2^53 - 1`);
   }
@@ -126,7 +126,7 @@ function readMessage({ header, events, progress, compacted }: WireWatchResponse)
   return { header: readHeader(header), news: readNews() };
 }
 
-/** A change of a kind that a newer server knows is left out: what this version tells of is complete without it. */
+/** Skips an event of an unknown kind from a newer server. The known kinds are complete without it. */
 function readEvent({ revision: at, granted, ended, queueChanged }: WireEvent): ChangeView[] {
   const of = positive('revision', at);
   if (granted !== undefined) return [{ revision: of, type: 'granted', lease: readLease(granted) }];

@@ -1,4 +1,4 @@
-/** The bytes of the commands that most entries carry (`record.proto`, Command); the others are in `command.ts`. */
+/** Hand-written encoders for the two most frequent commands. `command.ts` encodes the others. */
 import type { Command } from '../../lease/commands.js';
 import { wellFormed } from '../codec/fields.js';
 import { uint32, uint64 } from '../codec/numbers.js';
@@ -10,7 +10,7 @@ type Of<T extends Command['type']> = Extract<Command, { readonly type: T }>;
 
 const writer = new FieldWriter();
 
-/** As {@link encodeCommand} says. */
+/** Encodes a Command that holds an AcquireCommand. Asserts that numbers are in range and strings are well formed. */
 export function acquireBytes(command: Of<'acquire'>): Uint8Array {
   writer.clear();
   writer.integer(1, FORMAT);
@@ -31,7 +31,7 @@ export function acquireBytes(command: Of<'acquire'>): Uint8Array {
   return writer.take();
 }
 
-/** As {@link encodeCommand} says. */
+/** Encodes a Command that holds a ReleaseCommand, with the same assertions. */
 export function releaseBytes(command: Of<'release'>): Uint8Array {
   writer.clear();
   writer.integer(1, FORMAT);

@@ -1,4 +1,4 @@
-/** Commands of the state machine ↔ the payload of a log entry (`record.proto`, Command). */
+/** Encodes and decodes state machine commands as log entry payloads (Command in `record.proto`). */
 import { unreachable } from '../../base/assert.js';
 import type { Command, LeaseKey, Passing, Stamped } from '../../lease/commands.js';
 import type { EntryCodec } from '../../replica/ports.js';
@@ -30,15 +30,15 @@ import { readMetadata } from './metadata.js';
 
 const COMMAND = messageType('Command');
 
-/** The bytes of a command. A number outside its range or ill-formed text is a failed assertion. */
+/** Encodes a command. Asserts that its numbers are in range and its strings are well formed. */
 export function encodeCommand(command: Command): Uint8Array {
   if (command.type === 'acquire') return acquireBytes(command);
   if (command.type === 'release') return releaseBytes(command);
-  // The members of the oneof have the names of the types.
+  // A command's type is also the name of its field in the oneof.
   return encodeFields(COMMAND, { format: FORMAT, [command.type]: bodyOf(command) });
 }
 
-/** The command in `bytes`. Throws {@link CorruptBytes}. */
+/** Decodes a command. Throws {@link CorruptBytes}. */
 export function decodeCommand(bytes: Uint8Array): Command {
   const fields = decodeFields(COMMAND, bytes, 'command');
   checkFormat(fields, 'command');
@@ -136,11 +136,11 @@ export function decodeCommand(bytes: Uint8Array): Command {
     case 'endHold':
       return { type, term: integer(body, 'term', what) };
     default:
-      throw new CorruptBytes(what, 'is of a kind that this version does not know');
+      throw new CorruptBytes(what, 'has a kind that this version does not know');
   }
 }
 
-/** What the replica needs of entries. */
+/** The replica's codec for entry payloads. */
 export const entryCodec: EntryCodec = { encode: encodeCommand, decode: decodeCommand, encodeConfiguration };
 
 function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release' }>): Fields {
@@ -212,7 +212,7 @@ function readKey(fields: Fields, what: string): LeaseKey {
   return { domain: leasedDomain(fields, 'domain', what), token: token(fields, 'token', what) };
 }
 
-/** What every client's command that may free a domain carries. */
+/** Returns the fields shared by the client commands that can free a domain. */
 function freeingOf(command: Passing & Stamped): Fields {
   return { detached: command.detached, atUnixMs: uint64(command.atUnixMs, 'atUnixMs') };
 }

@@ -1,4 +1,4 @@
-/** Members, configurations and positions of snapshots ↔ their messages. */
+/** Encodes and decodes members, configurations and snapshot metadata. */
 import type { Configuration, Member, MemberAddress, SnapshotMeta } from '../../raft/types.js';
 import { checkFormat, directoryId, integer, name, nodeId, part, parts, wellFormed } from '../codec/fields.js';
 import { uint64 } from '../codec/numbers.js';
@@ -6,17 +6,17 @@ import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '..
 
 const CONFIGURATION = messageType('Configuration');
 
-/** The payload of a configuration entry. */
+/** Encodes the payload of a configuration entry. */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return encodeFields(CONFIGURATION, configurationFields(configuration));
 }
 
-/** The configuration in the payload of an entry. Throws `CorruptBytes`. */
+/** Decodes the payload of a configuration entry. Throws `CorruptBytes`. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration {
   return readConfiguration(decodeFields(CONFIGURATION, bytes, 'configuration'));
 }
 
-/** As a part of another message. */
+/** Returns the fields of a Configuration message. */
 export function configurationFields(configuration: Configuration): Fields {
   return {
     format: FORMAT,
@@ -27,7 +27,7 @@ export function configurationFields(configuration: Configuration): Fields {
   };
 }
 
-/** From a part of another message. */
+/** Validates the fields of a Configuration message. */
 export function readConfiguration(fields: Fields): Configuration {
   const what = 'configuration';
   checkFormat(fields, what);
@@ -39,12 +39,12 @@ export function readConfiguration(fields: Fields): Configuration {
   };
 }
 
-/** The pair, as a part of another message. */
+/** Returns the fields of a Member message. */
 export function memberFields(member: Member): Fields {
   return { nodeId: member.node, directoryId: member.directory };
 }
 
-/** The pair, from a part of another message. */
+/** Validates the fields of a Member message. */
 export function readMember(fields: Fields, what: string): Member {
   return { node: nodeId(fields, 'nodeId', what), directory: directoryId(fields, 'directoryId', what) };
 }
@@ -57,7 +57,7 @@ function readAddress(fields: Fields, what: string): MemberAddress {
   return { node: nodeId(fields, 'nodeId', what), peerAddress: name(fields, 'peerAddress', what) };
 }
 
-/** What a snapshot stands for, as a part of another message. */
+/** Returns the fields of a SnapshotMeta message. */
 export function metaFields(meta: SnapshotMeta): Fields {
   return {
     index: uint64(meta.index, 'index'),
@@ -67,7 +67,7 @@ export function metaFields(meta: SnapshotMeta): Fields {
   };
 }
 
-/** What a snapshot stands for, from a part of another message. */
+/** Validates the fields of a SnapshotMeta message. */
 export function readMeta(fields: Fields, what: string): SnapshotMeta {
   return {
     index: integer(fields, 'index', what),

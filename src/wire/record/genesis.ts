@@ -1,4 +1,4 @@
-/** The record that begins a history ↔ its message (`record.proto`, Genesis). */
+/** Encodes and decodes the bootstrap record (Genesis in `record.proto`). */
 import type { Revision } from '../../base/revision.js';
 import type { Genesis } from '../../replica/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
@@ -10,7 +10,7 @@ import { limitsFields, readLimits } from './limits.js';
 
 const GENESIS = messageType('Genesis');
 
-/** The bytes of the record; equal records have equal bytes. */
+/** Encodes the record. Equal records have equal bytes. */
 export function encodeGenesis(genesis: Genesis): Uint8Array {
   return encodeFields(GENESIS, genesisFields(genesis));
 }
@@ -20,7 +20,7 @@ export function decodeGenesis(bytes: Uint8Array): Genesis {
   return readGenesis(decodeFields(GENESIS, bytes, 'genesis'));
 }
 
-/** As a part of another message. */
+/** Returns the fields of a Genesis message. */
 export function genesisFields(genesis: Genesis): Fields {
   return {
     format: FORMAT,
@@ -36,12 +36,12 @@ export function genesisFields(genesis: Genesis): Fields {
   };
 }
 
-/** From a part of another message. Members must be there, sorted by node id, each once. */
+/** Validates the fields of a Genesis message. The members must be non-empty, unique and sorted by node id. */
 export function readGenesis(fields: Fields): Genesis {
   const what = 'genesis';
   checkFormat(fields, what);
   const members = parts(fields, 'members', what).map((member) => readMember(member, what));
-  if (members.length === 0) throw new CorruptBytes(what, 'names no members');
+  if (members.length === 0) throw new CorruptBytes(what, 'has no members');
   let before = '';
   for (const { node } of members) {
     if (node <= before) throw new CorruptBytes(what, 'members are not sorted by node id');

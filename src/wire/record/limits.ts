@@ -1,11 +1,11 @@
-/** The state machine's limits, and a change of them, as parts of other messages (`record.proto`). */
+/** Encodes and decodes the state machine's limits (StateLimits and LimitsChange in `record.proto`). */
 import type { PrefixQuota } from '../../base/shared-limits.js';
 import type { ChangeableLimits, StateLimits } from '../../lease/types.js';
 import { has, integer, part, parts, text, wellFormed } from '../codec/fields.js';
 import { uint32 } from '../codec/numbers.js';
 import type { Fields } from '../codec/schema.js';
 
-/** All limits. */
+/** Returns the fields of a StateLimits message. */
 export function limitsFields(limits: StateLimits): Fields {
   const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, countingNames, prefixes } = limits;
   return {
@@ -18,7 +18,7 @@ export function limitsFields(limits: StateLimits): Fields {
   };
 }
 
-/** All limits from their message. */
+/** Validates the fields of a StateLimits message. */
 export function readLimits(fields: Fields, what: string): StateLimits {
   return {
     finishedRequests: integer(fields, 'finishedRequests', what),
@@ -30,7 +30,7 @@ export function readLimits(fields: Fields, what: string): StateLimits {
   };
 }
 
-/** Those that are to change; a list of prefixes is a message of its own, so that an empty one can be told from none. */
+/** Returns the fields of a LimitsChange. The prefixes are nested, so that an empty list differs from no change. */
 export function limitsChangeFields(change: Partial<ChangeableLimits>): Fields {
   const { queue, leasesPerPrincipal, waitersPerPrincipal, prefixes } = change;
   return {
@@ -45,7 +45,7 @@ export function limitsChangeFields(change: Partial<ChangeableLimits>): Fields {
   };
 }
 
-/** Those that are to change, from their message. */
+/** Validates the fields of a LimitsChange message. */
 export function readLimitsChange(fields: Fields, what: string): Partial<ChangeableLimits> {
   return {
     ...(has(fields, 'queue') ? { queue: integer(fields, 'queue', what) } : {}),

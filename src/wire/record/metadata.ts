@@ -4,7 +4,7 @@ import { parts, text, wellFormed } from '../codec/fields.js';
 import type { Fields } from '../codec/schema.js';
 import type { FieldWriter } from '../codec/writer.js';
 
-/** Pairs as the internal messages carry them. */
+/** Returns the fields of each MetadataPair message. */
 export function metadataFields(metadata: Metadata): readonly Fields[] {
   return metadata.map(([key, value]) => ({
     key: wellFormed(key, 'metadata key'),
@@ -12,7 +12,7 @@ export function metadataFields(metadata: Metadata): readonly Fields[] {
   }));
 }
 
-/** The same, by hand. */
+/** Writes the same pairs with a {@link FieldWriter}. */
 export function writeMetadata(writer: FieldWriter, field: number, metadata: Metadata): void {
   for (const [key, value] of metadata) {
     const pair = writer.begin(field);
@@ -22,7 +22,7 @@ export function writeMetadata(writer: FieldWriter, field: number, metadata: Meta
   }
 }
 
-/** Metadata sorted by key, keys unique; anything else is refused, because the order is part of the state. */
+/** Reads metadata. Rejects unsorted or repeated keys, because the order is part of the replicated state. */
 export function readMetadata(fields: Fields, what: string): Metadata {
   let before: string | undefined;
   return parts(fields, 'metadata', what).map((pair) => {

@@ -1,4 +1,4 @@
-/** The bytes of the records that most entries change (`record.proto`); the others are in `state.ts`. */
+/** Hand-written encoders for the two state records that change most often. `state.ts` encodes the others. */
 import type { Asked, FinishedRequest, Lease } from '../../lease/types.js';
 import { enumNumber, type Names, wellFormed } from '../codec/fields.js';
 import { uint32, uint64 } from '../codec/numbers.js';
@@ -18,7 +18,7 @@ export const FINISH_REASONS: Names<FinishedRequest['reason']> = [
 
 const writer = new FieldWriter();
 
-/** A DomainRecord. */
+/** Encodes a DomainRecord. */
 export function leaseBytes(lease: Lease): Uint8Array {
   writer.clear();
   writer.integer(1, FORMAT);
@@ -36,7 +36,7 @@ export function leaseBytes(lease: Lease): Uint8Array {
   return writer.take();
 }
 
-/** A FinishedRecord. */
+/** Encodes a FinishedRecord. */
 export function finishedBytes(requests: readonly FinishedRequest[]): Uint8Array {
   writer.clear();
   writer.integer(1, FORMAT);

@@ -1,6 +1,6 @@
 /**
- * Records of the state table ↔ keys and values (`record.proto`).
- * A key is one tag byte and the name, so the records of one kind lie together and sort by their names as bytes.
+ * Encodes and decodes the records of the state table (`record.proto`). A key is a tag byte followed by a name or a
+ * revision, so the records of one kind are adjacent and sort bytewise.
  */
 import { assert } from '../../base/assert.js';
 import { domainFault, leasedDomainFault } from '../../base/domain.js';
@@ -40,7 +40,7 @@ const FINISHED_RECORD = messageType('FinishedRecord');
 /** First bytes of the keys: 'd', 'w', 'c', 'n' and 'f'. */
 const TAGS = { domain: 0x64, waiter: 0x77, coolDown: 0x63, counting: 0x6e, finished: 0x66 } as const;
 
-/** The bytes that name a record in the table. */
+/** Encodes a record's key. */
 export function recordKey(key: RecordKey): Uint8Array {
   switch (key.type) {
     case 'domain':
@@ -59,7 +59,7 @@ export function recordKey(key: RecordKey): Uint8Array {
   }
 }
 
-/** A record as key and value. */
+/** Encodes a record as a key and a value. */
 export function encodeStateRecord(record: StateRecord): { key: Uint8Array; value: Uint8Array } {
   return { key: recordKey(record), value: encodeValue(record) };
 }
@@ -68,23 +68,23 @@ function encodeValue(record: StateRecord): Uint8Array {
   switch (record.type) {
     case 'domain': {
       const { domain: key, lease } = record;
-      assert(key === lease.domain, () => `record of ${key} holds a lease of ${lease.domain}`);
+      assert(key === lease.domain, () => `record key ${key} does not match the lease's domain ${lease.domain}`);
       return leaseBytes(lease);
     }
     case 'waiter': {
       const { queuedAt, waiter } = record;
-      assert(queuedAt === waiter.queuedAt, () => `record of waiter ${queuedAt} holds one of ${waiter.queuedAt}`);
+      assert(queuedAt === waiter.queuedAt, () => `record key ${queuedAt} does not match waiter ${waiter.queuedAt}`);
       return encodeFields(WAITER_RECORD, waiterFields(waiter));
     }
     case 'coolDown': {
       const { domain: key, coolDown } = record;
-      assert(key === coolDown.domain, () => `record of cool-down ${key} holds one of ${coolDown.domain}`);
+      assert(key === coolDown.domain, () => `record key ${key} does not match cool-down ${coolDown.domain}`);
       const fields = { format: FORMAT, since: uint64(coolDown.since, 'since'), ms: uint64(coolDown.ms, 'ms') };
       return encodeFields(COOL_DOWN_RECORD, fields);
     }
     case 'counting': {
       const { domain: key, counting } = record;
-      assert(key === counting.name, () => `record of counting name ${key} holds ${counting.name}`);
+      assert(key === counting.name, () => `record key ${key} does not match semaphore ${counting.name}`);
       return encodeFields(COUNTING_RECORD, {
         format: FORMAT,
         slots: uint32(counting.slots, 'slots'),
@@ -95,14 +95,14 @@ function encodeValue(record: StateRecord): Uint8Array {
       const last = record.requests.at(-1)?.finishedAt;
       assert(
         last === record.lastRevision,
-        () => `finished requests end at ${last ?? 'none'}, the key says ${record.lastRevision}`,
+        () => `finished requests end at ${last ?? 'none'}, but the record key is ${record.lastRevision}`,
       );
       return finishedBytes(record.requests);
     }
   }
 }
 
-/** The record under `key`. Throws {@link CorruptBytes}, also when key and value do not belong together. */
+/** Decodes a record. Throws {@link CorruptBytes} if the key or the value is malformed, or if they do not match. */
 export function decodeStateRecord(key: Uint8Array, value: Uint8Array): StateRecord {
   const named = readKey(key);
   switch (named.type) {
@@ -115,7 +115,7 @@ export function decodeStateRecord(key: Uint8Array, value: Uint8Array): StateReco
       };
     }
     case 'waiter': {
-      const what = `record of the waiter of ${named.queuedAt}`;
+      const what = `record of the waiter queued at ${named.queuedAt}`;
       return {
         type: 'waiter',
         queuedAt: named.queuedAt,
@@ -131,7 +131,7 @@ export function decodeStateRecord(key: Uint8Array, value: Uint8Array): StateReco
       };
     }
     case 'counting': {
-      const what = `record of counting name ${named.domain}`;
+      const what = `record of semaphore ${named.domain}`;
       const fields = decodeFields(COUNTING_RECORD, value, what);
       checkFormat(fields, what);
       return {
@@ -180,7 +180,7 @@ function readKey(key: Uint8Array): RecordKey {
       return { type: 'finished', lastRevision: readRevisionKey(key) };
     case undefined:
     default:
-      throw new CorruptBytes(KEY, 'is of no known kind');
+      throw new CorruptBytes(KEY, 'has an unknown tag');
   }
 }
 
@@ -202,7 +202,7 @@ function revisionKey(tag: number, value: Revision): Uint8Array {
 }
 
 function readRevisionKey(key: Uint8Array): Revision {
-  if (key.length !== 9) throw new CorruptBytes(KEY, 'is of no known kind');
+  if (key.length !== 9) throw new CorruptBytes(KEY, 'is not 9 bytes long');
   const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
   const number = view.getUint32(1) * 2 ** 32 + view.getUint32(5);
   if (number === 0 || number > Number.MAX_SAFE_INTEGER) throw new CorruptBytes(KEY, 'revision is 0 or above 2^53 - 1');

@@ -1,4 +1,4 @@
-/** The part of the state that every cut writes (`record.proto`, StateSummary). */
+/** Encodes and decodes the global state that every snapshot includes (StateSummary in `record.proto`). */
 import type { StateSummary } from '../../lease/types.js';
 import { checkFormat, flag, part, revision } from '../codec/fields.js';
 import { uint64 } from '../codec/numbers.js';
@@ -7,7 +7,7 @@ import { limitsFields, readLimits } from './limits.js';
 
 const SUMMARY = messageType('StateSummary');
 
-/** The summary as a value of its own. */
+/** Encodes a summary. */
 export function encodeSummary(summary: StateSummary): Uint8Array {
   return encodeFields(SUMMARY, summaryFields(summary));
 }
@@ -17,7 +17,7 @@ export function decodeSummary(bytes: Uint8Array): StateSummary {
   return readSummary(decodeFields(SUMMARY, bytes, 'state summary'));
 }
 
-/** The summary as a part of another message. */
+/** Returns the fields of a StateSummary message. */
 export function summaryFields(summary: StateSummary): Fields {
   return {
     format: FORMAT,
@@ -27,7 +27,7 @@ export function summaryFields(summary: StateSummary): Fields {
   };
 }
 
-/** The summary from a part of another message. */
+/** Validates the fields of a StateSummary message. */
 export function readSummary(fields: Fields): StateSummary {
   const what = 'state summary';
   checkFormat(fields, what);

@@ -61,7 +61,7 @@ describe('requests', () => {
 
   it('that are no message are one fault', () => {
     expect(parseRequest(METHOD_OF.acquire.requestDeserialize(Buffer.from([0xff])), LIMITS)).toEqual({
-      faults: ['the bytes are no request message of acquire'],
+      faults: ['the bytes are not a valid acquire request'],
     });
   });
 
@@ -146,7 +146,7 @@ describe('requests', () => {
   });
 
   it('refuse text that would not stay the text it was', () => {
-    expect(acquireFaults({ holder: 'a\ufffd' })).toEqual(['holder is not well-formed UTF-8, or holds U+FFFD']);
+    expect(acquireFaults({ holder: 'a\ufffd' })).toEqual(['holder is not well-formed UTF-8, or contains U+FFFD']);
     expect(acquireFaults({ metadata: { '\ufffd': '' } })).toHaveLength(1);
     expect(acquireFaults({ metadata: { key: '\ufffd' } })).toHaveLength(1);
     // The byte 0xff is no UTF-8, and ED A0 80 is a lone surrogate: field 3 is the holder.
@@ -155,7 +155,9 @@ describe('requests', () => {
       const request = METHOD_OF.acquire.requestDeserialize(
         Buffer.concat([good, Buffer.from([0x1a, bytes.length, ...bytes])]),
       );
-      expect(parseRequest(request, LIMITS)).toEqual({ faults: ['holder is not well-formed UTF-8, or holds U+FFFD'] });
+      expect(parseRequest(request, LIMITS)).toEqual({
+        faults: ['holder is not well-formed UTF-8, or contains U+FFFD'],
+      });
     }
   });
 
@@ -175,7 +177,7 @@ describe('requests', () => {
     ]);
     const many = renew(Array.from({ length: 30 }, () => ({ domain: 'a', token: -1n })));
     expect(many).toHaveLength(21);
-    expect(many.at(-1)).toBe('leases: 10 more faults');
+    expect(many.at(-1)).toBe('leases: 10 more errors');
   });
 
   it('refuse what is missing or unknown in the others', () => {
@@ -252,9 +254,9 @@ describe('requests', () => {
     expect(
       faults({ type: 'list', message: { prefix: '\ufffd', pageSize: 1_001, pageToken: '#', freshness: 9 } }),
     ).toEqual([
-      'prefix is not well-formed UTF-8, or holds U+FFFD',
+      'prefix is not well-formed UTF-8, or contains U+FFFD',
       'page_size is 1001; it must be from 0 to 1000',
-      'page_token is none that this cluster gave: take next_page_token of the page before',
+      'page_token is not valid; use the next_page_token of the previous page',
       'freshness 9 is not known to this version; use LINEARIZABLE or LOCAL',
     ]);
     expect(faults({ type: 'transferLeadership', message: { toNodeId: 'no/such' } })).toHaveLength(1);

@@ -185,7 +185,7 @@ describe('operations', () => {
       }),
       { numRuns: 500 },
     );
-    expect(() => readOperations(Buffer.from([0xff]))).toThrow('no PipelineRequest');
+    expect(() => readOperations(Buffer.from([0xff]))).toThrow('not a valid PipelineRequest');
   });
 });
 

@@ -26,7 +26,7 @@ describe('a watch', () => {
   it('has every fault told at once', () => {
     expect(carried({ prefix: '\ufffd', startRevision: -1n })).toEqual({
       faults: [
-        'prefix is not well-formed UTF-8, or holds U+FFFD',
+        'prefix is not well-formed UTF-8, or contains U+FFFD',
         'start_revision is -1; it must be from 0 to 2^53 - 1',
       ],
     });
@@ -37,7 +37,7 @@ describe('a watch', () => {
     expect(carried({ prefix: '', startRevision: 2n ** 53n })).toHaveProperty('faults');
     expect(carried({ prefix: '', startRevision: 2n ** 53n - 1n })).toHaveProperty('ok');
     expect(parseWatch(WATCH_METHOD.requestDeserialize(Buffer.from([0xff])))).toEqual({
-      faults: ['the bytes are no request message of watch'],
+      faults: ['the bytes are not a valid watch request'],
     });
   });
 
