@@ -1,35 +1,33 @@
-/**
- * Audit lines on their way to standard error. A line is taken in the middle of the replica's work, so nothing is written
- * then: lines wait here and go out later, a few at a time, by writes that the loop does not wait for. A reader that
- * stands still costs lines, which are counted, and never a leader its leadership.
- */
-
-/** What stops waiting, and lines that are told of. */
+/** The dependencies of an {@link AuditQueue}. */
 export interface AuditQueuePorts<Line> {
-  /** The text of a line, with its line end. Called just before it is written, not when it is added. */
+  /** Returns the text of a line with its newline. Called just before the line is written, not when it is added. */
   readonly format: (line: Line) => string;
-  /** The line that says that `count` lines were dropped. */
+  /** Creates the line that reports `count` dropped lines. */
   readonly dropped: (count: number) => Line;
-  /** Begins to write `text` and calls `done` later, once; with an error when it was not written, or not as a whole. */
+  /** Starts writing `text`. Calls `done` once, asynchronously, with an error if the text was not written completely. */
   readonly write: (text: string, done: (error: Error | undefined) => void) => void;
-  /** Runs `work` soon, when what is under way now is over (`setImmediate`). */
+  /** Runs `work` after the current turn of the event loop (`setImmediate`). */
   readonly soon: (work: () => void) => void;
 }
 
-/** Lines that wait at most: twice what an expiry storm of 50 000 leases makes. */
+/** The capacity of the queue: twice the lines that a mass expiry of 50 000 leases produces. */
 export const MAX_AUDIT_LINES = 100_000;
-/** Details are dropped when this many wait, so that there is room left for losses. */
+/** Detail lines are dropped at this queue length, which leaves room for the lines that report lost leases. */
 export const MAX_AUDIT_DETAILS = 50_000;
-/** Bytes of one write: pipes keep up to this many together (PIPE_BUF), so that no other line comes in between. */
+/** The size limit of one write. Pipe writes up to this size (PIPE_BUF) are atomic, so lines do not interleave. */
 const WRITE_BYTES = 4_096;
 
-/** See the head of the file. */
+/**
+ * Buffers audit lines on their way to standard error. Lines are added in the middle of a replica step, so they are
+ * written later, in small asynchronous batches. If the reader stalls, lines are dropped and counted. A slow reader
+ * therefore never blocks the event loop, which could cost a leader its leadership.
+ */
 export class AuditQueue<Line> {
   readonly #ports: AuditQueuePorts<Line>;
   #waiting: Line[] = [];
-  /** How many of {@link waiting}, from its beginning, have left. */
+  /** The number of lines at the front of `#waiting` that have already been dequeued. */
   #gone = 0;
-  /** Since the last line that told of it. */
+  /** The lines dropped since the last report of dropped lines. */
   #dropped = 0;
   #busy = false;
   #idle: (() => void)[] = [];
@@ -38,7 +36,7 @@ export class AuditQueue<Line> {
     this.#ports = ports;
   }
 
-  /** Takes a line, or drops it when too many wait; a `detail` is dropped first. */
+  /** Queues a line, or drops it if the queue is full. A `detail` line has a lower limit. */
   add(line: Line, detail: boolean): void {
     if (this.#waiting.length - this.#gone >= (detail ? MAX_AUDIT_DETAILS : MAX_AUDIT_LINES)) {
       this.#dropped++;
@@ -52,7 +50,7 @@ export class AuditQueue<Line> {
     });
   }
 
-  /** Resolves when everything that was added has been written, or could not be. */
+  /** Resolves when every queued line has been written or has failed. */
   idle(): Promise<void> {
     if (!this.#busy) return Promise.resolve();
     return new Promise((resolve) => {
@@ -60,7 +58,7 @@ export class AuditQueue<Line> {
     });
   }
 
-  /** Takes out all that is not being written yet, as text: for a process that is about to end. */
+  /** Removes all lines that are not being written yet and returns their text. For a process that is about to exit. */
   rest(): string {
     let text = '';
     for (let line = this.#next(); line !== undefined; line = this.#next()) text += this.#ports.format(line);
@@ -71,7 +69,7 @@ export class AuditQueue<Line> {
     let text = '';
     let bytes = 0;
     let lines = 0;
-    // What does not fit any more is formatted a second time, by the next write.
+    // A line that does not fit stays queued, and the next write formats it again.
     for (let line = this.#peek(); line !== undefined; line = this.#peek()) {
       const more = this.#ports.format(line);
       bytes += Buffer.byteLength(more);
@@ -86,19 +84,19 @@ export class AuditQueue<Line> {
       return;
     }
     this.#ports.write(text, (error) => {
-      // They are told of with the next line that there is: where nothing can be written, nobody would hear it now.
+      // The loss is reported before the next line. A report now would fail just as this write did.
       if (error !== undefined) this.#dropped += lines;
       this.#writeSome();
     });
   }
 
-  /** The line that is next; undefined when none waits. */
+  /** Returns the next line to write, or undefined if the queue is empty. */
   #peek(): Line | undefined {
     const line = this.#waiting[this.#gone];
     return line !== undefined && this.#dropped > 0 ? this.#ports.dropped(this.#dropped) : line;
   }
 
-  /** Takes that line out. */
+  /** Removes and returns the next line to write. */
   #next(): Line | undefined {
     const line = this.#peek();
     if (line === undefined) return undefined;
@@ -107,7 +105,7 @@ export class AuditQueue<Line> {
       return line;
     }
     this.#gone++;
-    // Half of it has left: move the rest to the beginning, so that taking one out costs no more than that.
+    // Compacting only when half of the array is consumed keeps the amortized cost of a dequeue constant.
     if (this.#gone * 2 >= this.#waiting.length) {
       this.#waiting = this.#waiting.slice(this.#gone);
       this.#gone = 0;

@@ -1,26 +1,28 @@
-/** Drives the forming machine over the peer port and the data directory. It goes on for as long as the node runs. */
 import type { Forming, FormingEffect, FormingEvent } from '../bootstrap/machine.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
 
-/** What the driver works with. */
+/** The dependencies of a {@link BootstrapDriver}. */
 export interface FormingPorts {
   readonly time: () => Time;
   readonly ask: (peer: MemberAddress, request: FormRequest, timeoutMs: number) => Promise<FormResponse>;
-  /** Makes the directory a member's; rejects when the disk or the directory refuses. */
+  /** Writes the Genesis record to the data directory. Rejects if the write fails or the directory is unusable. */
   readonly store: (genesis: Genesis) => Promise<void>;
   readonly formed: (genesis: Genesis) => void;
   readonly refused: (message: string) => void;
-  /** The record could not be stored. */
+  /** Called if the Genesis record could not be stored. */
   readonly failed: (error: unknown) => void;
   readonly log: (message: string) => void;
 }
 
-/** How long a member may take to answer. */
+/** The time limit for a peer's response to a bootstrap request. */
 const ASK_TIMEOUT_MS = 1_000;
 const TICK_MS = 50;
 
-/** See the head of the file. */
+/**
+ * Connects the bootstrap state machine to the peer port and the data directory. The driver runs for the lifetime of the
+ * node, because peers with an empty data directory may send bootstrap requests at any time.
+ */
 export class FormingDriver {
   readonly #forming: Forming;
   readonly #ports: FormingPorts;
@@ -45,7 +47,7 @@ export class FormingDriver {
     this.#timer = undefined;
   }
 
-  /** Answers a member that forms. */
+  /** Responds to a peer's bootstrap request. */
   answer(request: FormRequest): Promise<FormResponse> {
     return new Promise((resolve) => {
       this.#lastAsk++;
@@ -54,7 +56,7 @@ export class FormingDriver {
     });
   }
 
-  /** The configuration in force lists these. */
+  /** Reports the members of the current Raft configuration. */
   configured(members: readonly ListedMember[]): void {
     this.#step({ type: 'configured', members });
   }

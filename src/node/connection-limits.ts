@@ -7,7 +7,7 @@ export const PORT_NAMES = ['client', 'peer', 'http'] as const;
 /** One of {@link PORT_NAMES}. */
 export type PortName = (typeof PORT_NAMES)[number];
 
-/** Node.js itself, the log files of LevelDB, and the connections that this node opens to six other members. */
+/** Reserved for Node.js itself, LevelDB's log files, and the outgoing connections to six other members. */
 const OWN_DESCRIPTORS = 64;
 /** LevelDB keeps table files open, up to a fifth of the descriptor limit. */
 const LEVELDB_SHARE = 1 / 4;
@@ -18,7 +18,7 @@ const MAX_SIDE_CONNECTIONS = 256;
 /** Descriptor limits of a million are common in containers, and the heap would run out first. */
 const HEAP_BYTES_PER_CONNECTION = 64 * 1024;
 
-/** The limits of each port in a process with this descriptor limit and heap limit. */
+/** Returns the limits of each port for a process with this descriptor limit and heap limit. */
 export function connectionLimits(descriptors: number, heapBytes: number): Record<PortName, PoolLimits> {
   const side = Math.min(MAX_SIDE_CONNECTIONS, Math.floor(descriptors / 16));
   const peer = Math.max(MIN_PEER_CONNECTIONS, side);
@@ -30,12 +30,12 @@ export function connectionLimits(descriptors: number, heapBytes: number): Record
     client: { connections: client, idleMs: 1_000, silentMs: 30_000 },
     // The stream of a member is never evicted.
     peer: { connections: peer, idleMs: 0, silentMs: Infinity },
-    // A probe must always get in.
+    // A probe must always be accepted, so any other connection may be evicted.
     http: { connections: http, idleMs: 0, silentMs: 0 },
   };
 }
 
-/** How many files this process may have open; Infinity where the system has no such limit. */
+/** Returns the open-file limit of this process, or Infinity if the system has none. */
 export function descriptorLimit(): number {
   const limit = Number(limitFromProc() ?? limitFromReport());
   return limit > 0 ? limit : Infinity;

@@ -1,6 +1,6 @@
 /**
- * A node without disk and peers, for `fencepost/testing`: the production node, with its server, replica and executor,
- * over a store that somebody else brings. It is the only member of its cluster.
+ * An embedded node for `fencepost/testing`. It runs the production server, replica and executor over a store that the
+ * caller supplies. It has no disk and no peers, and is the only member of its cluster.
  */
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -26,32 +26,30 @@ import type { Log } from './log.js';
 import { type Ending, Node } from './node.js';
 import { type NodePorts, systemPorts } from './ports.js';
 
-/** What the node is given. */
+/** The options of {@link startEmbeddedNode}. */
 export interface LoneNodeOptions {
   /** Name of the cluster. */
   readonly cluster: string;
-  /** Makes the store of a member that has just accepted this record. */
+  /** Creates a store that contains only this Genesis record. */
   readonly createStore: (genesis: Genesis) => Store;
-  /** The node failed, by a defect: nothing of it may be trusted any more. Not called before `startLoneNode` resolves. */
+  /** Called if the node fails with an internal error. Never called before `startEmbeddedNode` resolves. */
   readonly failed: (error: Error) => void;
 }
 
-/** A running one. */
+/** A running embedded node. */
 export interface LoneNode {
-  /** Where it serves clients, on 127.0.0.1. */
+  /** The client port on 127.0.0.1. */
   readonly port: number;
-  /**
-   * Ends the lease of a domain or slot by time, now. Resolves when that is applied; false when nobody held it.
-   */
+  /** Expires the lease of a domain or slot now. Resolves once that is applied; with false if there is no lease. */
   expire(domain: Domain): Promise<boolean>;
-  /** Answers what it took and closes. Rejects with what it failed by, if it did. */
+  /** Responds to the open calls and shuts down. If the node has failed, rejects with that error. */
   stop(): Promise<void>;
 }
 
 const NODE = 'n1' as NodeId;
-/** How far the clock is moved at a time while nobody leads, in milliseconds: what one step takes for ticks at most. */
+/** The step by which the clock is advanced before the first election. One replica step runs at most ten ticks. */
 const SKIP_MS = 10 * TICK_MS;
-/** How often a condition is looked at, in milliseconds. */
+/** The polling interval for conditions. */
 const LOOK_MS = 5;
 
 const SILENT: Log = {
@@ -63,7 +61,7 @@ const SILENT: Log = {
   flushNow: () => undefined,
 };
 
-/** Starts one; resolves when it serves. */
+/** Starts an embedded node. Resolves when the node serves requests. */
 export async function startLoneNode({ cluster, createStore, failed }: LoneNodeOptions): Promise<LoneNode> {
   let skippedMs = 0;
   let running: { readonly replica: Replica; readonly dispatch: (event: Event) => void } | undefined;
@@ -87,16 +85,16 @@ export async function startLoneNode({ cluster, createStore, failed }: LoneNodeOp
   while (running?.replica.context.leadership?.ready === undefined) {
     if (ending !== undefined) {
       node.stop();
-      throw errorOf(ending) ?? new Error('the server was stopped while it started');
+      throw errorOf(ending) ?? new Error('the server was stopped during startup');
     }
     await delay(LOOK_MS);
-    // Nobody else can be elected, so nobody need be waited for: the time-out may pass faster than the clock.
+    // This node is the only candidate, so it is safe to fast-forward the election timeout.
     skippedMs += SKIP_MS;
   }
   started = true;
   const { replica, dispatch } = running;
   const { clientPort: port } = node;
-  assert(port !== undefined, 'a node serves at no port');
+  assert(port !== undefined, 'a running node has no client port');
   return {
     port,
     expire: async (domain) => {
@@ -105,7 +103,7 @@ export async function startLoneNode({ cluster, createStore, failed }: LoneNodeOp
       while (ending === undefined && leaseOf(replica.context.lease, domain)?.token === token) {
         const { leadership, time } = replica.context;
         const timed = leadership?.clock.timed.get(domain);
-        // Again in each round: a renewal that was on its way moves the end.
+        // Repeat in every iteration, because a renewal in flight extends the deadline again.
         if (leadership !== undefined && timed?.token === token) endTime(leadership.clock, timed, time.nowMs);
         dispatch({ type: 'tick' });
         await delay(LOOK_MS);
@@ -182,7 +180,7 @@ function lonePorts(createStore: (genesis: Genesis) => Store): NodePorts {
       return Promise.resolve();
     },
     openStore: () => {
-      assert(store !== undefined, 'a store is opened before it was made');
+      assert(store !== undefined, 'the store was opened before it was created');
       return Promise.resolve(store);
     },
     diskFree: () => Promise.resolve(Number.MAX_SAFE_INTEGER),

@@ -1,34 +1,34 @@
 /**
- * The one place that orders effects (design 4). It gathers the events of one turn of the loop, hands them to the
- * replica as one batch, and carries out what comes back, in order, through the ports. It has no clock and no timer of
- * its own: `schedule` and `time` are given, so that the simulator runs this very file.
+ * The only place that orders effects. The executor collects the events of one event-loop turn, passes them to the
+ * replica as one batch, and performs the returned effects in order. It has no clock or timer of its own: `schedule` and
+ * `time` are injected, so the simulator runs the same code.
  */
 import type { ClientPort, PeerPort, Store, WatchPort } from '../replica/ports.js';
 import type { Replica } from '../replica/replica.js';
 import type { Effect, Event, ListedMember, Time } from '../replica/types.js';
 
-/** What the executor works with. */
+/** The dependencies of the executor. */
 export interface ExecutorPorts {
   readonly store: Store;
   readonly peers: PeerPort;
   readonly clients: ClientPort;
   readonly watchers: WatchPort;
-  /** Reads both clocks. */
+  /** Reads the monotonic clock and the wall clock. */
   readonly time: () => Time;
-  /** Runs `turn` soon, after the input that is waiting now was dispatched (`setImmediate`). */
+  /** Runs `turn` after the currently pending input has been dispatched (`setImmediate`). */
   readonly schedule: (turn: () => void) => void;
   readonly observer: ExecutorObserver;
 }
 
-/** What the surroundings want to know; nothing of it changes what the executor does. */
+/** Notifications for the runtime. They do not influence the executor. */
 export interface ExecutorObserver {
   log(effect: Extract<Effect, { readonly type: 'log' }>): void;
   serving(effect: Extract<Effect, { readonly type: 'serving' }>): void;
-  /** Whom the configuration in force lists now. */
+  /** Reports the members of the current Raft configuration. */
   configured(members: readonly ListedMember[]): void;
-  /** The replica has nothing under way after `stop`. */
+  /** Called after a `stop` event, once the replica has no work in flight. */
   stopped(): void;
-  /** The disk refused a write (exit code 74) or an assertion failed (exit code 70). Nothing is carried out any more. */
+  /** A disk write (exit code 74) or an assertion (exit code 70) failed. No further effects are performed. */
   failed(cause: 'disk' | 'assertion', error: Error): void;
 }
 
@@ -36,7 +36,7 @@ export interface ExecutorObserver {
 export interface Executor {
   /** Queues an event for the next turn. */
   dispatch(event: Event): void;
-  /** Nothing is handled any more. */
+  /** Stops handling events for good. */
   halt(): void;
 }
 
@@ -71,7 +71,7 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
     try {
       for (const effect of replica.step(time(), events)) {
         perform(effect);
-        // A write that failed at once: nothing that follows from it may leave.
+        // If a write failed synchronously, the effects that depend on it must not be performed.
         if (isHalted()) return;
       }
     } catch (error) {

@@ -6,8 +6,9 @@ import { MIN_MEMORY_QUOTA_BYTES } from '../base/limits.js';
 const RESERVED_BYTES = 256 * 1024 * 1024;
 
 /**
- * The bytes that leases and waiters may take: `configured`, or for 0 a third of the unreserved heap. A follower holds two
- * states while it installs a snapshot, and open calls take the last third. A tiny heap still gets a sixteenth.
+ * Returns the bytes that leases and waiters may use: `configured`, or a third of the unreserved heap if that is 0. A
+ * follower holds two states while it installs a snapshot, and open calls use the last third. A tiny heap still gets a
+ * sixteenth.
  */
 export function memoryQuota(configured: number, heapBytes: number = getHeapStatistics().heap_size_limit): number {
   const bytes = configured > 0 ? configured : Math.max((heapBytes - RESERVED_BYTES) / 3, heapBytes / 16);

@@ -1,4 +1,4 @@
-/** The HTTP port, for supervisors, load balancers and Prometheus. Plain HTTP: nothing can be changed through it. */
+/** The HTTP port for supervisors, load balancers and Prometheus. It is read-only, so it uses plain HTTP. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -7,29 +7,29 @@ import type { ConnectionPool } from '../base/connection-pool.js';
 
 /** A client may send requests without reading the responses, and each of them would keep a page in memory. */
 const MAX_OPEN_REQUESTS = 16;
-/** A connection on which nothing moves for so long is closed. */
+/** A connection is closed after this long without traffic. */
 const IDLE_MS = 10_000;
 
-/** The answer to a GET. */
+/** The response to a GET request. */
 export interface Page {
   readonly status: number;
   readonly body: string;
-  /** Plain text when there is none. */
+  /** Defaults to plain text. */
   readonly contentType?: string;
 }
 
-/** What is served, by path. A page that throws is answered with 500. */
+/** The page handlers by path. A handler that throws produces status 500. */
 export type Pages = ReadonlyMap<string, () => Page | Promise<Page>>;
 
-/** See the head of the file. */
+/** The server of the HTTP port. */
 export interface HttpServer {
-  /** Binds; rejects with the address in the message when that cannot be. */
+  /** Binds the port. Rejects with an error that names the address. */
   listen(): Promise<void>;
-  /** Gives the port back and ends every connection; harmless when it does not listen. */
+  /** Releases the port and closes every connection. Safe to call if the server is not listening. */
   close(): Promise<void>;
 }
 
-/** A server of `pages` for `address` (`host:port`). `report` is told of what goes wrong once it listens. */
+/** Creates a server for `pages` at `address` (`host:port`). `report` receives the errors that occur after binding. */
 export function createHttpServer(
   address: string,
   pool: ConnectionPool,
@@ -71,19 +71,19 @@ export function createHttpServer(
 async function pageFor(request: IncomingMessage, pages: Pages, report: (error: unknown) => void): Promise<Page> {
   const [path = ''] = (request.url ?? '').split('?');
   const page = pages.get(path);
-  if (page === undefined) return { status: 404, body: `not found; there are ${[...pages.keys()].join(', ')}\n` };
-  if (request.method !== 'GET' && request.method !== 'HEAD') return { status: 405, body: 'only GET and HEAD\n' };
+  if (page === undefined) return { status: 404, body: `not found; the paths are ${[...pages.keys()].join(', ')}\n` };
+  if (request.method !== 'GET' && request.method !== 'HEAD') return { status: 405, body: 'use GET or HEAD\n' };
   try {
     return await page();
   } catch (error) {
     report(error);
-    return { status: 500, body: 'failed; the log of the node says why\n' };
+    return { status: 500, body: "internal error; see the node's log\n" };
   }
 }
 
 function cannotListen(address: string, error: unknown): Error {
   const what = String(error).includes('EADDRINUSE')
-    ? 'is in use; stop the process that has it, or change httpAddress (none turns the port off)'
-    : `cannot be listened on: ${String(error)}`;
+    ? 'is in use; stop the process that uses it, or change httpAddress (none disables the port)'
+    : `cannot be bound: ${String(error)}`;
   return new Error(`HTTP listener: ${address} ${what}`, { cause: error });
 }

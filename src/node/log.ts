@@ -1,42 +1,42 @@
-/** The log of a node: JSON, one line an event, on standard error. Nothing else of a node writes there. */
+/** The log of a node: one JSON line per event on standard error. No other part of a node writes there. */
 import { write, writeSync } from 'node:fs';
 import { type DestinationStream, destination, pino } from 'pino';
 import { AuditQueue } from './audit-queue.js';
 
-/** What a line may carry besides its message: numbers and texts, so that it can be searched. */
+/** The structured fields of a log line. Values are scalars, so that they are easy to search for. */
 export type LogFields = Readonly<Record<string, string | number | boolean>>;
 
-/** Least level that is written; `audit` lines are always written. */
+/** The lowest level that is written. `audit` lines are always written. */
 export type LogLevel = 'info' | 'warn' | 'error';
 
 /**
- * Where a node says what happens to it. Synchronous but for audit lines: when a call returns the line has been written,
- * so the last line before an end by failure is there.
+ * The logger of a node. All levels except `audit` are written synchronously, so the last line before a fatal error is
+ * never lost.
  */
 export interface Log {
-  /** The normal course of things that an operator wants to see once. */
+  /** Logs a normal event that an operator wants to see once. */
   info(message: string, fields?: LogFields): void;
-  /** Something is wrong and Fencepost goes on. */
+  /** Logs a problem that the node tolerates. */
   warn(message: string, fields?: LogFields): void;
-  /** Something is wrong and a person has to act. */
+  /** Logs a problem that needs an operator. */
   error(message: string, fields?: LogFields): void;
   /**
-   * Who lost what, and who did it: forced releases, losses, forming. Written soon after the call, see `audit-queue.ts`.
-   * A `detail` (grants, releases) is dropped before a loss is, when the reader does not keep up.
+   * Logs an audit event, such as a lost lease, a forced release or a bootstrap. The line is written asynchronously (see
+   * {@link AuditQueue}). If the reader falls behind, `detail` lines (grants and releases) are dropped first.
    */
   audit(message: string, fields?: LogFields, detail?: boolean): void;
   /** Resolves when all audit lines are written, after {@link FLUSH_MS} at the latest. */
   flush(): Promise<void>;
-  /** Writes what audit lines there are, before the process ends by a failure. */
+  /** Writes the queued audit lines synchronously, before the process exits on a fatal error. */
   flushNow(): void;
 }
 
-/** A reader that stands still does not keep a node from stopping, in milliseconds. */
+/** Bounds the final flush, so that a stalled reader cannot keep the node from stopping. */
 const FLUSH_MS = 1_000;
 /** Above `error`, so that no level hides it. */
 const AUDIT = 70;
 const STANDARD_ERROR = 2;
-/** Between two attempts to write to a pipe that is full, in milliseconds. */
+/** The delay between attempts to write to a full pipe. */
 const FULL_PIPE_MS = 20;
 
 interface AuditLine {
@@ -45,7 +45,7 @@ interface AuditLine {
   readonly fields: LogFields;
 }
 
-/** A log whose every line carries `base` (the node's name). `to` replaces standard error in tests. */
+/** Creates a log that adds the `base` fields (the node id) to every line. Tests replace standard error with `to`. */
 export function createLog(level: LogLevel, base: LogFields, to?: DestinationStream): Log {
   const logger = createLogger(level, base, Date.now, to ?? destination({ dest: STANDARD_ERROR, sync: true }));
   let line: AuditLine = { unixMs: 0, message: '', fields: {} };
@@ -67,7 +67,7 @@ export function createLog(level: LogLevel, base: LogFields, to?: DestinationStre
     },
     dropped: (lines) => ({
       unixMs: Date.now(),
-      message: 'audit lines were dropped, because they were not read as fast as they came',
+      message: 'audit lines were dropped because the log reader did not keep up',
       fields: { lines },
     }),
     write: (chunk, done) => {
@@ -105,7 +105,7 @@ export function createLog(level: LogLevel, base: LogFields, to?: DestinationStre
       try {
         if (rest !== '') writeTo(rest);
       } catch {
-        // Nobody can be told where this is what failed.
+        // The log itself has failed, so the error cannot be reported.
       }
     },
   };
@@ -125,7 +125,7 @@ function createLogger(level: LogLevel, base: LogFields, unixMs: () => number, to
   );
 }
 
-/** Writes all of `bytes` in another thread. A pipe that is full and does not wait (EAGAIN) is asked again. */
+/** Writes all of `bytes` from the thread pool. Retries while a non-blocking pipe is full (EAGAIN). */
 function writeWhole(bytes: Buffer, done: (error: Error | undefined) => void): void {
   write(STANDARD_ERROR, bytes, (error, written) => {
     if (error?.code === 'EAGAIN') setTimeout(writeWhole, FULL_PIPE_MS, bytes, done);

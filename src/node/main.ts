@@ -1,4 +1,4 @@
-/** Runs a node until it ends; what a process does with signals and exit codes. */
+/** Runs a node as a process: signal handling and exit codes. */
 import { readFileSync } from 'node:fs';
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import { isDiskFull } from '../storage/database.js';
@@ -12,11 +12,11 @@ import { notifyStarted } from './systemd.js';
 /** Exit codes of `fencepost start`. */
 export const EXIT = {
   stopped: 0,
-  /** The data directory or the other members refuse this node. */
+  /** The data directory is unusable, or the other members rejected this node. */
   refused: 1,
-  /** Configuration, or a port that is taken. */
+  /** The configuration is invalid, or a port is in use. */
   usage: 2,
-  /** A defect of Fencepost: an assertion failed. */
+  /** An internal error, such as a failed assertion. */
   defect: 70,
   /** The disk is full, or a write to it failed. */
   disk: 74,
@@ -25,13 +25,13 @@ export const EXIT = {
 const NO_ACCESS = 'this user may not read and write the data directory';
 
 /**
- * Runs a node to its end and exits with a code of {@link EXIT}. After a failed write or assertion the process ends
- * here and at once: nothing of it may be answered any more. `warnings` about the configuration are logged first.
+ * Runs a node until it ends, then exits with a code of {@link EXIT}. After a failed write or assertion the process
+ * exits immediately, because it must not send any further response. Configuration `warnings` are logged first.
  *
- * @throws `UsageFaults` when an address cannot be listened on, or the certificate files cannot be used.
+ * @throws `UsageError` if an address cannot be bound or the certificate files cannot be used.
  */
 export async function runNode(config: NodeConfig, warnings: readonly string[]): Promise<never> {
-  // What it would write to standard error beside our log is reported to us as well, by its callbacks.
+  // grpc-js would write plain text between our JSON lines. Its callbacks report the same errors.
   setLogVerbosity(logVerbosity.NONE);
   const log = createLog(config.logLevel, { node: config.nodeId });
   let finish: (ending: Ending) => void = () => undefined;
@@ -59,7 +59,7 @@ export async function runNode(config: NodeConfig, warnings: readonly string[]): 
   const defect = (error: unknown): void => {
     end({ type: 'defect', error: error instanceof Error ? error : new Error(String(error)) });
   };
-  // Thrown where no caller could catch it: inside a socket's callback, say.
+  // These errors have no caller that could catch them, for example in a socket callback.
   process.on('uncaughtException', defect);
   process.on('unhandledRejection', defect);
   try {
@@ -69,12 +69,12 @@ export async function runNode(config: NodeConfig, warnings: readonly string[]): 
     if (ending.type === 'refused') log.error(ending.message);
     else log.info('stopped');
     await log.flush();
-    // Neither the sockets of a refused node must keep the process, nor look-ups that queue for a silent resolver.
+    // Exit explicitly. The sockets of a rejected node, or lookups at a dead DNS resolver, would keep the process alive.
     return process.exit(ending.type === 'refused' ? EXIT.refused : EXIT.stopped);
   } catch (error) {
     if (!(error instanceof DirectoryRefused)) throw error;
     log.error(error.message);
-    // A supervisor restarts a node after this exit code, and free space is all that it lacks.
+    // A full disk gets the exit code that supervisors restart on, because the node only needs free space.
     process.exit(isDiskFull(error) ? EXIT.disk : EXIT.refused);
   } finally {
     offSignals();
@@ -83,11 +83,11 @@ export async function runNode(config: NodeConfig, warnings: readonly string[]): 
   }
 }
 
-/** An error of the operating system is the operator's to fix. Its stack would only hide what to do. */
+/** For an operating-system error, logs the remedy instead of the stack trace, which would not help the operator. */
 function logFailure(log: Log, type: 'disk' | 'defect', error: Error): void {
   const message = type === 'disk' ? 'a write to the disk failed' : 'an assertion failed';
   const detail = type === 'disk' && 'code' in error ? { next: MAKE_ROOM } : { stack: error.stack ?? '' };
-  log.error(`${'code' in error && error.code === 'EACCES' ? NO_ACCESS : message}; the process ends`, {
+  log.error(`${'code' in error && error.code === 'EACCES' ? NO_ACCESS : message}; the process is exiting`, {
     error: error.message,
     ...detail,
   });

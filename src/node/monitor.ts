@@ -1,4 +1,3 @@
-/** What a node shows of itself on its HTTP port. It only looks: nothing here changes what the node does. */
 import { Registry } from 'prom-client';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import type { Meter } from '../replica/metrics.js';
@@ -12,26 +11,26 @@ import { measureLoopDelay } from './metrics/loop-delay.js';
 import { createMeter } from './metrics/meter.js';
 import { unreadiness } from './readiness.js';
 
-/** A node at one moment. */
+/** The node's current lifecycle state. */
 export interface NodeView {
-  /** What it waits for until it belongs to a history. */
+  /** The conditions that the node is waiting for before it can bootstrap or join a cluster. */
   readonly waitingFor: readonly string[];
   readonly stopping: boolean;
 }
 
 const OK: Page = { status: 200, body: 'ok\n' };
 
-/** See the head of the file. */
+/** Serves the probes and metrics on the HTTP port. The monitor only reads the node's state and never changes it. */
 export class Monitor {
-  /** What `/metrics` shows. One for each node: a process may run several. */
+  /** The metrics of `/metrics`. Each node has its own registry, because a process may run several nodes. */
   readonly registry = new Registry();
-  /** For the replica. */
+  /** The meter that the replica reports to. */
   readonly meter: Meter = createMeter(this.registry);
   readonly #view: () => NodeView;
   readonly #server: HttpServer | undefined;
   #context: Readonly<Context> | undefined;
   #stopMeasuring: (() => void) | undefined;
-  /** The greatest commit index that a leader has sent, with entries or as a snapshot; 0 before the first. */
+  /** The highest commit index that a leader has sent, in an append or as a snapshot; 0 before the first. */
   #announced = 0;
 
   /** `address` is `host:port`, or {@link NO_HTTP}. */
@@ -39,7 +38,7 @@ export class Monitor {
     this.#view = view;
     if (address === NO_HTTP) return;
     const pages = new Map<string, () => Page | Promise<Page>>([
-      // That it answers is all: a restart brings back neither a quorum nor a disk, and a failed node ends by itself.
+      // Always 200: a restart restores neither a quorum nor a disk, and a failed node exits by itself.
       ['/livez', () => OK],
       ['/readyz', () => this.#readyz()],
       ['/metrics', () => this.#metrics()],
@@ -49,26 +48,26 @@ export class Monitor {
     });
   }
 
-  /** Binds; rejects with the address in the message when that cannot be. */
+  /** Binds the port. Rejects with an error that names the address. */
   async listen(): Promise<void> {
     if (this.#server === undefined) return;
     await this.#server.listen();
     this.#stopMeasuring = measureLoopDelay(this.registry);
   }
 
-  /** Gives the port back. */
+  /** Releases the port. */
   async close(): Promise<void> {
     this.#stopMeasuring?.();
     await this.#server?.close();
   }
 
-  /** Told once of the replica's state, when it is loaded. */
+  /** Attaches the replica's state. Called once, when the state has been loaded. */
   runs(context: Readonly<Context>): void {
     this.#context = context;
     addGauges(this.registry, context, () => this.#announced);
   }
 
-  /** Told of what comes from the other members. */
+  /** Tracks the leader's commit index in the events from peers. */
   heard(event: Event): void {
     if (event.type === 'message' && event.message.type === 'append')
       this.#announced = Math.max(this.#announced, event.message.commit);
@@ -85,7 +84,7 @@ export class Monitor {
       this.#context === undefined
         ? [`starting: ${waitingFor[0] ?? 'the data directory is being read'}`]
         : unreadiness(this.#context, this.#announced);
-    if (stopping) reasons.unshift('draining: this node was told to stop');
+    if (stopping) reasons.unshift('draining: this node is shutting down');
     return reasons.length === 0 ? OK : { status: 503, body: `${reasons.join('\n')}\n` };
   }
 }

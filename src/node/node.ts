@@ -1,7 +1,3 @@
-/**
- * One node: what `fencepost start` runs. Listens, forms or opens its directory, runs the replica, stops in order.
- * Assembly only; every decision is made elsewhere.
- */
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { AssertionFailed } from '../base/assert.js';
@@ -36,21 +32,24 @@ import { startTicker } from './ticker.js';
 import { loadTls } from './tls/node-tls.js';
 import { UsageFaults } from './usage-error.js';
 
-/** How a node ended. */
+/** The reason why a node ended. */
 export type Ending =
   | { readonly type: 'stopped' }
-  /** The directory or the other members refuse it. */
+  /** The data directory is unusable, or the other members rejected this node. */
   | { readonly type: 'refused'; readonly message: string }
-  /** A write to the disk failed: nothing of this process may be trusted or answered any more. */
+  /** A disk write failed. The in-memory state can no longer be trusted, so no further response may be sent. */
   | { readonly type: 'disk'; readonly error: Error }
   /** An assertion failed. */
   | { readonly type: 'defect'; readonly error: Error };
 
-/** Open calls get this long when the node stops. */
+/** The time that open calls get to finish when the server closes. */
 const CLOSE_GRACE_MS = 500;
 const DISK_LOOK_MS = 1_000;
 
-/** See the head of the file. */
+/**
+ * The node that `fencepost start` runs. It binds the ports, bootstraps or opens the data directory, runs the replica
+ * and shuts down in order. This class only wires the components together and makes no protocol decisions.
+ */
 export class Node {
   readonly #config: NodeConfig;
   readonly #log: Log;
@@ -65,20 +64,20 @@ export class Node {
   #directory: DirectoryId | undefined;
   #forming: FormingDriver | undefined;
   #waitingFor: string[] = [];
-  /** The names of the members, as compared last. */
+  /** The member names at the last call of `#compareMembers`. */
   #members = '';
   #store: Store | undefined;
   #replica: Replica | undefined;
   #executor: Executor | undefined;
   #timers: (() => void)[] = [];
-  /** What is being opened: a stop waits for it, or ports and directory would be taken after they were given back. */
+  /** The pending open. Shutdown waits for it; otherwise it could take the ports or directory after their release. */
   #opening: Promise<void> = Promise.resolve();
   #stopping = false;
-  /** The executor carries out nothing any more. */
+  /** Set when the executor has failed and performs no more effects. */
   #failed = false;
   #clientPort: number | undefined;
 
-  /** `end` is called once. `version` is shown by status. Throws {@link UsageFaults} for the certificate files. */
+  /** `end` is called once. Status reports `version`. Throws {@link UsageError} if the certificate files are invalid. */
   constructor(
     config: NodeConfig,
     version: string,
@@ -118,7 +117,7 @@ export class Node {
       },
       (error) => {
         if (error instanceof AssertionFailed) this.#end({ type: 'defect', error });
-        else log.error('a call failed in an unexpected way', { error: String(error) });
+        else log.error('a call failed unexpectedly', { error: String(error) });
       },
       tls.client,
     );
@@ -139,7 +138,7 @@ export class Node {
       },
       onForm: (request) => this.#forming?.answer(request) ?? Promise.reject(new Error('this node is starting')),
       openSnapshot: () => {
-        if (this.#store === undefined) throw new Error('a snapshot was asked for before the store was opened');
+        if (this.#store === undefined) throw new Error('a snapshot was requested before the store was opened');
         return this.#store.openSnapshot();
       },
       log: (level, message, fields) => {
@@ -149,8 +148,8 @@ export class Node {
   }
 
   /**
-   * Listens and begins. Rejects with {@link UsageFaults} when a port is taken, with {@link DirectoryRefused} for the
-   * directory. What else goes wrong is the node's ending, at a start as later.
+   * Binds the ports and opens the data directory. Rejects with {@link UsageError} if a port is in use, and with
+   * {@link DirectoryRefused} if the directory is unusable. Any other failure, now or later, is reported through `end`.
    */
   async start(): Promise<void> {
     this.#opening = this.#open();
@@ -178,12 +177,12 @@ export class Node {
     this.#forming.start();
   }
 
-  /** The port at which clients are served; undefined before it is bound. */
+  /** The client port; undefined before it is bound. */
   get clientPort(): number | undefined {
     return this.#clientPort;
   }
 
-  /** Serves on for `drainMs`, hands over, answers what it took, closes. The ending is `stopped`. */
+  /** Keeps serving for `drainMs`, transfers leadership, responds to the open calls, and ends with `stopped`. */
   stop(): void {
     if (this.#stopping) return;
     this.#stopping = true;
@@ -193,7 +192,7 @@ export class Node {
       if (this.#executor === undefined || this.#failed) this.#close();
       else this.#executor.dispatch({ type: 'stop' });
     };
-    // A node that was never ready is known to no load balancer.
+    // A node that was never ready is not in any load balancer, so it need not drain.
     if (this.#config.drainMs === 0 || this.#executor === undefined) handOver();
     else setTimeout(handOver, this.#config.drainMs);
   }
@@ -287,8 +286,8 @@ export class Node {
           this.#compareMembers(members);
         },
         stopped: () => {
-          // Waiters, and calls that found no leader in time: an answer tells them more than a broken connection.
-          const result = failed(failure('SHUTTING_DOWN', `node ${node} is stopping; repeat the call at another node`));
+          // Waiters and calls that found no leader remain. An error tells them more than a broken connection would.
+          const result = failed(failure('SHUTTING_DOWN', `node ${node} is stopping; retry the call on another node`));
           this.#calls.endAll(headerOf(replica.context, result), result);
           this.#close();
         },
@@ -321,17 +320,17 @@ export class Node {
       this.#watchDisk(dispatch),
     );
     const { base } = genesis.history;
-    this.#log.audit('member of a history', { cluster, incarnation: genesis.incarnation, base, directory });
+    this.#log.audit('started as a cluster member', { cluster, incarnation: genesis.incarnation, base, directory });
   }
 
-  /** Who is a member, the cluster says; the configuration file served to begin, and is no fault when it is old. */
+  /** The Raft configuration defines the membership. The `members` setting only seeds it, and may be out of date. */
   #compareMembers(listed: readonly ListedMember[]): void {
     const configured = namesOf(this.#config.members.map(({ nodeId }) => nodeId));
     const members = namesOf(listed.map(({ node }) => node));
     if (members === this.#members) return;
     this.#members = members;
     if (members !== configured)
-      this.#log.info('the cluster has other members than the configuration names; its own count', {
+      this.#log.info("the cluster's members differ from the members setting; the cluster's list is used", {
         configured,
         members,
       });
@@ -344,10 +343,10 @@ export class Node {
           dispatch({ type: 'diskFree', bytes });
         },
         (error: unknown) => {
-          // A deleted file still takes writes and syncs, and none of that is there after a restart.
+          // Writes and syncs to a deleted file still succeed, but the data would be gone after a restart.
           if (error instanceof Error && 'code' in error && error.code === 'ENOENT') {
-            const next = 'to begin anew stop all nodes before their directories are deleted';
-            this.#end({ type: 'disk', error: new Error(`${this.#config.dataDir} is gone; ${next}`) });
+            const next = 'to start over, stop all nodes before you delete their directories';
+            this.#end({ type: 'disk', error: new Error(`${this.#config.dataDir} no longer exists; ${next}`) });
             return;
           }
           this.#log.warn('the free space of the data directory cannot be read', { error: textOf(error) });

@@ -1,4 +1,3 @@
-/** What a node stands on: disk, network and clocks of this machine, or what a test server has in their place. */
 import { performance } from 'node:perf_hooks';
 import type { Replica } from '../replica/replica.js';
 import type { Event, Time } from '../replica/types.js';
@@ -8,9 +7,9 @@ import { storeGenesis } from '../storage/initialize.js';
 import { openStore } from '../storage/open.js';
 import { createTransport } from '../transport/transport.js';
 
-/** See the head of the file. */
+/** The disk, network and clocks of a node. The embedded test server substitutes its own. */
 export interface NodePorts {
-  /** Reads both clocks. */
+  /** Reads the monotonic clock and the wall clock. */
   readonly time: () => Time;
   readonly createTransport: typeof createTransport;
   readonly inspectDirectory: typeof inspectDirectory;
@@ -18,11 +17,11 @@ export interface NodePorts {
   readonly storeGenesis: typeof storeGenesis;
   readonly openStore: typeof openStore;
   readonly diskFree: typeof diskFree;
-  /** Told once of the replica, when it begins to run, and of the way to it. */
+  /** Called once when the replica starts, with the function that dispatches events to it. */
   readonly runs: (replica: Replica, dispatch: (event: Event) => void) => void;
 }
 
-/** Those of `fencepost start`. */
+/** The real disk, network and clocks, which `fencepost start` uses. */
 export const systemPorts: NodePorts = {
   time: () => ({ nowMs: performance.now(), unixMs: Date.now() }),
   createTransport,

@@ -1,34 +1,34 @@
-/** Whether a member should be sent calls, and whether a rolling restart may go on to the next one. */
+/** Decides whether a member should receive calls, and whether a rolling restart may proceed to the next member. */
 import { isMember, leaderOf, roleName } from '../raft/view.js';
 import type { Context } from '../replica/state.js';
 
-/** Committed entries that a ready member may lack: under load some are always on their way. */
+/** The apply lag that a ready member may have. Under load, some committed entries are always in flight. */
 const MAX_READY_LAG = 1_000;
 
 /**
- * Entries that are known to be committed and are not applied here. `announced` is the greatest commit index that a
- * leader has sent: the member's own one ends where its log does, however far behind that is.
+ * Returns the number of committed entries that this node has not applied. `leaderCommit` is the highest commit index
+ * that a leader has sent. The node's own commit index would hide the lag, because it never exceeds the end of its log.
  */
 export function applyLag({ applied }: Readonly<Context>, announced: number): number {
   return Math.max(announced, applied) - applied;
 }
 
-/** Why the member is not ready, a line each that begins with the name of the check; none when it is. */
+/** Returns the reasons why the member is not ready, each prefixed with the name of its check. Empty if it is ready. */
 export function unreadiness(context: Readonly<Context>, announced: number): string[] {
   const { raft, appliedTerm, watchdog } = context;
   const lag = applyLag(context, announced);
   const reasons: string[] = [];
-  // A leader that hears no majority steps down, and its followers forget it: to know one is to have a quorum.
+  // A leader without a quorum steps down and its followers forget it, so a known leader implies a quorum.
   if (leaderOf(raft) === undefined)
     reasons.push('quorum: no leader is known; a majority of the members must run and reach each other');
   else if (appliedTerm !== raft.hard.term)
-    reasons.push(`applied: no entry of the leader's term ${raft.hard.term} is applied here yet`);
-  // A heartbeat names no more than this member has acknowledged. An append follows every broken connection.
+    reasons.push(`applied: no entry of the leader's term ${raft.hard.term} has been applied yet`);
+  // A heartbeat's commit index is capped at this member's match index. An append follows every broken connection.
   else if (announced === 0 && roleName(raft) !== 'leader')
-    reasons.push('applied: the leader has not said yet how much is committed');
+    reasons.push('applied: the leader has not sent its commit index yet');
   if (lag > MAX_READY_LAG)
-    reasons.push(`applied: ${lag} committed entries are not applied here yet, more than ${MAX_READY_LAG}`);
-  if (watchdog.stalled) reasons.push('disk: a write has taken longer than the election time-out');
-  if (!isMember(raft)) reasons.push('member: the cluster does not list this node; fencepost status says what to do');
+    reasons.push(`applied: ${lag} committed entries have not been applied yet, more than ${MAX_READY_LAG}`);
+  if (watchdog.stalled) reasons.push('disk: a write has taken longer than the election timeout');
+  if (!isMember(raft)) reasons.push('member: the cluster does not list this node; see fencepost status');
   return reasons;
 }

@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 
-/** Calls `stop` at the first signal and ends the process at the second, of either kind. Returns what stops listening. */
+/** Calls `stop` on the first signal and kills the process on the second. Returns a cleanup function. */
 export function onStopSignals(stop: () => void): () => void {
   let stopping = false;
   const off = (): void => {
@@ -15,10 +15,10 @@ export function onStopSignals(stop: () => void): () => void {
       stop();
       return;
     }
-    // By the signal itself where that can be: `exit` waits for threads, and one may hang in a write.
+    // Prefer to die by the signal: `exit` waits for worker threads, and one of them may hang in a write.
     off();
     process.kill(process.pid, signal);
-    // Process 1 of a container is still here: the kernel drops the signals for which it has no handler.
+    // PID 1 of a container survives that, because the kernel drops the signals for which it has no handler.
     process.exit(128 + constants.signals[signal]);
   };
   for (const signal of SIGNALS) process.on(signal, take);

@@ -5,14 +5,14 @@ import type { Log } from './log.js';
 const TIMEOUT_MS = 10_000;
 
 /**
- * Sends `READY=1` if `NOTIFY_SOCKET` is set; a failure is logged. Node has no Unix datagram sockets, so systemd's own
- * program sends it, and the unit needs `NotifyAccess=all`.
+ * Sends `READY=1` if `NOTIFY_SOCKET` is set, and logs a failure. Node.js has no Unix datagram sockets, so the message
+ * is sent by `systemd-notify`. The unit therefore needs `NotifyAccess=all`.
  */
 export function notifyStarted(log: Log): void {
   if ((process.env['NOTIFY_SOCKET'] ?? '') === '') return;
   execFile('systemd-notify', ['--ready'], { timeout: TIMEOUT_MS }, (error) => {
     if (error === null) return;
-    log.error('systemd could not be told of the start: put systemd-notify on the PATH, or give the unit Type=exec', {
+    log.error('could not notify systemd of the start: put systemd-notify on the PATH, or give the unit Type=exec', {
       error: error.message,
     });
   });

@@ -1,13 +1,13 @@
-/** The one timer that drives a replica. */
+/** The only timer that drives a replica. */
 import type { Event } from '../replica/types.js';
 
-/** A tick that is later than this comes from a loop that was busy, or a process that was stopped. */
+/** A tick that is later than this means that the event loop was busy or the process was paused. */
 const LATE_MS = 50;
 
 /**
- * Dispatches a tick every `everyMs`; returns what stops it. A late one first gives the loop a poll phase, so that a
- * heartbeat which has been waiting in the socket is read before anybody campaigns (measured: a timer that is due runs
- * before waiting input).
+ * Dispatches a tick every `everyMs`, and returns a function that stops the timer. Node.js runs due timers before it
+ * reads pending input. A late tick is therefore deferred until after the poll phase, so that the node reads a heartbeat
+ * that is already in the socket before it starts an election.
  */
 export function startTicker(everyMs: number, now: () => number, dispatch: (event: Event) => void): () => void {
   let last = now();

@@ -1,6 +1,7 @@
 /**
- * Bounds what client connections make a node hold: unread responses, pending requests and open calls. At a soft limit,
- * large messages fail their own call. Small ones, such as renewals, still pass, so a hard limit closes the connection.
+ * Bounds the memory that client connections use on a node: unread responses, pending requests and open calls. At a soft
+ * limit, calls with large messages fail. Small messages, such as renewals, still pass, so a hard limit is needed too.
+ * It closes the connection.
  */
 import { getHeapStatistics } from 'node:v8';
 
@@ -19,7 +20,7 @@ export interface BacklogLimits {
   readonly connectionSoft: BacklogBytes;
   readonly connectionHard: number;
   readonly nodeSoft: number;
-  /** `nodeSoft` spares a connection that holds less than this, so that others cannot use up its share. */
+  /** A connection that holds less than this is exempt from `nodeSoft`, so that others cannot use up its share. */
   readonly guaranteed: number;
   readonly nodeHard: number;
   readonly nodeCalls: number;
@@ -37,7 +38,7 @@ export const BACKLOG_LIMITS: BacklogLimits = {
   nodeCalls: Math.max(12_000, Math.floor(getHeapStatistics().heap_size_limit / (32 * 1024))),
 };
 
-/** What one connection holds. Only {@link Backlog} changes it. */
+/** The bytes and calls that one connection holds. Only {@link Backlog} changes them. */
 export interface Holding {
   requests: number;
   responses: number;
@@ -60,14 +61,14 @@ export class Backlog implements BacklogBytes {
     this.#limits = limits;
   }
 
-  /** Opens the account of a connection. `close` is called when the connection has to go. */
+  /** Opens the account of a connection. `close` is called if the connection must be closed to enforce a limit. */
   open(close: () => void): Holding {
     const holding = { requests: 0, responses: 0, calls: 0, progress: 0, close };
     this.#holdings.add(holding);
     return holding;
   }
 
-  /** Writes off a closed connection. Later changes to its account are ignored. */
+  /** Removes the account of a closed connection. Later changes to the account are ignored. */
   forget(holding: Holding): void {
     if (!this.#holdings.delete(holding)) return;
     this.requests -= holding.requests;
@@ -101,7 +102,10 @@ export class Backlog implements BacklogBytes {
     this.#close([...this.#holdings].reduce((most, each) => (each.calls > most.calls ? each : most)));
   }
 
-  /** Size alone could pick a client that has just been sent a page, and age alone one with a single paused watch. */
+  /**
+   * Picks the connection with the oldest progress among those that hold at least half the average. Size alone could
+   * pick a client that has just been sent a page, and age alone a client with a single paused watch.
+   */
   #longestStalled(): Holding | undefined {
     const holders = [...this.#holdings].filter((each) => bytesOf(each) > 0);
     const halfAverage = bytesOf(this) / holders.length / 2;

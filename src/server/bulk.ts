@@ -6,9 +6,9 @@ import type { CallAccount } from './call-account.js';
 const FEW_ENDED_LEASES = 16;
 
 /**
- * The error that replaces a response which may be large while its client is too far behind; otherwise undefined. The
- * kind of response decides, because encoding a page only to discard it would take milliseconds. Grants, releases and
- * renewals of live leases are never replaced.
+ * Returns the error that replaces a potentially large response if the client has too many unread responses. The kind of
+ * response decides, not its size, because encoding a page only to discard it would take milliseconds. Grants, releases
+ * and renewals of live leases are never replaced.
  */
 export function bulkOverload(answer: Answer, account: CallAccount | undefined): Failure | undefined {
   if (!isBulk(answer)) return undefined;

@@ -4,11 +4,11 @@ import type { Backlog, Direction, Holding } from './backlog.js';
 import { MessageFrames } from './message-frames.js';
 import { endOf } from './status.js';
 
-/** Bytes of one request; the largest one allowed, a Renew of 1 000 leases, has about 300 KiB. */
+/** The size limit of one request. The largest valid request, a Renew of 1 000 leases, is about 300 KiB. */
 export const MAX_REQUEST_BYTES = 1024 * 1024;
 /** Every Acquire is smaller. Acquires may wait for long, and must not crowd out their client's renewals. */
 const LARGE_REQUEST_BYTES = 32 * 1024;
-/** The objects around a queued message, so that empty messages count too. */
+/** The heap overhead of a queued message. It ensures that empty messages count too. */
 const MESSAGE_OVERHEAD_BYTES = 256;
 
 type WriteCallback = (error?: Error | null) => void;
@@ -58,7 +58,7 @@ export class CallAccount {
     this.#add('requests', -(this.#queued?.shift() ?? 0));
   }
 
-  /** The node holds this many more bytes for the client. */
+  /** Charges response bytes that the node now buffers for the client. */
   responseQueued(bytes: number): void {
     this.#add('responses', bytes);
   }
@@ -69,14 +69,14 @@ export class CallAccount {
     this.#active();
   }
 
-  /** The error that replaces a large response while the client is too far behind; undefined when there is room. */
+  /** Returns the error that replaces a large response if too many responses are unread; otherwise undefined. */
   overload(outcome: Outcome): Failure | undefined {
     if (this.#backlog.hasRoom(this.#holding, 'responses')) return undefined;
-    const text = `${this.#holding.responses} bytes of responses on this connection are unread; read them, then repeat`;
+    const text = `${this.#holding.responses} bytes of responses on this connection are unread; read them, then retry`;
     return failure('OVERLOADED', text, { outcome });
   }
 
-  /** The stream has closed. */
+  /** Frees all bytes of the call. Called when its stream has closed. */
   close(): void {
     this.#add('requests', -this.#held.requests);
     this.#add('responses', -this.#held.responses);
@@ -109,7 +109,7 @@ export class CallAccount {
     stream.close();
   }
 
-  /** Only the stream sees the encoded size of a response, and when flow control has let it go. */
+  /** Wraps `write`, because only the stream knows the encoded size of a response and when flow control has sent it. */
   #meterWrites(): void {
     const write: (chunk: Buffer, done: WriteCallback) => boolean = this.#stream.write.bind(this.#stream);
     const metered: typeof write = (chunk, done) => {

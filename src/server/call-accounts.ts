@@ -5,7 +5,7 @@ import type { ConnectionPool } from '../base/connection-pool.js';
 import type { Backlog } from './backlog.js';
 import { CallAccount } from './call-account.js';
 
-/** Leads from a gRPC call to its account. The node sets it on arrival, over any value from the client. */
+/** Links a gRPC call to its account. The node sets this header on arrival and overwrites any value from the client. */
 const ACCOUNT_HEADER = 'fencepost-internal-account';
 
 /**
@@ -69,7 +69,7 @@ export class CallAccounts {
   }
 }
 
-/** grpc-js has no public way to its HTTP/2 server. package.json pins the minor version that has this field. */
+/** grpc-js has no public API for its HTTP/2 server. package.json pins the minor version that has this field. */
 function http2ServerOf(server: Server): Http2Server {
   const { http2Servers } = server as unknown as { readonly http2Servers?: ReadonlyMap<Http2Server, unknown> };
   const [http2] = http2Servers?.keys() ?? [];

@@ -1,19 +1,19 @@
-/** The open calls of this node's clients: each is answered once, or cancelled by its client. */
+/** The open calls of this node's clients. Each call gets one response, unless its client cancels it. */
 import type { Call, Header } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import type { ClientPort } from '../replica/ports.js';
 import type { CallId, CallResult, Event, Principal } from '../replica/types.js';
 
-/** What becomes of a call. */
+/** Receives the result of a call. */
 export type Answered = (header: Header, result: CallResult) => void;
 
-/** Numbers calls, hands them to the replica and brings the answers back. */
+/** Assigns call ids, dispatches calls to the replica, and routes the responses back. */
 export class CallTable implements ClientPort {
   readonly #open = new Map<CallId, Answered>();
   #dispatch: ((event: Event) => void) | undefined;
   #last = 0;
 
-  /** The replica runs: calls are handed to it from here on. */
+  /** Attaches the running replica. Calls can be opened from then on. */
   attach(dispatch: (event: Event) => void): void {
     assert(this.#dispatch === undefined, 'a call table serves one replica');
     this.#dispatch = dispatch;
@@ -24,14 +24,14 @@ export class CallTable implements ClientPort {
     return this.#dispatch !== undefined;
   }
 
-  /** How many calls wait for their answer. */
+  /** The number of calls that are waiting for a response. */
   get size(): number {
     return this.#open.size;
   }
 
-  /** Opens a call; `answered` is called at most once, and not after {@link cancel}, nor when this throws. */
+  /** Opens a call. `onResult` is called at most once, and never after {@link cancel} or if this method throws. */
   open(principal: Principal, timeoutMs: number, call: Call, answered: Answered): CallId {
-    assert(this.#dispatch !== undefined, 'a call was opened before the replica runs');
+    assert(this.#dispatch !== undefined, 'a call was opened before the replica started');
     this.#last++;
     const id = this.#last;
     this.#open.set(id, answered);
@@ -44,15 +44,15 @@ export class CallTable implements ClientPort {
     return id;
   }
 
-  /** The client has gone. */
+  /** Cancels a call that its client has abandoned. */
   cancel(id: CallId): void {
     if (this.#open.delete(id)) this.#dispatch?.({ type: 'cancel', id });
   }
 
-  /** Ends every open call with `result`; the replica is told as if their clients had gone. */
+  /** Ends every open call with `result`. The replica sees each call as cancelled. */
   endAll(header: Header, result: CallResult): void {
     for (const [id, answered] of [...this.#open]) {
-      // An answer may make its stream give up other calls.
+      // A callback may cause its pipeline stream to cancel other calls.
       if (!this.#open.has(id)) continue;
       this.cancel(id);
       answered(header, result);

@@ -18,11 +18,11 @@ import { addReflection } from './reflection.js';
 import { createWatchHandler } from './watch-handler.js';
 
 const MAX_STREAMS_A_CONNECTION = 10_000;
-/** A client that vanished without a word is noticed after the sum of the two. Its own pings are never refused. */
+/** A client that vanishes is detected after the sum of these two times. The client's own pings are never rejected. */
 const KEEPALIVE_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 5_000;
 
-/** Health service names: the whole node and its lease service need a leader; the cluster service always answers. */
+/** Health service names. The node as a whole and the lease service need a leader; the cluster service does not. */
 const NEEDS_LEADER = ['', 'fencepost.v1.LeaseService'];
 const ALWAYS = 'fencepost.v1.ClusterService';
 
@@ -30,23 +30,23 @@ const ALWAYS = 'fencepost.v1.ClusterService';
 export interface ClientServer {
   /** The bytes that the node currently holds for all client connections. */
   readonly backlog: BacklogBytes;
-  /** Binds; rejects with the address in the message when that cannot be. Resolves with the port. */
+  /** Binds and resolves with the port. Rejects with an error that names the address. */
   listen(): Promise<number>;
-  /** What `grpc.health.v1` says of the lease service. */
+  /** Sets the status that `grpc.health.v1` reports for the node and the lease service. */
   setServing(serving: boolean): void;
-  /** Takes no new connection, lets open calls and streams end for `graceMs`, then ends them. Called once. */
+  /** Stops accepting connections, gives open calls and streams `graceMs` to finish, then ends them. Call it once. */
   close(graceMs: number): Promise<void>;
 }
 
-/** The TLS of the client port. */
+/** The TLS configuration of the client port. */
 export interface ClientTls {
-  /** Whether every client has to show a certificate. */
+  /** Whether every client must present a certificate. */
   readonly authenticates: boolean;
-  /** Makes what takes accepted sockets; those whose handshake succeeds go on to `secured`. */
+  /** Returns the handler for accepted sockets. It passes a socket to `secured` after a successful handshake. */
   readonly acceptor: (secured: (socket: Socket) => void) => (socket: Socket) => void;
 }
 
-/** A server for `address` (`host:port`); without `tls` in the clear. */
+/** Creates a server for `address` (`host:port`). Without `tls` it uses plaintext. */
 export function createClientServer(
   address: string,
   pool: ConnectionPool,
@@ -65,7 +65,7 @@ export function createClientServer(
   const backlog = new Backlog(limits);
   const accounts = new CallAccounts(pool, backlog);
   const listener = new Listener(server, pool, accounts, tls?.acceptor, report);
-  // The certificate goes with its connection. A call that has outlived it is not served as that of nobody.
+  // The certificate is unavailable once the connection has closed. Such a call must not be served as unauthenticated.
   const identified =
     <C extends Caller, A extends unknown[]>(handle: (call: C, ...rest: A) => void) =>
     (call: C, ...rest: A): void => {

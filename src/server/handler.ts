@@ -1,4 +1,4 @@
-/** One unary call: checked, handed to the replica, answered. Nothing here decides anything about leases. */
+/** Handles unary calls: validates the request, dispatches it to the replica and responds. It has no lease logic. */
 import { randomUUID } from 'node:crypto';
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import type { Call, GetStatusAnswer, Header } from '../base/api.js';
@@ -19,7 +19,7 @@ import { callerOf } from './principal.js';
 import { endOf } from './status.js';
 import type { WatchTable } from './watch-table.js';
 
-/** What every call needs to know of the node. */
+/** The parts of the node that the handlers use. */
 export interface HandlerContext {
   readonly node: NodeId;
   readonly cluster: string;
@@ -27,15 +27,15 @@ export interface HandlerContext {
   readonly limits: TtlLimits;
   readonly calls: CallTable;
   readonly watches: WatchTable;
-  /** True when the node has applied that the request is in a queue. */
+  /** Whether the request is queued in this node's applied state. */
   readonly isWaiting: (request: RequestId) => boolean;
-  /** What a node that has not formed or joined yet waits for; one line each. */
+  /** The conditions that the node is waiting for before it can bootstrap or join a cluster, one line each. */
   readonly waitingFor: () => readonly string[];
 }
 
 type Respond = sendUnaryData<PublicResponse>;
 
-/** The handler of every method. It never throws: an unexpected error is answered INTERNAL, and told to `report`. */
+/** Creates the handler of all unary methods. It never throws: unexpected errors go to `report` and become INTERNAL. */
 export function createHandler(
   context: HandlerContext,
   accounts: CallAccounts,
@@ -47,7 +47,7 @@ export function createHandler(
         work();
       } catch (error) {
         report(error);
-        fail(respond, failure('INTERNAL', 'an unexpected error; the log of this node has it'));
+        fail(respond, failure('INTERNAL', "an unexpected error occurred; see this node's log"));
       }
     };
     guarded(() => {
@@ -76,9 +76,10 @@ function handle(
   const principal = callerOf(incoming);
   const timeoutMs = timeLeftMs(incoming.getDeadline());
   const id = context.calls.open(principal, timeoutMs, call, (header, result) => {
-    // Runs inside the replica's turn. A wrong answer is a defect and ends the node; one that cannot be sent does not.
+    // This runs inside the replica's step. A response of the wrong type is a bug and ends the node.
+    // A response that cannot be sent only fails its call.
     if (result.type === 'answer') {
-      assert(result.answer.type === call.type, () => `a call of ${call.type} was answered by ${result.answer.type}`);
+      assert(result.answer.type === call.type, () => `expected a response to ${call.type}, got ${result.answer.type}`);
     }
     guarded(() => {
       const overload = result.type === 'answer' ? bulkOverload(result.answer, account) : undefined;
@@ -100,20 +101,20 @@ function respondWith(context: HandlerContext, header: Header, result: CallResult
       fail(respond, result.failure);
       return;
     case 'notLeader':
-      // Routing keeps this between nodes.
-      fail(respond, failure('INTERNAL', 'a call was answered by a node that does not lead'));
+      // Routing handles this result between nodes, so it should never reach a client.
+      fail(respond, failure('INTERNAL', 'the response came from a node that is not the leader'));
   }
 }
 
-/** The node makes the id when the client sent none; its answer brings it. */
+/** Generates a request id if the client sent none. The response returns the id to the client. */
 function withRequestId(call: ParsedCall): Call {
   if (call.type !== 'acquire') return call;
   return { ...call, requestId: call.requestId ?? (randomUUID() as RequestId) };
 }
 
 /**
- * What is left of a deadline; a call without one gets the default, a far one is cut. A deadline that is over is ended
- * by grpc-js itself.
+ * Returns the time until a deadline, capped at `MAX_CALL_MS`, or the default if the call has no deadline. grpc-js
+ * itself ends a call whose deadline has passed.
  */
 function timeLeftMs(deadline: Date | number): number {
   const at = typeof deadline === 'number' ? deadline : deadline.getTime();
@@ -121,13 +122,13 @@ function timeLeftMs(deadline: Date | number): number {
   return Math.min(MAX_CALL_MS, Math.max(1, at - Date.now()));
 }
 
-/** What everything but the status is answered before there is a history. */
+/** Returns the error for every call except GetStatus before the node has bootstrapped or joined a cluster. */
 export function notFormed({ node, waitingFor }: HandlerContext): Failure {
   const waits = waitingFor().join('; ');
-  return failure('NOT_FORMED', `node ${node} belongs to no history yet: ${waits || 'it is starting'}`);
+  return failure('NOT_FORMED', `node ${node} is not part of a cluster yet: ${waits || 'it is starting'}`);
 }
 
-/** Status always answers; everything else needs a history. */
+/** Responds without a replica. Only GetStatus succeeds. */
 function answerUnformed(context: HandlerContext, call: Call, respond: Respond): void {
   if (call.type !== 'getStatus') {
     fail(respond, notFormed(context));
@@ -152,7 +153,7 @@ function answerUnformed(context: HandlerContext, call: Call, respond: Respond): 
   respond(null, { header, answer, version: context.version });
 }
 
-/** What a node says of itself without a history, or without asking it. */
+/** Returns the response header for use when the replica has not supplied one. */
 export function unformedHeader({ cluster, node }: HandlerContext): Header {
   return { cluster, incarnation: '', revision: ZERO_REVISION, node, leader: undefined };
 }

@@ -1,17 +1,18 @@
 /**
- * Paces the decoding of large requests. The event loop reads every ready socket before it runs a timer, so a burst of large
- * requests would otherwise hold back heartbeats for seconds. Connections take turns, so a flood mostly delays its sender.
+ * Paces the decoding of large requests. The event loop reads every ready socket before it runs a timer, so a burst of
+ * large requests would otherwise delay heartbeats for seconds. Connections take turns, so a flood mostly delays its
+ * sender.
  */
 import { performance } from 'node:perf_hooks';
 
 const MIB = 1024 * 1024;
-/** A request of this size is decoded at once. */
+/** A request up to this size is decoded immediately. */
 const SMALL_BYTES = 2_048;
 /** Decoding pauses after this many milliseconds of work. */
 const SLICE_MS = 10;
-/** The pause is this many times as long as the work was. It is the time for serving what was decoded. */
+/** The pause lasts this many times as long as the work. The node uses it to serve the decoded requests. */
 const REST_FACTOR = 2;
-/** A process that was frozen while it decoded must not pause for twice as long again. */
+/** Caps the pause, because the measured work includes any time for which the process was frozen. */
 const MAX_REST_MS = 1_000;
 /** When the node has queued this much, a connection may queue only its guaranteed share. */
 const NODE_BYTES = 32 * MIB;
@@ -24,11 +25,11 @@ interface Line {
 
 /** The large requests of one node that wait to be decoded. */
 export class Intake {
-  /** By connection, in the order of their turns. */
+  /** The queues by connection, in round-robin order. */
   readonly #lines = new Map<string, Line>();
   readonly #nowMs: () => number;
   #bytes = 0;
-  /** The time at which all work so far has had its pause. */
+  /** The time at which the pause for all work so far ends. */
   #restedAt = -Infinity;
   #scheduled = false;
 
@@ -82,7 +83,7 @@ export class Intake {
   }
 
   #drain(): void {
-    // A line that is put back at the end comes up again in this loop.
+    // A queue that is reinserted at the end of the map is visited again by this loop.
     for (const [connection, line] of this.#lines) {
       if (!this.#hasTime()) break;
       const request = line.requests.shift();

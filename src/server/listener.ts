@@ -1,4 +1,3 @@
-/** The client port. Listens by itself and hands the connections to gRPC, so that TLS can stand between the two. */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
@@ -8,7 +7,7 @@ import type { CallAccounts } from './call-accounts.js';
 
 type Take = (socket: Socket) => void;
 
-/** See the head of the file. */
+/** The client port. It accepts TCP connections itself and injects them into gRPC, so that TLS can sit in between. */
 export class Listener {
   readonly #server: Server;
   readonly #report: (error: unknown) => void;
@@ -16,7 +15,7 @@ export class Listener {
   readonly #pool: ConnectionPool;
   #bound: Promise<unknown> | undefined;
 
-  /** `report` is told of connections that could not be accepted, for want of file descriptors say. */
+  /** `report` receives the errors of accepting a connection, for example when file descriptors run out. */
   constructor(
     server: Server,
     pool: ConnectionPool,
@@ -28,11 +27,11 @@ export class Listener {
     this.#server = server;
     this.#report = report;
     const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
-    // TLS wraps a socket in a new one. The addresses lead back to the one that the pool knows.
+    // TLS wraps the TCP socket in a new socket. Their addresses identify the TCP socket that the pool tracks.
     const accepted = new Map<string, Socket>();
     const inject: Take = (socket) => {
       const tcp = accepted.get(addressesOf(socket));
-      // A handshake may end after the port was closed.
+      // A handshake may complete after the port was closed.
       if (!this.#listener.listening || tcp === undefined) {
         socket.destroy();
         return;
@@ -53,7 +52,7 @@ export class Listener {
     });
   }
 
-  /** Binds `host:port` and resolves with the port; rejects with the address in the message. */
+  /** Binds `host:port` and resolves with the port. Rejects with an error that names the address. */
   async listen(address: string): Promise<number> {
     try {
       const place = parseAddress(address, 0);
@@ -64,8 +63,8 @@ export class Listener {
       const { code, message } = cause as NodeJS.ErrnoException;
       const what =
         code === 'EADDRINUSE'
-          ? 'is in use; stop the process that has it, or change clientAddress'
-          : `cannot be listened on: ${message}`;
+          ? 'is in use; stop the process that uses it, or change clientAddress'
+          : `cannot be bound: ${message}`;
       throw new Error(`client listener: ${address} ${what}`, { cause });
     }
     this.#listener.on('error', this.#report);
@@ -73,10 +72,10 @@ export class Listener {
     return (this.#listener.address() as AddressInfo).port;
   }
 
-  /** Takes no new connection or call, then calls `draining`; ends what is still open after `graceMs`. */
+  /** Stops accepting connections and calls, then calls `draining`. Destroys the connections left after `graceMs`. */
   async close(graceMs: number, draining: () => void): Promise<void> {
     await Promise.allSettled([this.#bound]);
-    // Called when the last connection has closed; at once, with an error, when it never listened.
+    // The callback runs when the last connection has closed, or at once with an error if the server never listened.
     const closed = new Promise((resolve) => this.#listener.close(resolve));
     this.#server.tryShutdown(() => undefined);
     draining();

@@ -7,7 +7,7 @@ import type { WireRequest } from '../wire/public/types.js';
 import type { Intake } from './intake.js';
 import { endOf } from './status.js';
 
-/** A method whose handler gets the bytes of a request, and that handler. */
+/** A method definition that leaves requests undecoded, and the handler that decodes them. */
 export interface PacedMethod {
   readonly definition: Omit<PublicMethod, 'requestDeserialize'> & {
     readonly requestDeserialize: (bytes: Buffer) => Buffer;

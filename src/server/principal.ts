@@ -1,19 +1,22 @@
-/** Who calls, as far as this node can tell (design 1, request id; S6). */
+/**
+ * Identifies the principal of a call, for quotas and audit lines. An authenticated principal also owns its request ids,
+ * so another client that learns an id cannot use it to renew or release the lease.
+ */
 import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
 import type { Principal } from '../replica/types.js';
 
 const IPV4_IN_IPV6 = '::ffff:';
-/** A subject is kept with each lease and request of its client. */
+/** The subject is stored with every lease and request of its client, so its size is limited. */
 const MAX_SUBJECT_BYTES = 512;
 
-/** What a call of any kind tells of its connection. */
+/** The connection information that every kind of call provides. */
 export type Caller = Pick<ServerUnaryCall<unknown, unknown>, 'getPeer' | 'getAuthContext'>;
 
 const subjects = new WeakMap<PeerCertificate, string>();
 
-/** The subject of the verified certificate that the caller showed, else its address. */
+/** Returns the subject of the caller's verified certificate, or the caller's address if it has no certificate. */
 export function callerOf(call: Caller): Principal {
   const certificate = call.getAuthContext().sslPeerCertificate;
   return certificate === undefined
@@ -21,18 +24,18 @@ export function callerOf(call: Caller): Principal {
     : { name: subjectOf(certificate), authenticated: true };
 }
 
-/** Why a client's certificate cannot stand for a principal; undefined when it can. */
+/** Returns the reason why a client certificate cannot identify a principal, or undefined if it can. */
 export function subjectFault(certificate: PeerCertificate): string | undefined {
   const bytes = Buffer.byteLength(subjectOf(certificate));
   if (bytes > 0 && bytes <= MAX_SUBJECT_BYTES) return undefined;
-  return `the subject of its certificate has ${bytes} bytes; it names the client, and must have 1 to ${MAX_SUBJECT_BYTES}`;
+  return `the subject of its certificate has ${bytes} bytes; it identifies the client and must have 1 to ${MAX_SUBJECT_BYTES}`;
 }
 
-/** `O=Shop,CN=billing`, in the order of the certificate. Commas within a value come escaped: no subject reads as another. */
+/** Formats the subject as `O=Shop,CN=billing`, in certificate order. Escaped commas keep it unambiguous. */
 function subjectOf(certificate: PeerCertificate): string {
   let subject = subjects.get(certificate);
   if (subject === undefined) {
-    // An empty one is undefined, whatever its type says.
+    // Despite its type, this is undefined for an empty subject.
     const lines = new X509Certificate(certificate.raw).subject as string | undefined;
     // No log entry may contain U+FFFD, so it is escaped as RFC 4514 escapes any character.
     subject = lines?.replaceAll('\n', ',').replaceAll('\ufffd', '\\EF\\BF\\BD') ?? '';
@@ -42,9 +45,9 @@ function subjectOf(certificate: PeerCertificate): string {
 }
 
 /**
- * The remote address without its port: it serves quotas and audit lines, and binds no request id. `peer` is what grpc-js
- * reports: `127.0.0.1:53210`, or without brackets `::1:53210`. A listener on `::` reports IPv4 clients as
- * `::ffff:127.0.0.1`; they get the same name as from a listener on IPv4.
+ * Returns the principal for a remote address, without the port. It is used for quotas and audit lines, but does not own
+ * request ids. `peer` is the string from grpc-js: `127.0.0.1:53210`, or `::1:53210` without brackets. A listener on
+ * `::` reports IPv4 clients as `::ffff:127.0.0.1`. They get the same name as on an IPv4 listener.
  */
 export function principalOf(peer: string): Principal {
   const end = peer.lastIndexOf(':');

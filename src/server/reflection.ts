@@ -1,7 +1,7 @@
 /**
- * gRPC server reflection (v1 and v1alpha, whose messages are the same), answered from the descriptor set that
- * `buf build` made of `proto/fencepost/v1`. Served by ourselves because descriptors that protobufjs writes have
- * relative type names, which strict clients refuse (grpc-node #3018). It shows the public services only.
+ * gRPC server reflection (v1 and v1alpha, which have the same messages) for the public services. It serves the
+ * descriptor set that `buf build` generates from `proto/fencepost/v1`. The stock implementation is not used because
+ * protobufjs writes descriptors with relative type names, which strict clients reject (grpc-node #3018).
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ export const DESCRIPTOR_SET = join(PROTO_DIRECTORY, 'fencepost-v1.binpb');
 const NOT_FOUND = 5;
 const UNIMPLEMENTED = 12;
 
-// The two messages of grpc.reflection.v1, as far as a server without extensions needs them.
+// The request and response of grpc.reflection.v1, reduced to the fields that a server without extensions needs.
 const { root } = protobuf.parse(`
   syntax = "proto3";
   message Request {
@@ -90,7 +90,7 @@ export function addReflection(server: Server, accounts: Pick<CallAccounts, 'of'>
             account?.requestTaken();
             const response = answer(index, bytes);
             account?.responseQueued(response.length);
-            // An answer is a thousand times its question: a client that does not read is not read either.
+            // A response can be a thousand times the size of its request, so reading pauses under backpressure.
             if (!stream.write(response, () => account?.responseSent(response.length))) stream.pause();
           });
           stream.on('drain', () => {
@@ -113,7 +113,7 @@ function answer(index: Index, bytes: Buffer): Buffer {
   } catch {
     return Buffer.from(
       RESPONSE.encode({
-        errorResponse: { errorCode: 3, errorMessage: 'the bytes are no reflection request' },
+        errorResponse: { errorCode: 3, errorMessage: 'the message is not a reflection request' },
       }).finish(),
     );
   }
@@ -125,7 +125,7 @@ function responseTo(index: Index, question: Question): object {
   if (kind === 'listServices') return { listServicesResponse: { service: index.services.map((name) => ({ name })) } };
   if (kind === 'fileByFilename') return filesOrFault(index, file, `file ${file}`);
   if (kind === 'fileContainingSymbol') return filesOrFault(index, index.symbols.get(symbol), `symbol ${symbol}`);
-  return { errorResponse: { errorCode: UNIMPLEMENTED, errorMessage: 'there are no extensions here' } };
+  return { errorResponse: { errorCode: UNIMPLEMENTED, errorMessage: 'extensions are not supported' } };
 }
 
 function filesOrFault(index: Index, file: string | undefined, what: string): object {
@@ -184,7 +184,7 @@ function readIndex(set: Uint8Array): Index {
   return { services, files, symbols };
 }
 
-/** The descriptors' own bytes, untouched by a decoder that might lose what it does not know. */
+/** Returns the raw bytes of each descriptor. Decoding and encoding them again could drop unknown fields. */
 function rawFiles(set: Uint8Array): Uint8Array[] {
   const reader = protobuf.Reader.create(set);
   const files: Uint8Array[] = [];

@@ -2,14 +2,14 @@ import { Metadata } from '@grpc/grpc-js';
 import type { Failure } from '../base/errors.js';
 import { failureToStatus } from '../wire/public/status.js';
 
-/** What grpc-js ends a call with. */
+/** The status with which grpc-js ends a call. */
 export interface CallEnd {
   readonly code: number;
   readonly details: string;
   readonly metadata: Metadata;
 }
 
-/** A failure as the end of a call. */
+/** Converts a failure to a gRPC status with trailers. */
 export function endOf(fault: Failure): CallEnd {
   const { code, message, trailers } = failureToStatus(fault);
   const metadata = new Metadata();

@@ -1,6 +1,6 @@
 /**
- * One watch: checked, handed to the replica, fed as fast as its client reads. One message is under way at a time: gRPC says
- * that it has left when HTTP/2's flow control let it go, so a client that does not read holds one message here and no more.
+ * Handles Watch calls at the pace at which the client reads. Only one message is in flight at a time, and gRPC reports
+ * it as sent when HTTP/2 flow control has released it. A client that does not read therefore holds only one message.
  */
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { failure, type Failure } from '../base/errors.js';
@@ -12,7 +12,7 @@ import { endOf } from './status.js';
 
 type Stream = ServerWritableStream<UnreadWatch, WatchMessage>;
 
-/** The handler of `Watch`. It never throws: an unexpected error ends the stream as INTERNAL, and is told to `report`. */
+/** Creates the handler of `Watch`. It never throws: unexpected errors go to `report` and end the stream as INTERNAL. */
 export function createWatchHandler(
   context: HandlerContext,
   accounts: CallAccounts,
@@ -20,7 +20,7 @@ export function createWatchHandler(
 ): (stream: Stream) => void {
   return (stream) => {
     const end = (fault: Failure | undefined): void => {
-      // grpc-js sends what was written before, then this status.
+      // grpc-js sends the messages that were already written before this status.
       if (fault === undefined) stream.end();
       else stream.emit('error', endOf(fault));
     };
@@ -47,13 +47,13 @@ export function createWatchHandler(
         },
         end,
       });
-      // Emitted once in every case: behind the last trailer, or when the client or the connection has gone.
+      // Always emitted exactly once: after the trailers, or when the client or the connection has gone.
       stream.once('cancelled', () => {
         context.watches.close(id);
       });
     } catch (error) {
       report(error);
-      end(failure('INTERNAL', 'an unexpected error; the log of this node has it'));
+      end(failure('INTERNAL', "an unexpected error occurred; see this node's log"));
     }
   };
 }

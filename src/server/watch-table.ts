@@ -1,4 +1,3 @@
-/** The open watches of this node's clients: each is numbered, fed by the replica, and closed once. */
 import { assert } from '../base/assert.js';
 import type { Failure } from '../base/errors.js';
 import type { WatchCall } from '../base/watch.js';
@@ -6,21 +5,21 @@ import type { WatchPort, WatchEffect } from '../replica/ports.js';
 import type { Event, Principal, WatchId } from '../replica/types.js';
 import type { WatchMessage } from '../wire/public/watch.js';
 
-/** Where the messages of one watch go. Neither throws. */
+/** The destination of one watch's messages. Neither method throws. */
 export interface WatchSink {
   /** Sends a message and calls `sent` once it has left this process. */
   send(message: WatchMessage, sent: () => void): void;
-  /** Ends the stream, behind what was sent: well, or with a failure. */
+  /** Ends the stream after the messages already sent, with status OK if `failure` is undefined. */
   end(failure: Failure | undefined): void;
 }
 
-/** See the head of the file. */
+/** The open watches of this node's clients. Assigns watch ids and routes the replica's watch effects to the streams. */
 export class WatchTable implements WatchPort {
   readonly #open = new Map<WatchId, WatchSink>();
   #dispatch: ((event: Event) => void) | undefined;
   #last = 0;
 
-  /** The replica runs: watches are handed to it from here on. */
+  /** Attaches the running replica. Watches can be opened from then on. */
   attach(dispatch: (event: Event) => void): void {
     assert(this.#dispatch === undefined, 'a watch table serves one replica');
     this.#dispatch = dispatch;
@@ -31,14 +30,14 @@ export class WatchTable implements WatchPort {
     return this.#dispatch !== undefined;
   }
 
-  /** How many streams are open. */
+  /** The number of open watches. */
   get size(): number {
     return this.#open.size;
   }
 
-  /** Opens a watch. Whoever calls says {@link close} when its stream is closed, however that came. */
+  /** Opens a watch. The caller must call {@link close} when the stream closes for any reason. */
   open(principal: Principal, call: WatchCall, sink: WatchSink): WatchId {
-    assert(this.#dispatch !== undefined, 'a watch was opened before the replica runs');
+    assert(this.#dispatch !== undefined, 'a watch was opened before the replica started');
     this.#last++;
     const id = this.#last;
     this.#open.set(id, sink);
@@ -46,7 +45,7 @@ export class WatchTable implements WatchPort {
     return id;
   }
 
-  /** The stream is closed. */
+  /** Removes a watch whose stream has closed, and notifies the replica. */
   close(id: WatchId): void {
     if (this.#open.delete(id)) this.#dispatch?.({ type: 'watchClosed', id });
   }
@@ -54,7 +53,7 @@ export class WatchTable implements WatchPort {
   perform(effect: WatchEffect): void {
     const { id } = effect;
     const sink = this.#open.get(id);
-    // Its client has gone, and the replica will hear of it with its next batch.
+    // The client has gone. The replica will learn that from its next batch of events.
     if (sink === undefined) return;
     if (effect.type === 'watchFailed') {
       sink.end(effect.failure);

@@ -1,5 +1,5 @@
 /**
- * `fencepost/testing`: a server in process and in memory, for tests.
+ * `fencepost/testing`: an in-process, in-memory server for tests.
  *
  * @packageDocumentation
  */

@@ -1,4 +1,4 @@
-/** What lies on a disk in memory, and how one batch of writes changes it: the twin of the database of a data directory. */
+/** The contents of an in-memory disk, and the writes that change them. Mirrors the database of a data directory. */
 import {
   addDigest,
   digestText,
@@ -13,18 +13,18 @@ import type { RecordKey, StateRecord, StateSummary } from '../lease/types.js';
 import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../raft/types.js';
 import type { Cut, Genesis, Loaded, SnapshotChunk } from '../replica/types.js';
 
-/** One write, carried out whole or not at all. */
+/** One atomic write. */
 export type MemoryBatch =
   | { readonly type: 'log'; readonly write: LogWrite }
   | { readonly type: 'cut'; readonly cut: Cut }
   | { readonly type: 'stage'; readonly chunk: SnapshotChunk };
 
-/** The records of one table with the count and sum that its cuts wrote. */
+/** The records of a state table, with the record count and checksum that were saved with it. */
 export interface MemoryTable {
   readonly records: Map<string, StateRecord>;
   snapshot: SnapshotMeta;
   summary: StateSummary;
-  /** As the newest cut wrote them: they tell when an earlier one got lost. */
+  /** The count and checksum from the latest snapshot save. A mismatch reveals that an earlier save was lost. */
   count: number;
   sum: Digest;
 }
@@ -44,11 +44,11 @@ export interface MemoryImage {
   entries: Entry[];
   table: MemoryTable;
   staging: MemoryStaging | undefined;
-  /** What a check at the next start will refuse; first fault found. */
+  /** The first corruption that occurred. The next load fails with it. */
   damage: string | undefined;
 }
 
-/** A member that has just accepted `genesis`. */
+/** Returns the disk contents of a member that has just stored `genesis`. */
 export function newImage(genesis: Genesis): MemoryImage {
   const { history, startTerm, members, limits, holdMs } = genesis;
   const position = { index: history.start, term: startTerm };
@@ -70,7 +70,7 @@ export function newImage(genesis: Genesis): MemoryImage {
   };
 }
 
-/** A copy that shares nothing that changes. */
+/** Returns a copy that shares no mutable state with `image`. */
 export function copyImage(image: MemoryImage): MemoryImage {
   const { table, staging } = image;
   return {
@@ -81,7 +81,7 @@ export function copyImage(image: MemoryImage): MemoryImage {
   };
 }
 
-/** Carries a batch out. Throws when a staged snapshot that is to be installed is not whole. */
+/** Applies a batch. Throws if the batch installs a staged snapshot that is incomplete. */
 export function applyBatch(image: MemoryImage, batch: MemoryBatch): void {
   switch (batch.type) {
     case 'log':
@@ -96,14 +96,14 @@ export function applyBatch(image: MemoryImage, batch: MemoryBatch): void {
   }
 }
 
-/** A batch that was carried out, with the count and sum of the table that it wrote. */
+/** An applied batch, with the table's count and checksum after it. */
 export interface WrittenBatch {
   readonly batch: MemoryBatch;
   readonly count: number;
   readonly sum: Digest;
 }
 
-/** Carries a batch out again, on a disk that may lack earlier ones: what it wrote stays what it was. */
+/** Applies a batch again to a disk that may have lost earlier batches. The batch keeps its original count and sum. */
 export function replayBatch(image: MemoryImage, { batch, count, sum }: WrittenBatch): void {
   try {
     applyBatch(image, batch);
@@ -114,7 +114,7 @@ export function replayBatch(image: MemoryImage, { batch, count, sum }: WrittenBa
   image.table.sum = sum;
 }
 
-/** What a start finds. Throws when it must refuse. */
+/** Returns the state that a node loads at startup. Throws if the disk is corrupt. */
 export function loadImage(image: MemoryImage): Loaded {
   const { genesis, hard, anchor, entries, table } = image;
   const last = entries.at(-1)?.index ?? anchor.index;
@@ -128,7 +128,7 @@ export function loadImage(image: MemoryImage): Loaded {
     (table.snapshot.index > last
       ? `the log ends at ${last}, before the state table, which is at ${table.snapshot.index}`
       : undefined);
-  if (fault !== undefined) throw new Error(`memory disk refused: ${fault}`);
+  if (fault !== undefined) throw new Error(`the memory disk is corrupt: ${fault}`);
   return {
     genesis,
     hard,
@@ -140,7 +140,7 @@ export function loadImage(image: MemoryImage): Loaded {
   };
 }
 
-/** In the order of their keys, as a database has them: never in the order in which they came. */
+/** Returns the records in key order, as a database does, so that no caller can depend on insertion order. */
 export function sortedRecords({ records }: MemoryTable): readonly StateRecord[] {
   return [...records.entries()].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, record]) => record);
 }
@@ -161,7 +161,7 @@ function switchTable(image: MemoryImage, meta: SnapshotMeta): void {
   const { staging } = image;
   if (staging?.snapshot.index !== meta.index || staging.snapshot.term !== meta.term) {
     throw new Error(
-      `the snapshot at ${meta.index} is to be installed, but staged is ${staging?.snapshot.index ?? 'nothing'}`,
+      `cannot install the snapshot at ${meta.index}; staged index: ${staging?.snapshot.index ?? 'nothing'}`,
     );
   }
   if (staging.total?.count !== staging.count || staging.total.digest !== digestText(staging.sum)) {
@@ -177,7 +177,7 @@ function switchTable(image: MemoryImage, meta: SnapshotMeta): void {
 function applyCut(image: MemoryImage, { meta, changes, keepFrom }: Cut): void {
   const { table } = image;
   if (meta.index < table.snapshot.index) {
-    throw new Error(`a cut at ${meta.index} comes behind the table at ${table.snapshot.index}`);
+    throw new Error(`snapshot at ${meta.index} is older than the state table at ${table.snapshot.index}`);
   }
   for (const key of changes.remove) removeRecord(table, key);
   for (const record of changes.put) putRecord(table, record);
@@ -198,7 +198,7 @@ function applyChunk(image: MemoryImage, chunk: SnapshotChunk): void {
   }
   const { staging } = image;
   if (staging?.term !== term || staging.request !== request || staging.nextSequence !== sequence) {
-    throw new Error(`chunk ${sequence} of transfer ${request} does not follow what is staged`);
+    throw new Error(`chunk ${sequence} of transfer ${request} does not follow the last staged chunk`);
   }
   for (const record of records) putRecord(staging, record);
   staging.nextSequence++;
@@ -233,7 +233,7 @@ function nameOf(key: RecordKey): string {
   }
 }
 
-/** Records never change, and each is asked for when it is put, loaded and removed. */
+/** Caches digests. Records are immutable, and a digest is needed on every put, load and removal. */
 const DIGESTS = new WeakMap<StateRecord, Digest>();
 
 function recordDigest(record: StateRecord): Digest {

@@ -1,6 +1,6 @@
 /**
- * The memory twin of the store: a disk that outlives crashes, writes that end when the test says so, and faults. One
- * suite holds it and the real one to the same behaviour.
+ * An in-memory implementation of the store. Its disk survives simulated crashes, and tests control when writes complete
+ * or fail. One test suite runs against both this store and the real one.
  */
 import { digestText } from '../base/digest.js';
 import type { LogWrite } from '../raft/types.js';
@@ -18,30 +18,30 @@ import {
   type WrittenBatch,
 } from './memory-image.js';
 
-/** How a write is made durable before it is reported. */
+/** Controls how writes are synced and when they complete. */
 export interface MemoryStoreOptions {
   /**
-   * False, or false for a kind of write: it is reported without a sync, and a crash that loses what is not synced loses
-   * it, though later synced writes stay. Only for checks that must notice. Default: every write is synced.
+   * If false for a write, the write is reported as durable without a sync. A power loss then loses it, while later
+   * synced writes survive. This exists to test that the checkers detect such a bug. Default: every write is synced.
    */
   readonly sync?: boolean | ((kind: MemoryBatch['type']) => boolean);
-  /** Gets the function that completes the write under way; called once a write. Default: at once, in a microtask. */
+  /** Called once per write with the function that completes it. Default: the write completes in a microtask. */
   readonly schedule?: (complete: () => void) => void;
 }
 
-/** What a crash leaves of the disk. */
+/** Describes which writes survive a crash. */
 export interface CrashOptions {
-  /** `unsynced`: power loss. `none`: a killed process; what was written stays without a sync. */
+  /** `unsynced` simulates a power loss. `none` simulates a killed process, whose unsynced writes survive. */
   readonly lose: 'unsynced' | 'none';
-  /** Whether the write under way reached the disk, whole, unreported. Default: it did not. */
+  /** Whether the write in flight reached the disk completely, without being reported. Default: `lost`. */
   readonly underWay?: 'kept' | 'lost';
 }
 
-/** A disk. Outlives its stores; one at a time is open. */
+/** An in-memory disk. It outlives its stores, and only one store has it open at a time. */
 export class MemoryDisk {
-  /** Everything written. */
+  /** The contents, including unsynced writes. */
   image: MemoryImage;
-  /** Without what follows the first unsynced batch; undefined while all is synced. */
+  /** The contents before the first unsynced batch; undefined while everything is synced. */
   #synced: MemoryImage | undefined;
   #since: { readonly written: WrittenBatch; readonly synced: boolean }[] = [];
   /** The store that may write. */
@@ -51,7 +51,7 @@ export class MemoryDisk {
     this.image = newImage(genesis);
   }
 
-  /** Carries a batch out. */
+  /** Applies a batch. */
   write(batch: MemoryBatch, synced: boolean): void {
     if (!synced) this.#synced ??= copyImage(this.image);
     applyBatch(this.image, batch);
@@ -59,13 +59,13 @@ export class MemoryDisk {
     if (this.#synced !== undefined) this.#since.push({ written: { batch, count, sum }, synced });
   }
 
-  /** What the kernel does in the background now and then: everything written is on the disk. */
+  /** Makes all writes durable, like the kernel's background writeback. */
   flush(): void {
     this.#synced = undefined;
     this.#since = [];
   }
 
-  /** Power loss: each unsynced batch is gone, later synced ones are there. */
+  /** Simulates a power loss. Every unsynced batch is lost, and later synced batches survive. */
   loseUnsynced(): void {
     if (this.#synced === undefined) return;
     const image = this.#synced;
@@ -75,19 +75,19 @@ export class MemoryDisk {
   }
 }
 
-/** A disk on which a member has just accepted `genesis`. */
+/** Creates the disk of a member that has just stored `genesis`. */
 export function createMemoryDisk(genesis: Genesis): MemoryDisk {
   return new MemoryDisk(genesis);
 }
 
-/** Opens the disk; a store that had it open says nothing more. Throws when a check of a start refuses. */
+/** Opens a store on `disk`. A store that had the disk open reports nothing more. Throws if the disk is corrupt. */
 export function openMemoryStore(disk: MemoryDisk, options: MemoryStoreOptions = {}): MemoryStore {
   const store = new MemoryStore(disk, options);
   disk.owner = store;
   return store;
 }
 
-/** See the ports. */
+/** A {@link Store} on a {@link MemoryDisk}, with methods that inject faults. */
 export class MemoryStore implements Store {
   loaded: Loaded;
   readonly #disk: MemoryDisk;
@@ -159,12 +159,12 @@ export class MemoryStore implements Store {
     this.#release();
   }
 
-  /** The write under way, or the next one, fails; nothing is reported after that. */
+  /** Fails the write in flight, or the next write. The store reports nothing after that failure. */
   fail(code: 'EIO' | 'ENOSPC'): void {
     this.#fault = code;
   }
 
-  /** No write ends until {@link resume}. */
+  /** Keeps writes from completing until {@link resume}. */
   stall(): void {
     this.#stalled = true;
   }
@@ -177,7 +177,7 @@ export class MemoryStore implements Store {
     complete?.();
   }
 
-  /** The process dies: this store says nothing more, and the disk keeps what the options say. */
+  /** Simulates a crash. This store reports nothing more, and the options decide which writes survive. */
   crash({ lose, underWay = 'lost' }: CrashOptions = { lose: 'unsynced' }): void {
     if (this.#disk.owner !== this) return;
     const [batch] = this.#queue;

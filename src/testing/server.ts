@@ -4,41 +4,43 @@ import { type Client, connect, type Lease } from '../client/index.js';
 import { type LoneNode, startLoneNode } from '../node/embedded.js';
 import { createMemoryDisk, openMemoryStore } from './memory-store.js';
 
-/** The name of the cluster that a test server is, and so the issuer that guards keep beside their fences. */
+/** The cluster name of every test server. Guards store it with their fences as the issuer. */
 const CLUSTER = 'testing';
-/** Who holds what {@link TestServer.supersede} acquires. */
+/** The holder name of the leases that {@link TestServer.supersede} acquires. */
 const HOLDER = 'fencepost/testing';
 
 /**
- * A cluster of one node, in this process and in memory. It serves the real API to any gRPC client: what answers is the
- * code of production, with a store in memory in place of a disk. Tokens are as in production, and greater than those of
- * every server that was started before. TTLs are from 3 000 ms, as by default in production; time is real, so faked timers
- * stop it.
+ * A single-node cluster that runs in this process. It runs the production code over an in-memory store, and serves the
+ * real API to any gRPC client. Tokens have the production format, and are higher than those of every server that was
+ * started earlier. The minimum TTL is 3 000 ms, the production default. The server uses real time, so fake timers stall
+ * it.
  */
 export interface TestServer extends AsyncDisposable {
-  /** Where it listens, `127.0.0.1:<a port that was free>`: for `connect`. */
+  /** The endpoints to pass to `connect`: one address, `127.0.0.1:<free port>`. */
   readonly endpoints: readonly string[];
   /**
-   * Ends the lease of a domain (or of a slot, `<name>#<k>`) as expired, at once, as if its holder had been silent for all of
-   * its TTL. A cool-down begins, or the next waiter is granted. The holder learns it with its next renewal, after TTL/3
-   * at most, unless a guard refuses it before. Rejects when nobody holds the domain.
+   * Expires the lease of a domain or slot (`<name>#<k>`) now, as if its holder had not renewed it for a whole TTL. A
+   * cool-down then starts, or the next waiter gets the lease. The holder finds out at its next renewal, within a third
+   * of the TTL, unless a guard rejects its token first. Rejects if the domain is not held.
    */
   expire(domain: string): Promise<void>;
   /**
-   * Makes the holder of a domain a stale one: ends its lease and grants the domain to another, who is returned. Open a
-   * guard with that lease, and the guard refuses the token of before. The new lease is renewed until it is released or the
-   * server stopped. The old holder learns it with its next renewal, after TTL/3 at most; its loss is `force_released`.
-   * Rejects when nobody holds the domain, for a slot, and when somebody waits, who would get the domain first: then
-   * {@link expire} hands it over.
+   * Makes the current holder of a domain stale: force-releases its lease, acquires the domain for another holder, and
+   * returns the new lease. Once a guard is opened with the new lease, it rejects the old token. The new lease is
+   * renewed until it is released or the server stops. The old holder finds out at its next renewal, within a third of
+   * the TTL, with the reason `force_released`.
+   *
+   * Rejects if the domain is not held, is a slot, or has waiters. A waiter would get the domain first; use
+   * {@link expire} to hand the domain to it.
    */
   supersede(domain: string): Promise<Lease>;
-  /** Ends it. Leases are gone with it; a client that is still open finds no node. May be called twice. */
+  /** Stops the server and discards its leases. Clients that are still open can no longer reach it. Idempotent. */
   stop(): Promise<void>;
 }
 
 /**
- * Starts a server; resolves when it serves, after some 100 ms. Stop it, or the process does not end. A defect of the server
- * is thrown as an uncaught exception, which no test can overlook.
+ * Starts a test server, and resolves when it serves requests, after about 100 ms. The server keeps the process alive
+ * until it is stopped. An internal error of the server is thrown as an uncaught exception, so that no test can miss it.
  */
 export async function startTestServer(): Promise<TestServer> {
   const node = await startLoneNode({
@@ -67,14 +69,14 @@ export async function startTestServer(): Promise<TestServer> {
 }
 
 async function expire(node: LoneNode, domain: string): Promise<void> {
-  if (!(await node.expire(domain as Domain))) throw new Error(`expire: nobody holds ${domain}.`);
+  if (!(await node.expire(domain as Domain))) throw new Error(`expire: ${domain} is not held.`);
 }
 
 async function supersede(client: Client, domain: string): Promise<Lease> {
   const { lease, queueLength } = await client.get(domain);
-  if (lease === undefined) throw new Error(`supersede: nobody holds ${domain}.`);
-  if (domain.includes('#')) throw new Error(`supersede: ${domain} is a slot; nobody can ask for a certain one.`);
-  if (queueLength > 0) throw new Error(`supersede: somebody waits for ${domain}; expire hands it over.`);
+  if (lease === undefined) throw new Error(`supersede: ${domain} is not held.`);
+  if (domain.includes('#')) throw new Error(`supersede: ${domain} is a slot; a specific slot cannot be acquired.`);
+  if (queueLength > 0) throw new Error(`supersede: ${domain} has waiters; use expire to hand it to the next one.`);
   await client.forceRelease(domain, lease.token, 'superseded by a test');
   return client.acquire(domain, { ttlMs: lease.ttlMs });
 }

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import type { TestContext } from 'vitest';
 
-/** What runs `program` to its end, giving exit code and both outputs. Skips the test where it is not installed. */
+/** Returns a function that runs `program` and gives its exit code and output. Skips the test if it is not installed. */
 export function tool(context: TestContext, program: string, debianPackage: string) {
   if (spawnSync(program, ['--version']).error !== undefined)
     context.skip(`no ${program}: apt-get install ${debianPackage}`);

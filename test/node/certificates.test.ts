@@ -29,16 +29,16 @@ const ODD = new X509Certificate(
 ).toString();
 
 describe.each([
-  ['an empty certificate', { ...GOOD, cert: '' }, CA, /peerCertFile \(.*cert.pem\) holds no certificate/],
-  ['half a certificate', { ...GOOD, cert: GOOD.cert.slice(0, 200) }, CA, /peerCertFile .* is cut off/],
+  ['an empty certificate', { ...GOOD, cert: '' }, CA, /peerCertFile \(.*cert.pem\) contains no certificate/],
+  ['half a certificate', { ...GOOD, cert: GOOD.cert.slice(0, 200) }, CA, /peerCertFile .* is truncated/],
   ['a damaged certificate', { ...GOOD, cert: GOOD.cert.replace('MII', 'AAA') }, CA, /damaged certificate/],
-  ['half a key', { ...GOOD, key: GOOD.key.slice(0, 100) }, CA, /peerKeyFile .* holds no private key/],
+  ['half a key', { ...GOOD, key: GOOD.key.slice(0, 100) }, CA, /peerKeyFile .* contains no private key/],
   ['the key of another certificate', { ...GOOD, key: NEXT.key }, CA, /peerKeyFile .* is not the key/],
-  ['half a bundle', GOOD, CA + FOREIGN.cert.slice(0, 200), /peerCaFile .* is cut off/],
-  ['an authority whose key cannot be read', GOOD, ODD, /holds no root/],
-  ['an empty bundle', GOOD, '', /peerCaFile .* holds no certificate/],
-  ['a bundle without a root', GOOD, NEXT.cert, /holds no root/],
-  ['a bundle without the own authority', GOOD, FOREIGN.cert, /is of no authority in peerCaFile/],
+  ['half a bundle', GOOD, CA + FOREIGN.cert.slice(0, 200), /peerCaFile .* is truncated/],
+  ['an authority whose key cannot be read', GOOD, ODD, /contains no self-signed root/],
+  ['an empty bundle', GOOD, '', /peerCaFile .* contains no certificate/],
+  ['a bundle without a root', GOOD, NEXT.cert, /contains no self-signed root/],
+  ['a bundle without the own authority', GOOD, FOREIGN.cert, /is not signed by a CA in peerCaFile/],
   ['an expired certificate', await issuedIn(-400, asMember('n1')), CA, /expired on/],
   ['a certificate of tomorrow', EARLY, CA, /is not valid before/],
   ['the certificate of another node', await issue(AUTHORITY, asMember('n10')), CA, /URI:fencepost:\/\/node\/n1$/],
@@ -65,7 +65,7 @@ describe.each([
 describe('certificate files', () => {
   it('that are missing are all named', () => {
     expect(() => tlsOf('client', filesIn(temporaryFolder()))).toThrow(
-      /3 faults.*clientCertFile.*clientKeyFile.*clientCaFile.*ENOENT/s,
+      /3 problems.*clientCertFile.*clientKeyFile.*clientCaFile.*ENOENT/s,
     );
   });
 

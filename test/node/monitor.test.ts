@@ -46,7 +46,7 @@ describe('/readyz', () => {
     await cluster.until('the first entries', () => context.lease.leases.size > 0);
     const lag = 1_500 - context.lease.leases.size;
     expect(await page('/readyz')).toBe(
-      `503 applied: ${lag} committed entries are not applied here yet, more than 1000`,
+      `503 applied: ${lag} committed entries have not been applied yet, more than 1000`,
     );
     expect(samplesOf(await page('/metrics'))).toMatchObject({ apply_lag_entries: lag });
     await cluster.run(2_000);
@@ -64,7 +64,7 @@ describe('/readyz', () => {
     const page = await monitored(cluster, followers[0]);
     const { context } = cluster.replica(followers[0]);
     await cluster.until('a heartbeat', () => context.appliedTerm === context.raft.hard.term);
-    expect(await page('/readyz')).toMatch(/^503 applied: the leader has not said/);
+    expect(await page('/readyz')).toMatch(/^503 applied: the leader has not sent its commit index/);
     await cluster.run(500);
     expect(await page('/readyz')).toBe('200 ok');
   });
@@ -109,7 +109,7 @@ it('the HTTP port refuses other paths and methods, and outlives a page that fail
   onTestFinished(() => server.close());
   expect(await probe({ httpAddress }, '/bad')).toMatch(/^500 /);
   expect(reported).toEqual([new Error('broken')]);
-  expect(await probe({ httpAddress }, '/%')).toBe('404 not found; there are /good, /bad');
+  expect(await probe({ httpAddress }, '/%')).toBe('404 not found; the paths are /good, /bad');
   expect(await probe({ httpAddress }, '/good?verbose')).toBe('200 ok');
   expect((await fetch(`http://${httpAddress}/good`, { method: 'POST' })).status).toBe(405);
   expect((await fetch(`http://${httpAddress}/good`, { method: 'HEAD' })).status).toBe(200);

@@ -80,7 +80,7 @@ describe('a node whose data directory is deleted under it', () => {
     await rm(config.dataDir, { recursive: true });
     expect(await ended).toMatchObject({
       type: 'disk',
-      error: { message: expect.stringContaining('is gone') as string },
+      error: { message: expect.stringContaining('no longer exists') as string },
     });
     node.stop();
   });

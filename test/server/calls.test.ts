@@ -251,7 +251,9 @@ describe('a defect', () => {
     } catch (error) {
       thrown.push(error);
     }
-    expect(thrown).toMatchObject([{ name: 'AssertionFailed', message: 'a call of release was answered by withdraw' }]);
+    expect(thrown).toMatchObject([
+      { name: 'AssertionFailed', message: 'expected a response to release, got withdraw' },
+    ]);
     expect(await ended).toMatchObject({ error: { code: 4 } });
   });
 });
@@ -281,7 +283,7 @@ describe('a node that belongs to no history', () => {
       const { address } = await serve();
       const ended = await sendCall(clientOf(address), call);
       expect(ended).toMatchObject({
-        error: { code: 14, details: 'node n1 belongs to no history yet: waits for n2; waits for n3' },
+        error: { code: 14, details: 'node n1 is not part of a cluster yet: waits for n2; waits for n3' },
       });
       expect('error' in ended && ended.error.metadata.get('fencepost-reason')).toEqual(['NOT_FORMED']);
       expect('error' in ended && ended.error.metadata.get('fencepost-outcome')).toEqual(['not-done']);

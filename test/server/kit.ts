@@ -32,7 +32,7 @@ import { poolOf } from '../support/pools.js';
 
 export type CallEvent = Extract<Event, { readonly type: 'call' }>;
 
-/** What the replica does with a call; the table answers. */
+/** Scripts the replica's handling of a call. The script responds through the call table. */
 export type Script = (event: CallEvent, calls: CallTable) => void;
 
 export const DOMAIN = 'orders/eu' as Domain;
@@ -179,24 +179,24 @@ export const ANSWERS: readonly Answer[] = [
   { type: 'getStateHash', node: 'n1' as NodeId, revision: TOKEN, hash: '0123456789abcdef' },
 ];
 
-/** The first answer that fits a call. */
+/** Returns the first sample response that matches a call. */
 export function answerTo(call: Call): Answer {
   const found = ANSWERS.find(({ type }) => type === call.type);
-  if (found === undefined) throw new Error(`no answer to ${call.type}`);
+  if (found === undefined) throw new Error(`no sample response for ${call.type}`);
   return found;
 }
 
-/** Answers every call in a later turn, as the replica does. */
+/** Responds to every call in a later turn, as the replica does. */
 export const ANSWERING: Script = ({ id, call }, calls) => {
   setImmediate(() => {
     calls.answer(id, HEADER, { type: 'answer', answer: answerTo(call), revision: HEADER.revision });
   });
 };
 
-/** Answers nothing. */
+/** Never responds. */
 export const SILENT: Script = () => undefined;
 
-/** Ends what the tests of one file started; call it in `afterEach`. */
+/** Closes everything that the tests have started. Call it in `afterEach`. */
 const open: (() => Promise<void> | void)[] = [];
 export async function endAll(): Promise<void> {
   for (const end of open.splice(0).reverse()) await end();
@@ -211,11 +211,11 @@ export interface Served {
   readonly address: string;
   readonly calls: CallTable;
   readonly watches: WatchTable;
-  /** What reached the replica, in order. */
+  /** The events that reached the replica, in order. */
   readonly events: Event[];
-  /** What was told to the log. */
+  /** The errors that the server reported. */
   readonly reported: unknown[];
-  /** Closes once. */
+  /** Closes the server. Idempotent. */
   readonly close: (graceMs: number) => Promise<void>;
 }
 
@@ -236,7 +236,7 @@ export function contextOf(
   };
 }
 
-/** A server on a free port. Without a script, of a node that has not formed. */
+/** Starts a server on a free port. Without a script, it acts as a node that has not bootstrapped. */
 export async function serve(
   script?: Script,
   bind = '127.0.0.1:0',
@@ -291,7 +291,7 @@ export function clientOf(address: string): Client {
 /** How a call of a stock client ended. */
 export type Ended<T> = { readonly response: T } | { readonly error: ServiceError };
 
-/** Bytes to one method; `started` gets the call, to cancel it. */
+/** Sends raw bytes to a method. `started` receives the call, so that the test can cancel it. */
 export function sendBytes(
   client: Client,
   path: string,
@@ -392,7 +392,7 @@ export async function until(what: string, condition: () => boolean): Promise<voi
   }
 }
 
-/** A port of 127.0.0.1 that somebody listens on. */
+/** Occupies a port on 127.0.0.1 with a listener. */
 export async function takenPort(): Promise<number> {
   const other = createServer();
   await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
@@ -400,6 +400,6 @@ export async function takenPort(): Promise<number> {
     other.close();
   });
   const address = other.address();
-  if (address === null || typeof address === 'string') throw new Error('a listening server has a port');
+  if (address === null || typeof address === 'string') throw new Error('the listening server has no port');
   return address.port;
 }

@@ -1,4 +1,4 @@
-/** A reflection client by hand: one stream, one answer for each question, in order. */
+/** A minimal reflection client. It uses one stream and expects one response per request, in order. */
 import type { Client } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 

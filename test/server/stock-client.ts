@@ -45,7 +45,7 @@ export function curl(address: string, path: string, ...args: string[]): Promise<
   );
 }
 
-/** The answer of one call. Throws with what buf said when it failed. */
+/** Returns the response of one call. Throws with buf's error output if the call fails. */
 export async function curlCall(address: string, path: string, request: object): Promise<unknown> {
   const { code, stdout, stderr } = await curl(address, path, '-d', JSON.stringify(request));
   if (code !== 0) throw new Error(`buf curl ended with ${code ?? 'a signal'}: ${stderr}`);

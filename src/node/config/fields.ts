@@ -1,4 +1,4 @@
-/** Each setting of a node: what it may be, what it is when nobody says, and its names in the file, environment and flags. */
+/** The settings of a node: schemas, defaults, and names in the file, the environment and the flags. */
 import { z } from 'zod';
 import { parseAddress } from '../../base/address.js';
 import { prefixFault } from '../../base/domain.js';
@@ -22,15 +22,14 @@ import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { LIMIT_RANGES, PREFIX_COUNT_RULE, PREFIX_RULE } from '../../base/shared-limits.js';
 import { NO_HTTP, type NodeConfig } from './types.js';
 
-/** How a text from the environment or a flag becomes a value. */
+/** Selects how a string from the environment or a flag is parsed. */
 export type Kind = 'text' | 'integer' | 'boolean' | 'members' | 'quotas';
 
 /** One setting. */
 export interface Field<T> {
   readonly kind: Kind;
-  /** What it may be. */
   readonly schema: z.ZodType<T>;
-  /** What it is when nobody says; undefined when somebody must. */
+  /** The default value; undefined if the setting is required. */
   readonly fallback: T | undefined;
   /** One line for `--help`. */
   readonly about: string;
@@ -41,7 +40,7 @@ const CLUSTER = /^[A-Za-z0-9._-]{1,63}$/;
 const NAME = '1–63 characters of [A-Za-z0-9._-]';
 
 const integer = (low: number, high: number) => {
-  const error = `must be a whole number from ${low} to ${high}`;
+  const error = `must be an integer from ${low} to ${high}`;
   return z.int({ error }).min(low, { error }).max(high, { error });
 };
 const boolean = z.boolean({ error: 'must be true or false' });
@@ -49,13 +48,13 @@ const nodeId = z.custom<NodeId>((value) => typeof value === 'string' && isNodeId
   error: `must be ${NAME}`,
 });
 const address = z.custom<string>((value) => typeof value === 'string' && parseAddress(value) !== undefined, {
-  error: 'must be host:port with a port from 1 to 65535; an IPv6 host stands in brackets',
+  error: 'must be host:port with a port from 1 to 65535 (put an IPv6 host in brackets)',
 });
 const revision = z
   .custom<string>(
     (value) => typeof value === 'string' && /^[1-9]\d{0,15}$/.test(value) && Number.isSafeInteger(Number(value)),
     {
-      error: 'must be a revision as text, in quotes: digits, at most 9007199254740991',
+      error: 'must be a revision as a quoted string of digits, at most 9007199254740991',
     },
   )
   .transform((text): Revision => Number(text) as Revision);
@@ -69,9 +68,9 @@ const members = z
       error: 'must be a list of {"nodeId": …, "peerAddress": "host:port"}',
     },
   )
-  .min(1, { error: 'must name at least one member, this node itself' })
+  .min(1, { error: 'must list at least this node' })
   .max(MAX_MEMBERS, {
-    error: `must name at most ${MAX_MEMBERS} members: more make every grant slower and nothing safer`,
+    error: `must list at most ${MAX_MEMBERS} members; more would slow down every grant without adding safety`,
   });
 const prefix = z.custom<string>((value) => typeof value === 'string' && prefixFault(value) === undefined, {
   error: PREFIX_RULE,
@@ -86,8 +85,8 @@ const prefixQuotas = z
   )
   .max(MAX_PREFIX_QUOTAS, { error: PREFIX_COUNT_RULE });
 const limit = (name: keyof typeof LIMIT_RANGES) => integer(LIMIT_RANGES[name].least, LIMIT_RANGES[name].most);
-const nonEmpty = z.string({ error: 'must be a text' }).min(1, { error: 'must not be empty' });
-/** An empty text is refused: a variable that was left empty by mistake must not turn TLS off. */
+const nonEmpty = z.string({ error: 'must be a string' }).min(1, { error: 'must not be empty' });
+/** An empty string is rejected, so that a variable left empty by mistake cannot turn TLS off. */
 const optionalFile = (about: string): Field<string> => ({ kind: 'text', schema: nonEmpty, fallback: '', about });
 
 /** All settings; `NodeConfig` documents what each does. */
@@ -96,21 +95,21 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'text',
     schema: z.string({ error: `must be ${NAME}` }).regex(CLUSTER, { error: `must be ${NAME}` }),
     fallback: undefined,
-    about: 'name of the cluster, the same on every node; guards keep it beside their fences',
+    about: 'name of the cluster, the same on every node; guards store it with their fences',
   },
-  nodeId: { kind: 'text', schema: nodeId, fallback: undefined, about: 'name of this node, one of the members' },
-  dataDir: { kind: 'text', schema: nonEmpty, fallback: undefined, about: 'directory of the log and the state' },
+  nodeId: { kind: 'text', schema: nodeId, fallback: undefined, about: 'name of this node; must be listed in members' },
+  dataDir: { kind: 'text', schema: nonEmpty, fallback: undefined, about: 'directory for the Raft log and the state' },
   clientAddress: {
     kind: 'text',
     schema: address,
     fallback: '127.0.0.1:7101',
-    about: 'where clients are served',
+    about: 'listen address for clients',
   },
   peerAddress: {
     kind: 'text',
     schema: address,
     fallback: '127.0.0.1:7201',
-    about: 'where this node listens for the other members',
+    about: 'listen address for the other members',
   },
   httpAddress: {
     kind: 'text',
@@ -118,55 +117,55 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
       error: `must be host:port with a port from 1 to 65535, or ${NO_HTTP}`,
     }),
     fallback: '127.0.0.1:7301',
-    about: 'where /livez, /readyz and /metrics are served, in plain HTTP; none turns that off',
+    about: 'listen address for /livez, /readyz and /metrics (plain HTTP); none disables it',
   },
   drainMs: {
     kind: 'integer',
     schema: integer(0, 600_000),
     fallback: 0,
-    about: 'when told to stop: serve on for so long while /readyz says 503, so that load balancers notice',
+    about: 'at shutdown, keep serving this long while /readyz returns 503, so that load balancers notice',
   },
   members: {
     kind: 'members',
     schema: members,
     fallback: undefined,
-    about: 'this node, and to form all initial members, as ID=HOST:PORT,… with the address at which the others find it',
+    about: 'peer addresses as ID=HOST:PORT,…: all initial members to bootstrap, or only this node to join',
   },
   form: {
     kind: 'boolean',
     schema: boolean,
     fallback: false,
-    about: 'an empty data directory may form a new cluster with the other members',
+    about: 'allow a node with an empty data directory to bootstrap a new cluster with the other members',
   },
   floor: {
     kind: 'text',
     schema: revision,
     fallback: ZERO_REVISION,
-    about: 'when forming: the first token is greater than this revision; text in the file',
+    about: 'at bootstrap: all tokens will be higher than this revision; a string in the file',
   },
   holdMs: {
     kind: 'integer',
     schema: integer(0, DAY_MS),
     fallback: 0,
-    about: 'when forming: grant nothing for so long, because holders of an earlier cluster may live',
+    about: 'at bootstrap: grant nothing for this long, because holders from an earlier cluster may still run',
   },
-  clientCertFile: optionalFile('TLS on the client port: PEM file with the certificate that clients are shown'),
+  clientCertFile: optionalFile('PEM file with the server certificate; enables TLS on the client port'),
   clientKeyFile: optionalFile('PEM file with the private key of clientCertFile'),
-  clientCaFile: optionalFile('demand client certificates: PEM file with their authorities; needs TLS between members'),
-  peerCertFile: optionalFile('mutual TLS between members: PEM file with the certificate that names this node'),
+  clientCaFile: optionalFile('PEM file with the CAs of clients; requires client certificates and TLS between members'),
+  peerCertFile: optionalFile('PEM file with the certificate that names this node; enables mutual TLS between members'),
   peerKeyFile: optionalFile('PEM file with the private key of peerCertFile'),
-  peerCaFile: optionalFile('PEM file with the authorities of the members'),
+  peerCaFile: optionalFile('PEM file with the CAs of the members'),
   insecure: {
     kind: 'boolean',
     schema: boolean,
     fallback: false,
-    about: 'listen without TLS where other machines can connect',
+    about: 'allow listening without TLS on addresses that other machines can reach',
   },
   diskFloorBytes: {
     kind: 'integer',
     schema: integer(0, Number.MAX_SAFE_INTEGER),
     fallback: DISK_FLOOR_BYTES,
-    about: 'with less than this free, new leases are refused; renewals and releases go on',
+    about: 'reject new leases when less disk space is free; renewals and releases continue',
   },
   memoryQuotaBytes: {
     kind: 'integer',
@@ -178,7 +177,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'integer',
     schema: integer(1, 1_000),
     fallback: TICK_MS,
-    about: 'resolution of all time-outs, which are multiples of it',
+    about: 'timer resolution; heartbeatMs and the election timeouts must be multiples of it',
   },
   heartbeatMs: {
     kind: 'integer',
@@ -190,61 +189,61 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'integer',
     schema: integer(1, 60_000),
     fallback: ELECTION_MIN_MS,
-    about: 'least election time-out; at least three heartbeats',
+    about: 'minimum election timeout; at least three times heartbeatMs',
   },
   electionMaxMs: {
     kind: 'integer',
     schema: integer(1, 60_000),
     fallback: ELECTION_MAX_MS,
-    about: 'greatest election time-out; at least 1.5 times the least',
+    about: 'maximum election timeout; at least 1.5 times electionMinMs',
   },
   defaultTtlMs: {
     kind: 'integer',
     schema: integer(1, MAX_TTL_MS),
     fallback: DEFAULT_TTL_MS,
-    about: 'TTL of a lease whose client names none; at least three times electionMaxMs',
+    about: 'TTL of a lease that is requested without one; at least three times electionMaxMs',
   },
   queueLimit: {
     kind: 'integer',
     schema: limit('queueLimit'),
     fallback: MAX_QUEUE,
-    about: 'when forming: requests that may wait for one domain',
+    about: 'at bootstrap: maximum number of waiters for one domain',
   },
   leasesPerPrincipal: {
     kind: 'integer',
     schema: limit('leasesPerPrincipal'),
     fallback: MAX_LEASES_PER_PRINCIPAL,
-    about: 'when forming: leases that one principal (an address, or a certificate) may hold',
+    about: 'at bootstrap: maximum number of leases of one principal (an address or a certificate subject)',
   },
   waitersPerPrincipal: {
     kind: 'integer',
     schema: limit('waitersPerPrincipal'),
     fallback: MAX_WAITERS_PER_PRINCIPAL,
-    about: 'when forming: requests of one principal that may wait',
+    about: 'at bootstrap: maximum number of waiters of one principal',
   },
   prefixQuotas: {
     kind: 'quotas',
     schema: prefixQuotas,
     fallback: [],
-    about: 'when forming: what all together may have below a prefix, as PREFIX=LEASES/WAITERS,…',
+    about: 'at bootstrap: quotas for all domains with a prefix, as PREFIX=LEASES/WAITERS,…',
   },
   logLevel: {
     kind: 'text',
     schema: z.enum(['info', 'warn', 'error'], { error: 'must be info, warn or error' }),
     fallback: 'info',
-    about: 'least level that is logged: info, warn or error; audit lines always are',
+    about: 'lowest level to log: info, warn or error; audit lines are always logged',
   },
   auditGrants: {
     kind: 'boolean',
     schema: boolean,
     fallback: false,
-    about: 'write an audit line for each grant, too; for losses, forced releases and limits there always is one',
+    about: 'also write an audit line for each grant; losses, forced releases and limit changes always get one',
   },
   auditReleases: {
     kind: 'boolean',
     schema: boolean,
     fallback: false,
-    about: 'write an audit line for each release and withdrawal, too',
+    about: 'also write an audit line for each release and withdrawal',
   },
 };
 
@@ -261,7 +260,7 @@ export function flagName(field: keyof NodeConfig): string {
   return `--${field.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
-/** What a text of the environment or of a flag stands for; what cannot be read is passed on, for the schema to refuse. */
+/** Parses a string from the environment or a flag. A malformed string is left for the schema to reject. */
 export function readText(kind: Kind, text: string): unknown {
   switch (kind) {
     case 'text':
@@ -277,7 +276,7 @@ export function readText(kind: Kind, text: string): unknown {
       });
     case 'quotas':
       return text.split(',').map((part) => {
-        // A prefix may have = and / itself: the numbers stand behind the last ones.
+        // A prefix may itself contain = and /, so the numbers follow the last occurrences.
         const [, prefixText, leases, waiters] = /^(.*)=(\d+)\/(\d+)$/.exec(part.trim()) ?? [];
         return prefixText === undefined
           ? part

@@ -1,6 +1,6 @@
 /**
- * The configuration of a node: a JSON file, then `FENCEPOST_*`, then flags; the later wins, field by field. It is
- * validated as a whole and every fault is reported at once, so that nobody corrects one to meet the next.
+ * Loads a node's configuration from a JSON file, `FENCEPOST_*` variables and flags. Later sources override earlier
+ * ones, field by field. All problems are reported together, so that the operator can fix them in one pass.
  */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -15,13 +15,13 @@ export interface ConfigSources {
   /** Path of the JSON file; undefined for none. */
   readonly file: string | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** By field; `true` for a flag that was given without a value. */
+  /** The flag values by field; `true` for a flag that was given without a value. */
   readonly flags: Readonly<Partial<Record<keyof NodeConfig, string | boolean>>>;
-  /** Faults of the command line that its parser found, reported together with the others. */
+  /** Problems that the command-line parser found. They are reported together with the others. */
   readonly usageFaults?: readonly string[];
 }
 
-/** A value and where it stands, for the message. */
+/** A raw value and its origin (file, variable or flag), which error messages name. */
 interface Given {
   readonly value: unknown;
   readonly origin: string;
@@ -29,7 +29,7 @@ interface Given {
 type AllGiven = Partial<Record<keyof NodeConfig, Given>>;
 type Valid = { -readonly [K in keyof NodeConfig]?: NodeConfig[K] };
 
-/** Reads, merges and checks. @throws {@link UsageFaults} with every fault of file, environment and flags. */
+/** Reads, merges and validates the sources. @throws {@link UsageError} that lists every problem. */
 export function loadConfig(sources: ConfigSources): NodeConfig {
   const faults = [...(sources.usageFaults ?? [])];
   const given: AllGiven = {};
@@ -43,7 +43,7 @@ export function loadConfig(sources: ConfigSources): NodeConfig {
   return deepFreeze({ ...config, dataDir: resolve(config.dataDir) });
 }
 
-/** False when the file could not be read: then what is missing may stand in it, and is not reported. */
+/** Returns false if the file could not be read. Missing settings are then not reported, as the file may have them. */
 function readFile(path: string | undefined, given: AllGiven, faults: string[]): boolean {
   if (path === undefined) return true;
   let content: unknown;
@@ -55,18 +55,18 @@ function readFile(path: string | undefined, given: AllGiven, faults: string[]): 
     return false;
   }
   if (typeof content !== 'object' || content === null || Array.isArray(content)) {
-    faults.push(`${path} must hold one JSON object with the fields ${FIELD_NAMES.join(', ')}`);
+    faults.push(`${path} must contain one JSON object with the fields ${FIELD_NAMES.join(', ')}`);
     return false;
   }
   for (const [key, value] of Object.entries(content)) {
     const name = FIELD_NAMES.find((field) => field === key);
-    if (name === undefined) faults.push(`${path}: no setting is called ${key}; there are ${FIELD_NAMES.join(', ')}`);
+    if (name === undefined) faults.push(`${path}: unknown setting ${key}; the settings are ${FIELD_NAMES.join(', ')}`);
     else given[name] = { value, origin: path };
   }
   return true;
 }
 
-/** Variables that are no setting stay unread: Kubernetes makes some up from the name of a service. */
+/** Unknown variables are not an error, because Kubernetes generates some from the name of a service. */
 function readEnvironmentAndFlags(sources: ConfigSources, given: AllGiven): void {
   for (const name of FIELD_NAMES) {
     const { kind } = FIELDS[name];
@@ -109,7 +109,7 @@ function checkField<K extends keyof NodeConfig>(
   faults.push(...new Set(found));
 }
 
-/** The part of `value` at `path` as JSON, cut to a length that fits a line. */
+/** Returns the part of `value` at `path` as JSON, truncated to fit on a line. */
 function shown(value: unknown, path: readonly PropertyKey[]): string {
   let part: unknown = value;
   for (const key of path) part = (part as Record<PropertyKey, unknown> | undefined)?.[key];
@@ -117,16 +117,16 @@ function shown(value: unknown, path: readonly PropertyKey[]): string {
   return text.length > 80 ? `${text.slice(0, 77)}…` : text;
 }
 
-/** `JSON.parse` reads what is nested deeper than the stack that writing it needs; that must not hide the fault. */
+/** `JSON.parse` accepts nesting that overflows the stack in `JSON.stringify`. That must not hide the real problem. */
 function jsonOf(part: unknown): string {
   try {
     return JSON.stringify(part);
   } catch {
-    return 'something that is nested too deeply to be shown';
+    return 'a value that is nested too deeply to show';
   }
 }
 
-/** What settings must be to each other; each rule only where its settings are valid by themselves. */
+/** Checks the constraints between settings. Each rule applies only if its settings are individually valid. */
 function checkRelations(valid: Valid, faults: string[]): void {
   const { tickMs, heartbeatMs, electionMinMs, electionMaxMs, defaultTtlMs } = valid;
   if (tickMs !== undefined)
@@ -141,11 +141,11 @@ function checkRelations(valid: Valid, faults: string[]): void {
     );
   if (electionMinMs !== undefined && electionMaxMs !== undefined && electionMaxMs < 1.5 * electionMinMs)
     faults.push(
-      `electionMaxMs (${electionMaxMs}) must be at least 1.5 times electionMinMs (${electionMinMs}), or votes split again and again`,
+      `electionMaxMs (${electionMaxMs}) must be at least 1.5 times electionMinMs (${electionMinMs}), or split votes will repeat`,
     );
   if (defaultTtlMs !== undefined && electionMaxMs !== undefined && defaultTtlMs < 3 * electionMaxMs)
     faults.push(
-      `defaultTtlMs (${defaultTtlMs}) must be at least three times electionMaxMs (${electionMaxMs}), or a change of leader costs leases`,
+      `defaultTtlMs (${defaultTtlMs}) must be at least three times electionMaxMs (${electionMaxMs}), or leases are lost during a leader change`,
     );
   for (const name of ['clientAddress', 'peerAddress'] as const)
     if (valid.httpAddress !== undefined && valid[name] === valid.httpAddress)
@@ -179,12 +179,12 @@ function checkListeners(valid: Valid, faults: string[]): void {
     const address = parseAddress(text);
     if (address !== undefined && !isLoopback(address) && valid[`${port}CertFile`] === '')
       faults.push(
-        `${port}Address (${text}) can be reached from other machines, without TLS: give it ${port}CertFile, set insecure to true if that network is trusted, or listen on 127.0.0.1`,
+        `${port}Address (${text}) can be reached from other machines without TLS: set ${port}CertFile, set insecure to true if the network is trusted, or listen on 127.0.0.1`,
       );
   }
 }
 
-/** Which files go together. What is in them is judged when the node reads them, `tls/material.ts`. */
+/** Checks which files must be set together. `src/node/tls/material.ts` validates their contents. */
 function checkTls(valid: Valid, faults: string[]): void {
   const given = (name: keyof NodeConfig): boolean => valid[name] !== '';
   const demand = (by: readonly (keyof NodeConfig)[], needed: readonly (keyof NodeConfig)[]): void => {
@@ -198,7 +198,7 @@ function checkTls(valid: Valid, faults: string[]): void {
   demand(peer, peer);
   if (given('clientCaFile') && !peer.some(given))
     faults.push(
-      `clientCaFile needs ${peer.join(', ')}: without them whoever reaches the peer port can act as any client`,
+      `clientCaFile needs ${peer.join(', ')}: without them any process that reaches the peer port can act as any client`,
     );
 }
 

@@ -1,4 +1,4 @@
-/** From the settings of a node to what its replica is told. */
+/** Derives the options of a replica from the settings of its node. */
 import { randomBytes } from 'node:crypto';
 import type { DirectoryId } from '../../base/ids.js';
 import {
@@ -24,7 +24,7 @@ import type { ReplicaOptions } from '../../replica/types.js';
 import { memoryQuota } from '../heap.js';
 import type { NodeConfig } from './types.js';
 
-/** The options of the replica that runs on `directory`, with a new seed. */
+/** Returns the options for the replica that runs on `directory`, with a new random seed. */
 export function replicaOptions(config: NodeConfig, directory: DirectoryId): ReplicaOptions {
   const { nodeId: node, heartbeatMs, electionMinMs, electionMaxMs, tickMs, diskFloorBytes } = config;
   const { auditGrants, auditReleases } = config;
@@ -59,12 +59,12 @@ export function replicaOptions(config: NodeConfig, directory: DirectoryId): Repl
   };
 }
 
-/** Where the configuration says that the members are. */
+/** Returns the peer addresses from the `members` setting. */
 export function addressesOf({ members }: NodeConfig): ReplicaOptions['addresses'] {
   return members.map(({ nodeId, peerAddress }) => ({ node: nodeId, peerAddress }));
 }
 
-/** The limits with which a new history of this configuration begins. */
+/** Returns the limits that a cluster starts with if this node bootstraps it. */
 export function limitsOf({
   queueLimit,
   leasesPerPrincipal,

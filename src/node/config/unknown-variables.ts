@@ -6,11 +6,11 @@ import type { NodeConfig } from './types.js';
 const PREFIX = 'FENCEPOST_';
 const SETTINGS = FIELD_NAMES.map(environmentName);
 
-/** Kubernetes makes these up from the name of every service that starts with "fencepost". */
+/** Kubernetes generates these variables for every service whose name starts with "fencepost". */
 const KUBERNETES_NAME = /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(ADDR|PORT|PROTO))?$/;
 const KUBERNETES_PORT = /^(tcp|udp|sctp):\/\//;
 
-/** The command line reads these to reach a cluster. Each is harmless beside the node's setting of the same purpose. */
+/** Variables of the CLI's client commands. Each is harmless if the node's corresponding setting has a value. */
 const CLIENT_VARIABLES: Readonly<Record<string, keyof NodeConfig>> = {
   FENCEPOST_ENDPOINTS: 'clientAddress',
   FENCEPOST_CA_FILE: 'clientCaFile',
@@ -18,7 +18,7 @@ const CLIENT_VARIABLES: Readonly<Record<string, keyof NodeConfig>> = {
   FENCEPOST_KEY_FILE: 'clientKeyFile',
 };
 
-/** One warning for each ignored variable. It names the nearest setting, and never the value, which may be a secret. */
+/** Returns a warning for each ignored variable. It suggests the nearest setting and omits the possibly secret value. */
 export function unknownVariables(
   environment: Readonly<Record<string, string | undefined>>,
   config: NodeConfig,

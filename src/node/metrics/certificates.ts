@@ -1,14 +1,14 @@
-/** Gauges of the certificates in force, which need not be those in the files. */
+/** Gauges for the certificates in use, which can differ from those in the files. */
 import type { X509Certificate } from 'node:crypto';
 import { Gauge, type Registry } from 'prom-client';
 import type { Certificates } from '../tls/certificates.js';
 
-/** Puts the gauges of the ports that have TLS into `registry`; a node without TLS shows none. */
+/** Registers the gauges for the ports that use TLS. A node without TLS has none. */
 export function addCertificateGauges(registry: Registry, ports: readonly Certificates[]): void {
   if (ports.length === 0) return;
   new Gauge({
     name: 'fencepost_certificate_expiry_timestamp_seconds',
-    help: 'Unix time at which the first of the certificates in force from a file expires.',
+    help: 'Unix time of the earliest expiry among the certificates in use from a file.',
     labelNames: ['port', 'file'],
     registers: [registry],
     collect() {
@@ -20,7 +20,7 @@ export function addCertificateGauges(registry: Registry, ports: readonly Certifi
   });
   new Gauge({
     name: 'fencepost_certificate_reload_failing',
-    help: '1 while the certificate files of a port cannot be used, and older certificates are in force.',
+    help: '1 while the certificate files of a port are invalid and older certificates remain in use.',
     labelNames: ['port'],
     registers: [registry],
     collect() {

@@ -3,7 +3,7 @@ import type { BacklogBytes } from '../../server/backlog.js';
 import { PORT_NAMES } from '../connection-limits.js';
 import type { Connections } from '../connections.js';
 
-/** Puts the metrics of connections and of their buffers into `registry`. */
+/** Registers the metrics for connections and their buffers. */
 export function addConnectionMetrics(registry: Registry, { pools, dropped }: Connections, backlog: BacklogBytes): void {
   const registers = [registry];
   new Gauge({

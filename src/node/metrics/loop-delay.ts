@@ -1,6 +1,6 @@
 /**
- * How long the process keeps its timers waiting. A histogram and not the quantiles of prom-client's own collector, which
- * begin anew at each scrape: of two scrapers only one would see a stall.
+ * Measures event-loop delay as a histogram. The quantiles of prom-client's own collector are reset at each scrape, so
+ * only one of two scrapers would see a stall.
  */
 import { performance } from 'node:perf_hooks';
 import { Histogram, type Registry } from 'prom-client';
@@ -8,11 +8,11 @@ import { SECONDS } from './buckets.js';
 
 const EVERY_MS = 20;
 
-/** Measures into `registry` from now on; returns what stops it. */
+/** Starts measuring into `registry`. Returns a function that stops the measurement. */
 export function measureLoopDelay(registry: Registry): () => void {
   const delay = new Histogram({
     name: 'fencepost_event_loop_delay_seconds',
-    help: `How late a timer of ${EVERY_MS} ms fires; near the election time-out it costs the leadership.`,
+    help: `How late a ${EVERY_MS} ms timer fires; a delay near the election timeout causes a leader change.`,
     buckets: SECONDS,
     registers: [registry],
   });

@@ -1,25 +1,28 @@
-/** Counters and histograms of what a replica does. No label comes from a client, so the number of series is fixed. */
+/** Counters and histograms for a replica. No label value comes from a client, so the number of series is fixed. */
 import { Counter, Histogram, type Registry } from 'prom-client';
 import type { Meter } from '../../replica/metrics.js';
 import { SECONDS } from './buckets.js';
 
-/** Shown as 0 from the start: `increase()` does not see the first event of a series that begins with it. */
+/** These series start at 0, because `increase()` misses an event that creates its series. */
 const END_REASONS = ['expired', 'force_released', 'released', 'withdrawn', 'left_queue'] as const;
 
-/** A meter whose metrics are in `registry`. */
+/** Creates a meter and registers its metrics. */
 export function createMeter(registry: Registry): Meter {
   const registers = [registry];
   const counter = (name: string, help: string, ...labelNames: string[]) =>
     new Counter({ name, help, labelNames, registers });
   const histogram = (name: string, help: string) => new Histogram({ name, help, buckets: SECONDS, registers });
 
-  const fsync = histogram('fencepost_fsync_seconds', 'Time from submitting a write of the log until it is synced.');
+  const fsync = histogram('fencepost_fsync_seconds', 'Time from submitting a log write until it is synced.');
   const proposals = counter('fencepost_proposals_total', 'Commands that this node appended as leader.');
-  const refused = counter('fencepost_proposals_refused_total', 'Calls that this node refused as leader for overload.');
+  const refused = counter(
+    'fencepost_proposals_refused_total',
+    'Calls that this node rejected as an overloaded leader.',
+  );
   const commit = histogram('fencepost_commit_seconds', 'Time from appending a command as leader until it is applied.');
   const rounds = counter(
     'fencepost_confirmation_rounds_total',
-    'Rounds in which a majority confirmed this leader, for renewals and reads.',
+    'ReadIndex rounds that this node completed as leader, for renewals and reads.',
   );
   const grants = counter('fencepost_grants_total', 'Leases that this node granted as leader.');
   const ends = counter(

@@ -1,4 +1,4 @@
-/** The listening side of TLS, in front of gRPC: grpc-js would not say whose handshake failed, nor why. */
+/** Terminates TLS in front of gRPC, because grpc-js does not report which client failed a handshake, or why. */
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type PeerCertificate, type TLSSocket } from 'node:tls';
@@ -6,21 +6,21 @@ import { handshakeReason, type TlsError } from '../../base/handshake.js';
 import type { Log } from '../log.js';
 import type { Certificates, Port } from './certificates.js';
 
-/** A connection that has not finished its handshake by then is closed, in milliseconds. */
+/** A connection is closed if its handshake takes longer than this. */
 const HANDSHAKE_MS = 10_000;
-/** Strangers cannot fill the log: in so many milliseconds each host and reason gets one line, and all together so many. */
+/** Failed handshakes must not flood the log. Each interval logs one line per host and reason, up to `MAX_REPORTS`. */
 const REPORT_MS = 60_000;
 const MAX_REPORTS = 64;
 /**
- * A connection is dead when so many looks in a row, so many milliseconds apart, find nothing read: both ports ping, and
- * have an answer at least every 15 s. Looks are counted, not time, so a pause of this process closes nothing.
+ * A connection is dead if this many consecutive checks find no new bytes. Both ports send pings and get a response at
+ * least every 15 s. Counting checks instead of elapsed time means that a pause of this process closes no connection.
  */
 const SILENT_LOOKS = 3;
 const LOOK_MS = 10_000;
 
 /**
- * Makes what takes the accepted sockets of a port. Where the port has authorities, only a socket with a certificate of
- * theirs, against which `faultOf` has nothing, goes on to `secured`.
+ * Returns the handler for a port's accepted sockets, which passes each socket to `secured` after the handshake. If the
+ * port has CAs, the remote end must present a certificate from one of them for which `problemOf` returns undefined.
  */
 export function createAcceptor(
   certificates: Certificates,
@@ -38,22 +38,22 @@ export function createAcceptor(
   });
   const hosts = new WeakMap<Socket, string | undefined>();
   server.on('tlsClientError', (error: TlsError, socket: TLSSocket & { readonly _parent?: Socket }) => {
-    // A code or null, whatever its type says; the error beside it tells only that the socket was closed.
+    // Despite its type, this is an error code or null. In that case `error` only says that the socket was closed.
     const code = (socket.authorizationError as unknown as string | null) ?? undefined;
-    // A closed socket has forgotten its address, and nothing public leads to the one below it.
+    // A closed socket no longer has its address, and no public API leads to the underlying TCP socket.
     const host = socket._parent && hosts.get(socket._parent);
     if (code !== undefined) report(host, handshakeReason({ code, message: code }));
-    // Probes connect and leave; who leaves because of this node's certificate says so at its own end.
+    // A reset comes from a TCP probe, or from a client that rejected this node's certificate and reports that itself.
     else if (error.code !== 'ECONNRESET') report(host, handshakeReason(error));
     socket.destroy();
   });
   server.on('secureConnection', (socket) => {
-    // HTTP/2 notices the end; an error without a listener would end the process (nodejs/node #35824).
+    // HTTP/2 notices the close. An error without a listener would crash the process (nodejs/node #35824).
     socket.on('error', () => undefined);
     socket.disableRenegotiation();
     closeWhenSilent(socket);
     const certificate = socket.getPeerCertificate(true);
-    // grpc-js asks at every call, and Node.js would parse and hash the certificate each time.
+    // grpc-js reads the certificate on every call, and Node.js would parse and hash it each time.
     socket.getPeerCertificate = () => certificate;
     const fault = requestCert ? faultOf(certificate) : undefined;
     if (fault === undefined) secured(socket);
@@ -66,7 +66,7 @@ export function createAcceptor(
   return (socket) => {
     if (inUse !== certificates.material) {
       inUse = certificates.material;
-      // A resumed session would get in by a certificate that has expired meanwhile.
+      // Session tickets are disabled, because resumption would admit a certificate that has since expired.
       server.setSecureContext({ ...inUse.options, secureOptions: constants.SSL_OP_NO_TICKET });
     }
     hosts.set(socket, socket.remoteAddress);
@@ -75,8 +75,8 @@ export function createAcceptor(
 }
 
 /**
- * When a caller goes away while it is written to, HTTP/2 over TLS may wait for that write for ever (seen on Node.js 20).
- * The socket then gets no event and keeps its file descriptor, even after gRPC has destroyed the session.
+ * If a client disappears during a write, HTTP/2 over TLS may wait for that write forever (seen on Node.js 20). The
+ * socket then gets no event and keeps its file descriptor, even after gRPC has destroyed the session.
  */
 function closeWhenSilent(socket: Socket): void {
   let read = 0;
@@ -102,6 +102,6 @@ function reporter(port: Port, log: Log): (remote: string | undefined, reason: st
     const key = `${remote} ${reason}`;
     if (reported.has(key) || reported.size >= MAX_REPORTS) return;
     reported.add(key);
-    log.warn('refused a TLS connection', { port, remote, reason });
+    log.warn('rejected a TLS connection', { port, remote, reason });
   };
 }

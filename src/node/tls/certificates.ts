@@ -1,7 +1,3 @@
-/**
- * The certificates in force at one port, and their reload. The files are read again and again by their paths, and their
- * contents compared: events of the file system miss a swapped symbolic link (Kubernetes) and much on mounted volumes.
- */
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -11,7 +7,7 @@ import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
 import { checkMaterial, type Found, type Material, type PortFiles } from './material.js';
 
-/** The ports that can have TLS, as the names of their settings begin. */
+/** A port that can use TLS. The value is also the prefix of the port's settings. */
 export type Port = 'client' | 'peer';
 
 interface Place {
@@ -25,16 +21,19 @@ interface Source {
   readonly member: NodeId | undefined;
 }
 
-/** See the head of the file. */
+/**
+ * The current certificates of one port. Reloading polls the files by path and compares their contents, because
+ * file-system events miss a swapped symbolic link (Kubernetes) and many changes on mounted volumes.
+ */
 export class Certificates {
   readonly #source: Source;
   readonly #log: Log;
   #material: Material;
-  /** What the material was made of. */
+  /** The file contents from which `#material` was built. */
   #taken: PortFiles<Found>;
-  /** What the last look found. */
+  /** The file contents at the last poll. */
   #seen: PortFiles<Found>;
-  /** Why that was not taken, as logged already. */
+  /** The reason why those contents were rejected. It has already been logged. */
   #refusal: string | undefined;
 
   private constructor(source: Source, files: PortFiles<Found>, material: Material, log: Log) {
@@ -45,7 +44,7 @@ export class Certificates {
     this.#seen = files;
   }
 
-  /** Reads the files of `port`. Undefined when it has none, or when they cannot be used: then `faults` has grown. */
+  /** Reads the files of `port`. Returns undefined if none are set, or if they are invalid, which adds to `problems`. */
   static load(config: NodeConfig, port: Port, log: Log, faults: string[]): Certificates | undefined {
     const place = (kind: 'Cert' | 'Key' | 'Ca'): Place => {
       const path = config[`${port}${kind}File`];
@@ -61,36 +60,35 @@ export class Certificates {
     return undefined;
   }
 
-  /** Whose they are. */
   get port(): Port {
     return this.#source.port;
   }
 
-  /** What the next handshake is made with; another object after each reload. */
+  /** The material for the next handshake. Each reload replaces the object. */
   get material(): Material {
     return this.#material;
   }
 
-  /** The files cannot be used as they are now: older ones are in force, and a restart would fail. */
+  /** True while the files are invalid. The older certificates remain in use, and a restart would fail. */
   get refused(): boolean {
     return this.#refusal !== undefined;
   }
 
-  /** Looks at the files once, and takes them if they are new, at rest and good. */
+  /** Reads the files once, and loads them if they are new, stable and valid. */
   async look(): Promise<void> {
     const { port, places, member } = this.#source;
     const { cert, key, ca } = places;
     const files = { cert: await read(cert), key: await read(key), ca: ca && (await read(ca)) };
-    // Only what two looks found alike: a bundle of which half the certificates are written looks whole.
+    // Two consecutive polls must agree, because a half-written bundle can look complete.
     const atRest = isDeepStrictEqual(files, this.#seen);
     this.#seen = files;
     if (!atRest || (!this.refused && isDeepStrictEqual(files, this.#taken))) return;
-    // Refused files are judged at each look: a certificate that is not valid yet will be.
+    // Rejected files are validated again at each poll, because a certificate can become valid with time.
     const checked = checkMaterial(files, member);
     if ('faults' in checked) {
       const faults = checked.faults.join('; ');
       if (faults !== this.#refusal)
-        this.#log.error('the certificate files cannot be used; the old certificates stay in force', { port, faults });
+        this.#log.error('the certificate files cannot be used; the old certificates remain in use', { port, faults });
       this.#refusal = faults;
       return;
     }
@@ -104,7 +102,7 @@ export class Certificates {
     const { port } = this;
     const { serialNumber: serial, validTo } = next.own;
     this.#log.info('certificates reloaded', { port, serial, validTo, authorities: next.authorities.length });
-    // By which names clients call, a node cannot know; a renewal that forgets one is the usual accident.
+    // The node cannot know which names its clients dial, but omitting a name is a common mistake at renewal.
     const namesOf = ({ own }: Material) => own.subjectAltName?.split(', ') ?? [];
     const lost = namesOf(this.#material).filter((name) => !namesOf(next).includes(name));
     if (port === 'client' && lost.length > 0)
@@ -122,7 +120,7 @@ function readNow({ name, path }: Place): Found {
   }
 }
 
-/** A volume that hangs must not stop the heartbeats of a running node. */
+/** Reads asynchronously, so that a hung volume cannot block the heartbeats of a running node. */
 async function read({ name, path }: Place): Promise<Found> {
   try {
     return { name, text: await readFile(path, 'utf8') };

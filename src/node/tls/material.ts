@@ -1,23 +1,23 @@
-/** Certificate, key and authorities of one port: whether they can be used, by the same rules at the start and at a reload. */
+/** Validates the certificate, key and CAs of one port. The same rules apply at startup and at a reload. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { type NodeId, nodeUri } from '../../base/ids.js';
 import { messageOf } from '../../transport/channel.js';
 import { nodesNamed } from '../../transport/peer-tls.js';
 
-/** A file as it was found. `name` is its setting and path, for messages. */
+/** The result of reading a file. `name` is the setting and the path, for use in messages. */
 export type Found = { readonly name: string } & ({ readonly text: string } | { readonly error: string });
 
-/** One of something for each file of a port; there is no `ca` where callers need no certificate. */
+/** One value for each TLS file of a port. `ca` is undefined if the port does not require client certificates. */
 export interface PortFiles<T> {
   readonly cert: T;
   readonly key: T;
   readonly ca: T | undefined;
 }
 
-/** Files that fit together. */
+/** The validated contents of a port's files. */
 export interface Material {
-  /** For a listener, which makes its context by itself. */
+  /** The options for a listener, which creates its own context. */
   readonly options: SecureContextOptions;
   readonly context: SecureContext;
   readonly own: X509Certificate;
@@ -29,7 +29,7 @@ const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^-]*-----END \1-----/g;
 /** Extended key usages, RFC 5280 4.2.1.12. */
 const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
 
-/** The material of `files`, or all their faults. `member` is given for the peer port: whom the certificate must name. */
+/** Returns the material of `files`, or all their problems. `member` is the node that a peer certificate must name. */
 export function checkMaterial(
   files: PortFiles<Found>,
   member: NodeId | undefined,
@@ -40,12 +40,12 @@ export function checkMaterial(
   const authorities = files.ca === undefined ? [] : certificatesIn(files.ca, faults);
   const rooted = authorities.some((each) => signs(each, each));
   if (files.ca !== undefined && authorities.length > 0 && !rooted)
-    faults.push(`${files.ca.name} holds no root, a certificate that signs itself: add that of the authority`);
+    faults.push(`${files.ca.name} contains no self-signed root certificate: add the root of the CA`);
   if (own === undefined) return { faults };
   const chain = [own, ...intermediates];
   const unfit = [...chain.flatMap(dateFaults), ...purposeFaults(own, member)];
   if (member !== undefined && rooted && !leadsTo(own, [...chain, ...authorities], authorities))
-    unfit.push('is of no authority in peerCaFile: add its authority there first, on every member');
+    unfit.push('is not signed by a CA in peerCaFile: add its CA there first, on every member');
   faults.push(...unfit.map((fault) => `${files.cert.name} ${fault}`));
   if (faults.length > 0) return { faults };
   const ca = authorities.map(String);
@@ -53,7 +53,7 @@ export function checkMaterial(
   try {
     return { options, context: createSecureContext(options), own, intermediates, authorities };
   } catch (error) {
-    return { faults: [`${files.cert.name} is refused by OpenSSL: ${messageOf(error)}`] };
+    return { faults: [`${files.cert.name} was rejected by OpenSSL: ${messageOf(error)}`] };
   }
 }
 
@@ -63,17 +63,17 @@ function textIn(file: Found, faults: string[]): string | undefined {
   return undefined;
 }
 
-/** All or none: OpenSSL would take a bundle up to its first damage, without a word. */
+/** Returns all certificates or none. OpenSSL would silently load a bundle only up to the first damaged one. */
 function certificatesIn(file: Found, faults: string[]): X509Certificate[] {
   const text = textIn(file, faults);
   if (text === undefined) return [];
   const blocks = [...text.matchAll(PEM_BLOCK)].filter(([, label]) => label === 'CERTIFICATE');
   try {
-    if (/^-/m.test(text.replace(PEM_BLOCK, ''))) faults.push(`${file.name} is cut off within a certificate`);
-    else if (blocks.length === 0) faults.push(`${file.name} holds no certificate in PEM form`);
+    if (/^-/m.test(text.replace(PEM_BLOCK, ''))) faults.push(`${file.name} is truncated inside a certificate`);
+    else if (blocks.length === 0) faults.push(`${file.name} contains no certificate in PEM format`);
     else return blocks.map(([block]) => new X509Certificate(block));
   } catch (error) {
-    faults.push(`${file.name} holds a damaged certificate: ${messageOf(error)}`);
+    faults.push(`${file.name} contains a damaged certificate: ${messageOf(error)}`);
   }
   return [];
 }
@@ -86,7 +86,7 @@ function keyIn(file: Found, own: X509Certificate | undefined, faults: string[]):
     if (own?.checkPrivateKey(key) === false)
       faults.push(`${file.name} is not the key of the certificate: replace the two together`);
   } catch {
-    faults.push(`${file.name} holds no private key in PEM form without a passphrase`);
+    faults.push(`${file.name} contains no private key in PEM format without a passphrase`);
   }
   return text;
 }
@@ -97,18 +97,18 @@ function dateFaults({ validFrom, validTo }: X509Certificate): string[] {
 }
 
 function purposeFaults(own: X509Certificate, member: NodeId | undefined): string[] {
-  // Undefined, whatever its type says, for a certificate that is good for every use.
+  // Despite its type, this is undefined for a certificate that allows every usage.
   const usages = own.keyUsage as readonly string[] | undefined;
   const needed = member === undefined ? (['serverAuth'] as const) : (['serverAuth', 'clientAuth'] as const);
   const faults = needed
     .filter((usage) => usages?.includes(USAGES[usage]) === false)
     .map((usage) => `lacks the extended key usage ${usage}`);
   if (member !== undefined && !nodesNamed(own.subjectAltName).includes(member))
-    faults.push(`is not that of node ${member}: it needs the subject alternative name URI:${nodeUri(member)}`);
+    faults.push(`does not name node ${member}: it needs the subject alternative name URI:${nodeUri(member)}`);
   return faults;
 }
 
-/** Whether signatures lead to a root among `trusted`. Finds an operator's slip early; who gets in, OpenSSL decides. */
+/** Whether signatures lead to a root in `trusted`. This only catches mistakes early; OpenSSL authenticates peers. */
 function leadsTo(from: X509Certificate, via: readonly X509Certificate[], trusted: readonly X509Certificate[]): boolean {
   if (trusted.includes(from) && signs(from, from)) return true;
   const rest = via.filter((each) => each !== from);
@@ -119,7 +119,7 @@ function signs(issuer: X509Certificate, certificate: X509Certificate): boolean {
   try {
     return certificate.issuer === issuer.subject && certificate.verify(issuer.publicKey);
   } catch {
-    // A key that is damaged, or of an unknown algorithm, signs nothing; it must not end a running node.
+    // A damaged key, or one with an unknown algorithm, must not crash a running node.
     return false;
   }
 }

@@ -1,4 +1,3 @@
-/** The TLS of one node: the certificates of its two ports, kept up to date, in the form that each port takes. */
 import type { PeerCertificate } from 'node:tls';
 import { nodeUri } from '../../base/ids.js';
 import type { ClientTls } from '../../server/client-server.js';
@@ -10,20 +9,20 @@ import { UsageFaults } from '../usage-error.js';
 import { createAcceptor } from './acceptor.js';
 import { Certificates } from './certificates.js';
 
-/** Between two looks at the files, in milliseconds; a change is in force after two. */
+/** The interval at which the files are polled. A change takes effect after two polls. */
 const LOOK_MS = 500;
 
-/** See the head of the file. A port without certificates is undefined. */
+/** The TLS configuration of the client and peer ports. `client` or `peer` is undefined if that port has no TLS. */
 export interface NodeTls {
   readonly client: ClientTls | undefined;
   readonly peer: PeerTls | undefined;
-  /** Of the ports that have some. */
+  /** One entry for each port that uses TLS. */
   readonly certificates: readonly Certificates[];
-  /** Begins to reload files that change; the returned function ends that. Keeps no process alive. */
+  /** Starts reloading changed files, and returns a function that stops it. Does not keep the process alive. */
   watch(): () => void;
 }
 
-/** Reads the files that `config` names. @throws {@link UsageFaults} with every fault of every file. */
+/** Reads the TLS files that `config` names. @throws {@link UsageError} that lists every problem of every file. */
 export function loadTls(config: NodeConfig, log: Log): NodeTls {
   const faults: string[] = [];
   const client = Certificates.load(config, 'client', log, faults);
@@ -43,14 +42,14 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
     },
     certificates,
     watch() {
-      // The next look is timed by the end of the last: they neither pile up nor follow each other at once.
+      // The timer restarts when a poll ends, so polls neither overlap nor run back to back.
       const timers = certificates.map((each) => {
         const timer = setTimeout(() => {
           each
             .look()
             .finally(() => timer.refresh())
             .catch((error: unknown) => {
-              log.error('the certificate files could not be looked at', { port: each.port, error: String(error) });
+              log.error('the certificate files could not be checked', { port: each.port, error: String(error) });
             });
         }, LOOK_MS);
         return timer.unref();
@@ -64,5 +63,5 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
 
 function memberFault({ subjectaltname }: PeerCertificate): string | undefined {
   if (nodesNamed(subjectaltname).length > 0) return undefined;
-  return `its certificate is no member's, which has the name URI:${nodeUri('ID')}; clients belong at the client port`;
+  return `its certificate is not a member certificate, which has the name URI:${nodeUri('ID')}; clients must use the client port`;
 }

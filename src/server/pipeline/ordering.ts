@@ -1,24 +1,24 @@
-/**
- * The order of the operations of one stream: of those that name one domain each begins when the one before is done with,
- * so nothing between here and the log can swap them: no second way to another leader, no renewal that needs no entry, no
- * call that the leader puts off until the fate of a lease is decided. Operations of different domains do not wait for
- * each other. An operation of many domains waits for all of them, and all of them for it.
- */
-
-/** Something with a place in the order. Only {@link DomainOrder} writes to `before`. */
+/** An operation in a {@link DomainOrder}. Only that class writes to `blockers`. */
 export interface Ordered {
-  /** The domains, or the counting names of slots, that it is about; each once. */
+  /** The distinct domains that the operation touches. A slot is represented by the name of its semaphore. */
   readonly names: readonly string[];
-  /** How many operations it waits for: one for each of its names at most. */
+  /** The number of names for which an earlier operation is still ahead of this one. */
   before: number;
 }
 
-/** See the head of the file. */
+/**
+ * Orders the operations of one pipeline stream by domain. An operation starts only when the previous operation on its
+ * domain has finished, so later stages cannot reorder the two. Otherwise they could be reordered by forwarding to a new
+ * leader, by a renewal that needs no log entry, or by a call that the leader defers until a lease's fate is decided.
+ *
+ * Operations on different domains do not wait for each other. An operation on several domains waits for all of them,
+ * and blocks all of them.
+ */
 export class DomainOrder<T extends Ordered> {
-  /** By name: who has come and not left, the first one under way. */
+  /** The unfinished operations by name, in arrival order. Only the first of each queue may be in flight. */
   readonly #lines = new Map<string, T[]>();
 
-  /** Takes its place behind all that have come; true when it may begin at once. */
+  /** Appends an operation to its queues. Returns true if it may start immediately. */
   enter(operation: T): boolean {
     for (const name of operation.names) {
       const line = this.#lines.get(name);
@@ -31,7 +31,7 @@ export class DomainOrder<T extends Ordered> {
     return operation.before === 0;
   }
 
-  /** It is done with, or has given up its place; returns those that may begin now. */
+  /** Removes an operation that has finished or was abandoned. Returns the operations that may start now. */
   leave(operation: T): T[] {
     const freed: T[] = [];
     for (const name of operation.names) {
@@ -41,7 +41,7 @@ export class DomainOrder<T extends Ordered> {
       line.splice(place, 1);
       if (line.length === 0) this.#lines.delete(name);
       const next = line[place];
-      // Whoever stood behind one that was not the first waits for the same first one as before.
+      // Removing an operation from the middle of a queue unblocks nothing.
       if (place > 0 || next === undefined) continue;
       next.before--;
       if (next.before === 0) freed.push(next);

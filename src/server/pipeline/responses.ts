@@ -1,16 +1,15 @@
-/** The results of one stream on their way out: those of one turn of the event loop leave as one message. */
 import type { Header } from '../../base/api.js';
 import { type OperationOutcome, ResponseBatch } from '../../wire/public/pipeline.js';
 
-/** The writing half of a stream, as grpc-js has it. */
+/** The writable half of a grpc-js stream. */
 export interface Outlet {
-  /** False when no more should be written before {@link Answers.drained}. */
+  /** Returns false to signal backpressure, which lasts until {@link ResultWriter.drained}. */
   write(bytes: Buffer): boolean;
-  /** Told how many more bytes of results wait to be written or read. */
+  /** Reports additional result bytes that are waiting to be written or read. */
   queued(bytes: number): void;
 }
 
-/** See the head of the file. */
+/** Writes the results of one stream. The results of one event-loop turn are batched into one message. */
 export class Answers {
   readonly #outlet: Outlet;
   readonly #flushed: () => void;
@@ -22,21 +21,21 @@ export class Answers {
   #clogged = false;
   #closed = false;
 
-  /** `flushed` is called after each writing: there may be room again. */
+  /** `flushed` is called after each flush, when the stream's window may have room again. */
   constructor(outlet: Outlet, flushed: () => void) {
     this.#outlet = outlet;
     this.#flushed = flushed;
   }
 
-  /** Results that are not handed to the stream yet: more than a moment only when the client does not read. */
+  /** The number of results not yet written to the stream. It stays above 0 only if the client does not read. */
   get unsent(): number {
     return this.#unsent;
   }
 
-  /** Adds a result, and what the node says of itself with it. */
+  /** Adds a result and its response header. */
   add(id: number, header: Header, outcome: OperationOutcome): void {
     if (this.#closed) return;
-    // One header for all results of a message: the newest word on who leads, and what any of them has seen.
+    // A message has one header for all its results. It has the latest leader hint and the highest revision.
     const seen = this.#header;
     this.#header =
       seen === undefined || seen.revision <= header.revision ? header : { ...header, revision: seen.revision };
@@ -53,13 +52,13 @@ export class Answers {
     });
   }
 
-  /** The stream takes more. */
+  /** Resumes writing after backpressure. */
   drained(): void {
     this.#clogged = false;
     this.#flush();
   }
 
-  /** The stream is over: nothing is written any more. */
+  /** Discards the unsent results and stops writing. Called when the stream has ended. */
   close(): void {
     this.#closed = true;
     this.#messages.length = 0;
@@ -80,7 +79,7 @@ export class Answers {
       this.#pack();
       for (const { bytes, count } of this.#messages.splice(0)) {
         this.#unsent -= count;
-        // What is refused room is kept by the stream all the same.
+        // The stream buffers the message even if `write` returns false.
         if (!this.#outlet.write(bytes)) this.#clogged = true;
       }
     }

@@ -1,25 +1,24 @@
-/**
- * Who may hand operations to the replica: all streams of a node in turn, a few operations each, and no more at once than
- * the node can work on. So what one stream has queued holds up another for a moment at most, however much it is.
- */
 import { getHeapStatistics } from 'node:v8';
 
-/** Operations that all streams of a node together may have under way. */
+/** The limit on operations in flight across all streams of a node. */
 export const MAX_NODE_RUNNING = 4_096;
 /** The heap that the open operations of all streams may take, in bytes. */
 export const MAX_NODE_FOOTPRINT = getHeapStatistics().heap_size_limit / 16;
-/** Operations that a stream may begin before it is another one's turn. */
+/** The number of operations that a stream may start before the next stream's turn. */
 const TURN = 64;
 
-/** A stream. */
+/** A stream, as the scheduler sees it. */
 export interface Sharer {
-  /** True when it has an operation that may begin, and room for it. */
+  /** True if the stream has a ready operation and is below its own limit. */
   readonly startable: boolean;
-  /** Begins one; it counts as under way until {@link Shares.freed}. */
+  /** Starts one operation. It counts as in flight until {@link StreamScheduler.freed}. */
   startOne(): void;
 }
 
-/** See the head of the file. */
+/**
+ * Starts the operations of all pipeline streams of a node in round-robin order, a few per stream, and limits the total
+ * in flight. A stream with a long backlog therefore delays the other streams only briefly.
+ */
 export class Shares {
   #footprint = 0;
   readonly #line = new Set<Sharer>();
@@ -33,30 +32,30 @@ export class Shares {
     return true;
   }
 
-  /** Gives back what {@link reserve} took. */
+  /** Frees the bytes that {@link reserve} reserved. */
   unreserve(bytes: number): void {
     this.#footprint -= bytes;
   }
 
-  /** How many operations are under way. */
+  /** The number of operations in flight. */
   get running(): number {
     return this.#running;
   }
 
-  /** It has something to begin; it gets its turn when this turn of the event loop has been gathered. */
+  /** Queues a stream for a turn if it can start an operation. Turns are given out in a microtask. */
   want(sharer: Sharer): void {
     if (!sharer.startable) return;
     this.#line.add(sharer);
     this.#schedule();
   }
 
-  /** One operation is under way no more. */
+  /** Reports that an operation is no longer in flight. */
   freed(): void {
     this.#running--;
     if (this.#line.size > 0) this.#schedule();
   }
 
-  /** The stream is gone. */
+  /** Removes a stream that has ended. */
   leave(sharer: Sharer): void {
     this.#line.delete(sharer);
   }
@@ -73,7 +72,7 @@ export class Shares {
   #share(): void {
     for (const sharer of this.#line) {
       if (this.#running >= MAX_NODE_RUNNING) return;
-      // Behind all others: a set is walked in the order of adding, what is added meanwhile included.
+      // Re-adding moves the stream to the back. A Set iterates in insertion order and visits entries added meanwhile.
       this.#line.delete(sharer);
       for (let n = 0; n < TURN && this.#running < MAX_NODE_RUNNING && sharer.startable; n++) {
         this.#running++;

@@ -1,4 +1,4 @@
-/** `LeaseService.Pipeline` of one node: its streams, each of them checked, fed and ended here. */
+/** Implements `LeaseService.Pipeline`: connects each gRPC stream to a {@link PipelineStream}. */
 import { randomUUID } from 'node:crypto';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import type { Header } from '../../base/api.js';
@@ -20,20 +20,20 @@ import { endOf } from '../status.js';
 import { Shares } from './scheduler.js';
 import { type Inlet, PipelineStream, type StreamPorts } from './stream.js';
 
-/** How often what waits in the streams is looked at, in milliseconds: about as long as an entry takes to be applied. */
+/** The interval at which pending operations are polled. It is about the time that an entry takes to be applied. */
 const LOOK_MS = 2;
 
 type RawStream = ServerDuplexStream<Buffer, Buffer>;
 
-/** Why a stream is not being read. */
+/** The reasons why a stream is not being read. */
 interface Reading {
   windowFull: boolean;
-  /** Its last message waits in the intake. */
+  /** The stream's last message is waiting in the {@link Intake}. */
   deferred: boolean;
   ended: boolean;
 }
 
-/** All streams of a node. */
+/** The pipeline streams of a node. */
 export class Pipelines {
   readonly #context: HandlerContext;
   readonly #accounts: CallAccounts;
@@ -41,12 +41,12 @@ export class Pipelines {
   readonly #report: (error: unknown) => void;
   readonly #shares = new Shares();
   readonly #streams = new Set<PipelineStream>();
-  /** From the newest answer: results that no replica gave come with it. */
+  /** The header of the latest response. It is reused for results that do not come from the replica. */
   #header: Header;
   #timer: NodeJS.Timeout | undefined;
   #closing = false;
 
-  /** `report` is told of unexpected errors. */
+  /** `report` receives unexpected errors. */
   constructor(context: HandlerContext, accounts: CallAccounts, intake: Intake, report: (error: unknown) => void) {
     this.#intake = intake;
     this.#accounts = accounts;
@@ -55,7 +55,7 @@ export class Pipelines {
     this.#header = unformedHeader(context);
   }
 
-  /** The handler of the method; never throws. */
+  /** The gRPC handler of the method. It never throws. */
   readonly handler = (raw: RawStream): void => {
     const account = this.#accounts.of(raw)?.bidirectional();
     const reading: Reading = { windowFull: false, deferred: false, ended: false };
@@ -72,7 +72,7 @@ export class Pipelines {
     this.#streams.add(stream);
     const receive = (bytes: Buffer): void => {
       account?.requestTaken();
-      // What had arrived before the end was told to the client is not begun any more.
+      // Once the stream has been ended, messages that were already buffered must not start operations.
       if (!this.#streams.has(stream)) return;
       try {
         const fault = stream.receive(bytes);
@@ -83,7 +83,7 @@ export class Pipelines {
           return;
         }
         this.#report(error);
-        refuse(failure('INTERNAL', 'an unexpected error; the log of this node has it'));
+        refuse(failure('INTERNAL', "an unexpected error occurred; see this node's log"));
       }
     };
     raw.on('data', (bytes: Buffer) => {
@@ -104,14 +104,14 @@ export class Pipelines {
       reading.ended = true;
       if (!reading.deferred) stream.finish();
     });
-    // Comes with every ending that was not ours, and with ours when it did not reach the client.
+    // Emitted when the client or the connection ends the stream, or when our own end did not reach the client.
     raw.on('cancelled', over);
     raw.on('close', over);
     raw.on('error', () => undefined);
     if (this.#closing) stream.finish();
   };
 
-  /** The node is stopping: each stream ends with its last result, and takes no other way. */
+  /** Called at shutdown. Each stream ends after its last result. */
   close(): void {
     this.#closing = true;
     for (const stream of this.#streams) stream.finish();
@@ -126,7 +126,7 @@ export class Pipelines {
       open: (call, timeoutMs, answered) => {
         if (!calls.attached) return notFormed(this.#context);
         return calls.open(principal, timeoutMs, call, (header, result) => {
-          // Runs inside the replica's turn. A wrong answer is a defect and ends the node.
+          // This runs inside the replica's step. A response of the wrong type is a bug and ends the node.
           this.#header = header;
           const outcome = outcomeOf(call.type, result);
           const overload = outcome.type === 'answer' ? bulkOverload(outcome.answer, account) : undefined;
@@ -154,7 +154,7 @@ export class Pipelines {
     const parsed = parseRequest(request, this.#context.limits);
     if ('faults' in parsed) return failure('INVALID_REQUEST', parsed.faults.join('; '));
     const { ok } = parsed;
-    assert(ok.type === request.type, () => `a ${request.type} was read as a ${ok.type}`);
+    assert(ok.type === request.type, () => `a request of type ${request.type} was parsed as ${ok.type}`);
     if (ok.type !== 'acquire') return ok;
     return { ...ok, requestId: ok.requestId ?? (randomUUID() as RequestId) };
   }
@@ -192,13 +192,13 @@ function outcomeOf(type: string, result: CallResult): OperationOutcome {
   switch (result.type) {
     case 'answer': {
       const { answer } = result;
-      assert(answer.type === type, () => `a call of ${type} was answered by ${answer.type}`);
+      assert(answer.type === type, () => `expected a response to ${type}, got ${answer.type}`);
       return { type: 'answer', answer: answer as Extract<OperationOutcome, { readonly type: 'answer' }>['answer'] };
     }
     case 'failure':
       return result;
     case 'notLeader':
-      // Routing keeps this between nodes.
-      return { type: 'failure', failure: failure('INTERNAL', 'a call was answered by a node that does not lead') };
+      // Routing handles this result between nodes, so it should never reach a client.
+      return { type: 'failure', failure: failure('INTERNAL', 'the response came from a node that is not the leader') };
   }
 }

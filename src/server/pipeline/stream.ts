@@ -1,8 +1,3 @@
-/**
- * One stream of operations. It takes them in, lets those of one domain begin one after the other, hands them to the
- * replica when it is this stream's turn, and answers them many at a time. It reads no more than it may have open, and
- * what waits here is answered before its deadline as everything else.
- */
 import { performance } from 'node:perf_hooks';
 import type { Call, Header } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
@@ -18,38 +13,41 @@ import { DomainOrder, type Ordered } from './ordering.js';
 import { Answers, type Outlet } from './responses.js';
 import type { Sharer, Shares } from './scheduler.js';
 
-/** A stream is not read on while it has this many operations open, acquires that may wait left out. */
+/** Reading pauses when a stream has this many open operations. Acquires that may wait do not count. */
 export const STREAM_WINDOW = 2_048;
 /** This many leases or metadata entries count as one more operation in the window, because they take as much heap. */
 const ELEMENTS_PER_OPERATION = 32;
-/** Operations that a stream may have under way at once. */
+/** The limit on operations in flight for one stream. */
 export const MAX_STREAM_RUNNING = 1_024;
-/** Acquires that may wait, and that a stream may have open: reading never stops for them, so they are refused beyond. */
+/** The limit on a stream's open acquires that may wait. They never pause reading, so further ones are rejected. */
 export const MAX_STREAM_WAITING = 10_000;
 /** The heap of an open operation without its metadata and leases, in bytes. */
 const OPERATION_BYTES = 512;
-/** The deadline of an operation that set none, in milliseconds. */
+/** The timeout of an operation that sets none. */
 const DEFAULT_OPERATION_MS = 10_000;
-/** How often the deadlines of what has not begun are looked at, in milliseconds. */
+/** The interval at which the deadlines of unstarted operations are checked. */
 const DEADLINES_MS = 20;
 
-/** What a stream needs of its node. */
+/** The dependencies of a {@link PipelineStream}. */
 export interface StreamPorts {
   readonly shares: Shares;
-  /** The call in an operation that breaks no limit, or what is wrong with it. */
+  /** Returns the call of a valid operation, or the validation failure. */
   parse(operation: PipelineOperation): PipelineCall | Failure;
-  /** Hands a call to the replica; a failure when there is none yet. `answered` is called at most once, never before this returns. */
+  /**
+   * Dispatches a call to the replica, or returns a failure if the replica has not started. `onResult` is called at most
+   * once, and never synchronously.
+   */
   open(call: Call, timeoutMs: number, answered: (header: Header, outcome: OperationOutcome) => void): CallId | Failure;
   cancel(id: CallId): void;
-  /** True when this node has applied that the request is in a queue. */
+  /** Whether the request is queued in this node's applied state. */
   isWaiting(request: RequestId): boolean;
-  /** For results that no replica gave. */
+  /** Returns the header for results that do not come from the replica. */
   header(): Header;
-  /** Something here waits for time to pass. */
+  /** Requests periodic calls of {@link PipelineStream.poll} until the stream is idle. */
   watch(): void;
 }
 
-/** The stream as grpc-js has it. */
+/** Both halves of a grpc-js stream. */
 export interface Inlet extends Outlet {
   pause(): unknown;
   resume(): unknown;
@@ -59,17 +57,21 @@ export interface Inlet extends Outlet {
 interface Operation extends Ordered {
   readonly id: number;
   readonly call: PipelineCall;
-  /** The heap that it takes, in bytes. */
+  /** The estimated heap of the operation, in bytes. */
   readonly footprint: number;
-  /** When it is answered at the latest, and when its caller gives it up. */
+  /** The latest time to respond. It is shortly before `deadline`, when the client gives up. */
   readonly answerBy: number;
   readonly deadline: number;
-  /** `running` counts as under way; `waiting` is an acquire that is known to be in its queue. */
+  /** Only `running` counts as in flight. `waiting` is an acquire that is known to be in its domain's queue. */
   phase: 'blocked' | 'ready' | 'running' | 'waiting' | 'done';
   under: CallId | undefined;
 }
 
-/** See the head of the file. */
+/**
+ * One pipeline stream. It orders operations by domain, dispatches them to the replica when the scheduler gives it a
+ * turn, and writes the results in batches. It stops reading while its window is full. An operation that is still queued
+ * here shortly before its deadline fails with `TIMED_OUT`.
+ */
 export class PipelineStream implements Sharer {
   readonly #inlet: Inlet;
   readonly #ports: StreamPorts;
@@ -77,10 +79,10 @@ export class PipelineStream implements Sharer {
   readonly #order = new DomainOrder<Operation>();
   readonly #open = new Map<number, Operation>();
   readonly #blocked = new Set<Operation>();
-  /** In the order of their coming; what is done meanwhile is passed over. */
+  /** The operations that may start, in the order in which they became ready. Finished ones are skipped. */
   readonly #ready: Operation[] = [];
   #next = 0;
-  /** Acquires under way that may wait and are not known to be in their queue. */
+  /** The in-flight acquires that may wait and are not yet known to be queued. */
   readonly #mayWait = new Set<Operation>();
   #lookedAt = 0;
   #running = 0;
@@ -88,7 +90,7 @@ export class PipelineStream implements Sharer {
   /** The share of the window that open operations take. */
   #weight = 0;
   #paused = false;
-  /** Nothing more is coming, or wanted: the stream ends with its last result. */
+  /** Set when the client has half-closed or the node is stopping. The stream then ends after its last result. */
   #ending = false;
   #over = false;
 
@@ -100,7 +102,7 @@ export class PipelineStream implements Sharer {
     });
   }
 
-  /** True when nothing waits for time to pass. */
+  /** True if no operation needs polling. */
   get calm(): boolean {
     return this.#blocked.size === 0 && this.#next === this.#ready.length && this.#mayWait.size === 0;
   }
@@ -110,8 +112,8 @@ export class PipelineStream implements Sharer {
   }
 
   /**
-   * A message came. Returns what is wrong with it as a whole: then nothing of it was begun and the stream has to end.
-   * Throws `UnreadablePipeline`.
+   * Accepts a request message. Returns a failure if the message as a whole is invalid. In that case none of its
+   * operations has started, and the caller must end the stream. Throws `UnreadablePipeline`.
    */
   receive(bytes: Buffer): Failure | undefined {
     const operations = readOperations(bytes);
@@ -153,7 +155,7 @@ export class PipelineStream implements Sharer {
     else this.#answer(operation, this.#ports.header(), { type: 'failure', failure: under });
   }
 
-  /** Time has passed: what waits too long is answered, and acquires that are in their queue hold back nothing more. */
+  /** Times out the operations that could not start in time, and unblocks those behind an acquire that is now queued. */
   look(): void {
     const now = performance.now();
     if (now - this.#lookedAt >= DEADLINES_MS) {
@@ -174,18 +176,18 @@ export class PipelineStream implements Sharer {
     this.#ports.shares.want(this);
   }
 
-  /** The stream takes more results. */
+  /** Resumes writing results after backpressure. */
   drained(): void {
     this.#answers.drained();
   }
 
-  /** The client has sent everything, or the node is stopping: ends the stream with its last result. */
+  /** Ends the stream after its last result. Called when the client has half-closed or the node is stopping. */
   finish(): void {
     this.#ending = true;
     this.#endIfDone();
   }
 
-  /** The stream is gone, and with it its operations. */
+  /** Cancels all operations. Called when the gRPC stream has ended. */
   drop(): void {
     if (this.#over) return;
     this.#over = true;
@@ -204,7 +206,7 @@ export class PipelineStream implements Sharer {
     this.#next = 0;
   }
 
-  /** What reading on depends on. */
+  /** The used part of the window, including unsent results. */
   get #pressure(): number {
     return this.#weight + this.#answers.unsent;
   }
@@ -229,12 +231,12 @@ export class PipelineStream implements Sharer {
     }
     const patient = isPatient(call);
     if (patient && this.#patient >= MAX_STREAM_WAITING) {
-      const text = `${MAX_STREAM_WAITING} acquires of this stream may wait already; wait for some of them, or open another stream`;
+      const text = `this stream already has ${MAX_STREAM_WAITING} acquires that may wait; let some finish, or open another stream`;
       this.#answers.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
       return;
     }
     const footprint = OPERATION_BYTES + contentFootprint(call);
-    // The window bounds the small operations that keep and end leases, and they must pass.
+    // Small renewals, releases and withdrawals must always be accepted. The window bounds their memory.
     if (!this.#ports.shares.reserve(footprint, call.type !== 'acquire' && weightOf(call) === 1)) {
       const text = 'the open pipelined operations of this node take too much memory; send fewer at a time';
       this.#answers.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
@@ -266,9 +268,9 @@ export class PipelineStream implements Sharer {
     if (now < operation.answerBy) return;
     const text =
       operation.phase === 'blocked'
-        ? 'until shortly before its deadline it waited for an earlier operation of its stream on the same domain'
-        : 'until shortly before its deadline it waited for its turn: the stream has sent more than the node can do';
-    const fault = failure('TIMED_OUT', `${text}; it was not begun`, { outcome: 'not-done' });
+        ? 'the operation timed out behind an earlier operation of its stream on the same domain'
+        : 'the operation timed out waiting for its turn, because the stream sent more than the node can process';
+    const fault = failure('TIMED_OUT', `${text}; it was not started`, { outcome: 'not-done' });
     this.#answer(operation, this.#ports.header(), { type: 'failure', failure: fault });
   }
 
@@ -294,7 +296,7 @@ export class PipelineStream implements Sharer {
     this.#ports.shares.freed();
   }
 
-  /** Those behind it may begin. */
+  /** Unblocks the operations that are ordered behind `operation`. */
   #release(operation: Operation): void {
     for (const next of this.#order.leave(operation)) {
       this.#blocked.delete(next);
@@ -318,7 +320,7 @@ export class PipelineStream implements Sharer {
   }
 }
 
-/** It may be held for long; what a stream reads must not depend on when it is answered. */
+/** An acquire that may wait can stay open for long. It must not occupy the window, or it would block reading. */
 function isPatient(call: PipelineCall): boolean {
   return call.type === 'acquire' && call.waitMs > 0;
 }

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../src/base/ids.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type { NodeConfig } from '../../../src/node/config/types.js';
 
-/** The configuration of a node that forms a cluster of its own, on loopback. */
+/** Returns the configuration of a node that bootstraps a single-member cluster on loopback. */
 export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, clientAddress: string): NodeConfig {
   return {
     cluster: 'test',

@@ -153,16 +153,16 @@ describe('faults', () => {
     });
     const faults = faultsOf({ file: path, environment: { FENCEPOST_WAITERS_PER_PRINCIPAL: 'many' } });
     for (const text of [
-      'queueLimit must be a whole number from 0 to 1000000000, not -1',
-      'leasesPerPrincipal must be a whole number from 1 to 1000000000, not 0',
-      'waitersPerPrincipal must be a whole number',
+      'queueLimit must be an integer from 0 to 1000000000, not -1',
+      'leasesPerPrincipal must be an integer from 1 to 1000000000, not 0',
+      'waitersPerPrincipal must be an integer',
       'prefixQuotas[1].prefix must be the beginning of a domain',
-      'prefixQuotas[1].leases must be a whole number from 0',
-      'prefixQuotas[1].waiters must be a whole number from 0',
+      'prefixQuotas[1].leases must be an integer from 0',
+      'prefixQuotas[1].waiters must be an integer from 0',
       'prefixQuotas[1] must be {"prefix": …, "leases": …, "waiters": …} and nothing else',
-      'prefixQuotas[2].leases must be a whole number',
+      'prefixQuotas[2].leases must be an integer',
       'prefixQuotas[3].prefix must be the beginning of a domain',
-      'prefixQuotas[3].leases must be a whole number',
+      'prefixQuotas[3].leases must be an integer',
       'prefixQuotas[4].prefix must be the beginning of a domain',
     ])
       expect(faults.filter((fault) => fault.includes(`: ${text}`))).toHaveLength(1);
@@ -193,25 +193,25 @@ describe('faults', () => {
     const faults = faultsOf(sources);
     const expected = [
       'there is no flag --bogus',
-      `${path}: no setting is called heartbeat`,
+      `${path}: unknown setting heartbeat`,
       '--cluster: cluster must be 1–63 characters',
       `${path}: nodeId must be 1–63 characters`,
       `${path}: peerAddress must be host:port`,
       `${path}: members[0].peerAddress must be host:port`,
       `${path}: members[0] must be {"nodeId"`,
       `${path}: members[1].peerAddress must be host:port`,
-      `${path}: floor must be a revision as text`,
-      'FENCEPOST_HOLD_MS: holdMs must be a whole number from 0 to 86400000, not -1',
+      `${path}: floor must be a revision as a quoted string`,
+      'FENCEPOST_HOLD_MS: holdMs must be an integer from 0 to 86400000, not -1',
       'FENCEPOST_INSECURE: insecure must be true or false, not "maybe"',
       '--tick-ms needs a value',
-      '--default-ttl-ms: defaultTtlMs must be a whole number from 1 to 86400000, not "x"',
+      '--default-ttl-ms: defaultTtlMs must be an integer from 1 to 86400000, not "x"',
       'FENCEPOST_LOG_LEVEL: logLevel must be info, warn or error, not "loud"',
       'electionMaxMs (600) must be at least 1.5 times electionMinMs (500)',
     ];
     for (const text of expected) expect(faults.filter((fault) => fault.startsWith(text))).toHaveLength(1);
     expect(faults).toHaveLength(expected.length);
     expect(() => load(sources)).toThrow(
-      `The configuration cannot be used, ${faults.length} faults:\n  - there is no flag`,
+      `The configuration cannot be used, ${faults.length} problems:\n  - there is no flag`,
     );
   });
 
@@ -225,7 +225,7 @@ describe('faults', () => {
 
   it.each([
     ['not JSON', '{', 'is not JSON'],
-    ['a list', [], 'must hold one JSON object'],
+    ['a list', [], 'must contain one JSON object'],
   ])('are not drowned in missing settings when the file is %s', (_, content, text) => {
     const faults = faultsOf({ file: file(content), flags: { holdMs: 'x' } });
     expect(faults).toHaveLength(2);

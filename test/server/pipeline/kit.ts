@@ -1,4 +1,3 @@
-/** A stock stream of operations, and what came back on it. */
 import { type ClientDuplexStream, Metadata, type StatusObject } from '@grpc/grpc-js';
 import type { Header } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
@@ -8,7 +7,7 @@ import type { PipelineCall } from '../../../src/wire/public/pipeline-messages.js
 import { PIPELINE_METHOD, RequestBatch } from '../../../src/wire/public/pipeline.js';
 import { atEnd, clientOf, until } from '../kit.js';
 
-/** See the head of the file. */
+/** A pipeline stream of a stock gRPC client that records the results it receives. */
 export class StockStream {
   readonly results: PipelineResult[] = [];
   /** One for each message. */
@@ -37,7 +36,7 @@ export class StockStream {
     });
   }
 
-  /** All in one message. */
+  /** Sends the operations in one message. */
   send(...operations: readonly (readonly [id: number, call: PipelineCall, timeoutMs?: number])[]): void {
     const batch = new RequestBatch();
     for (const [id, call, timeoutMs = 10_000] of operations) batch.add(id, timeoutMs, call);
@@ -61,7 +60,7 @@ export class StockStream {
   }
 }
 
-/** An acquire of its own, of the domain with this name. */
+/** Returns a distinct acquire of the named domain. */
 export function acquireOf(domain: string, more: { readonly waitMs?: number; readonly id?: number } = {}): PipelineCall {
   return {
     type: 'acquire',
