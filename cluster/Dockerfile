@@ -1,8 +1,8 @@
-# The image `fencepost`. `npm run image` builds it; by hand, in the root of the repository:
+# The `fencepost` image. Build it with `npm run image`, or by hand in the root of the repository:
 #
 #     npm run build && docker build --file cluster/Dockerfile --tag fencepost .
 #
-# The base needs `node` (20.19 or newer) on its PATH and nothing else: no step uses a shell, npm or the network.
+# The base image only needs `node` (20.19 or newer) on its PATH. No step uses a shell, npm or the network.
 ARG BASE_IMAGE=node:22-slim
 
 FROM ${BASE_IMAGE} AS assembly
@@ -16,18 +16,18 @@ COPY --from=assembly /assembled/bin /usr/local/bin
 # A new volume takes its owner from this directory.
 COPY --from=assembly --chown=65532:65532 /assembled/data /var/lib/fencepost
 
-# Others can connect to these addresses, so a node starts only with certificates or with FENCEPOST_INSECURE=true.
+# These addresses are reachable from outside, so the node needs certificates or FENCEPOST_INSECURE=true.
 ENV FENCEPOST_DATA_DIR=/var/lib/fencepost \
     FENCEPOST_CLIENT_ADDRESS=0.0.0.0:7101 \
     FENCEPOST_PEER_ADDRESS=0.0.0.0:7201 \
     FENCEPOST_HTTP_ADDRESS=0.0.0.0:7301
-# An engine may give no answer for the name of a container that is down. Node makes two look-ups at a time, and each would
-# hold up those of living members for 10 s.
+# A container engine may not respond to DNS queries for a stopped container. Node.js runs two lookups at a time, so each
+# such query would delay the lookups of running members for 10 s.
 ENV RES_OPTIONS="timeout:1 attempts:1"
 USER 65532:65532
 VOLUME /var/lib/fencepost
 EXPOSE 7101 7201 7301
-# Not /readyz: whoever restarts unhealthy containers must not restart the survivors of a lost majority.
+# Not /readyz: a supervisor that restarts unhealthy containers must not restart the survivors of a lost majority.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["fencepost-probe", "/livez"]
 ENTRYPOINT ["fencepost"]
 CMD ["start"]

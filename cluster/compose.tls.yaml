@@ -1,4 +1,4 @@
-# On top of compose.yaml: mutual TLS for clients and between members. "Containers" in README.md has the commands.
+# Overlay for compose.yaml: mutual TLS for clients and between members. See "Containers" in docs/operations/deploy.md.
 
 x-tls: &tls
   environment:
@@ -9,11 +9,11 @@ x-tls: &tls
     FENCEPOST_PEER_CERT_FILE: /etc/fencepost/tls/peer.pem
     FENCEPOST_PEER_KEY_FILE: /etc/fencepost/tls/peer-key.pem
     FENCEPOST_PEER_CA_FILE: /etc/fencepost/tls/peer-ca.pem
-  # The keys stay their owner's; the user of the image reads them as one of their group.
+  # The key files keep their owner. The image's user reads them through this group.
   group_add:
-    - '${CERT_GROUP:?set it to the number of the group that may read the keys, as id -g prints it}'
+    - '${CERT_GROUP:?set it to the id of the group that may read the keys, as printed by id -g}'
 
-# Each node sees its own keys only. Folders, not files: a mounted file stays the old one when it is replaced.
+# Each node sees only its own keys. Folders are mounted, because a mounted file is not updated when it is replaced.
 services:
   n1:
     <<: *tls

@@ -1,4 +1,4 @@
-# Three nodes on one machine, without TLS, published on its loopback only. See "Containers" in README.md.
+# Three nodes on one machine, without TLS, published on loopback only. See "Containers" in docs/operations/deploy.md.
 #
 #     npm run image
 #     docker compose -f cluster/compose.yaml up -d
@@ -15,7 +15,7 @@ x-settings: &settings
 x-node: &node
   image: ${FENCEPOST_IMAGE:-fencepost}
   restart: unless-stopped
-  # Time to hand leadership over and to answer what was taken.
+  # Allows time to transfer leadership and finish the open calls.
   stop_grace_period: 30s
   read_only: true
   cap_drop: [ALL]
@@ -23,7 +23,7 @@ x-node: &node
   logging:
     driver: json-file
     options: { max-size: 10m, max-file: '5' }
-  # Compose restarts nothing for its health, so here healthy can mean "serves", for `depends_on` and `up --wait`.
+  # Compose does not restart unhealthy containers, so the check can use /readyz, for `depends_on` and `up --wait`.
   healthcheck:
     test: [CMD, fencepost-probe, /readyz]
     interval: 3s

@@ -1,5 +1,5 @@
 # Scrapes the three nodes of `npm start` or of compose.yaml: prometheus --config.file=cluster/prometheus.yml
-# Elsewhere list the httpAddress of every member, never a load balancer: each node shows only itself.
+# For other clusters, list the httpAddress of every member. Do not use a load balancer: each node reports only itself.
 scrape_configs:
   - job_name: fencepost
     scrape_interval: 10s

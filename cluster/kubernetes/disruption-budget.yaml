@@ -1,4 +1,4 @@
-# Draining machines takes one member away at a time, and only while the others are ready.
+# A node drain evicts one member at a time, and only while the other members are ready.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,11 +1,11 @@
-# Gives each member a name that outlives its pod: fencepost-0.fencepost, and so on. Members and clients dial these.
+# Gives each member a stable DNS name, such as fencepost-0.fencepost. Members and clients dial these names.
 apiVersion: v1
 kind: Service
 metadata:
   name: fencepost
 spec:
   clusterIP: None
-  # No member is ready before it has found the others.
+  # A member becomes ready only after it has found the others, so the names must resolve before that.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: fencepost

@@ -1,15 +1,15 @@
-# Three members with mutual TLS. What has to exist first: "Kubernetes" in ../README.md.
+# Three members with mutual TLS. For the prerequisites, see "Kubernetes" in docs/operations/deploy.md.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: fencepost
 spec:
   serviceName: fencepost
-  # Changing this alone changes no membership: see "Other members" in ../README.md.
+  # Changing this number does not change the membership. See docs/operations/membership.md.
   replicas: 3
-  # In order, the first pod would wait for a quorum, and the second for the first.
+  # With OrderedReady, the first pod would wait for a quorum while the second pod waits for the first.
   podManagementPolicy: Parallel
-  # An update gives clients time to find a member again before it stops the next.
+  # During an update, clients get time to reconnect to a member before the next member stops.
   minReadySeconds: 10
   selector:
     matchLabels:
@@ -19,13 +19,13 @@ spec:
       labels:
         app.kubernetes.io/name: fencepost
     spec:
-      # SIGTERM is all that a graceful stop needs. No preStop hook: a member that stops stays a member.
+      # SIGTERM is enough for a graceful stop. No preStop hook is needed, because a stopped node remains a member.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       enableServiceLinks: false
       affinity:
         podAntiAffinity:
-          # Two members on one machine would take the majority down with it.
+          # The failure of a machine with two members would take down the majority.
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
@@ -47,7 +47,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: fencepost
-          # Where you have pushed what `npm run image` builds. The name is invalid on purpose: nobody else's image is pulled.
+          # Replace this with your pushed image. The placeholder is invalid, so that no stranger's image can be pulled.
           image: YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.1.0
           env:
             - name: FENCEPOST_NODE_ID
@@ -79,7 +79,7 @@ spec:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
             failureThreshold: 150
-          # Never /readyz: restarting the survivors does not bring a majority back.
+          # Do not use /readyz here: restarting the survivors does not restore a majority.
           livenessProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 10
@@ -89,7 +89,7 @@ spec:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
             timeoutSeconds: 2
-          # For some 100 000 leases. No limit of CPU: a leader that is throttled steps down.
+          # Sized for about 100 000 leases. There is no CPU limit, because a throttled leader steps down.
           resources:
             requests: { cpu: '1', memory: 2Gi }
             limits: { memory: 2Gi }
@@ -99,7 +99,7 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/fencepost }
-            # All three in each pod: a template cannot choose a secret by its pod, and a subPath is never renewed.
+            # Each pod mounts all three: a template cannot select a secret by pod, and a subPath mount is never updated.
             - { name: tls-0, mountPath: /etc/fencepost/fencepost-0, readOnly: true }
             - { name: tls-1, mountPath: /etc/fencepost/fencepost-1, readOnly: true }
             - { name: tls-2, mountPath: /etc/fencepost/fencepost-2, readOnly: true }
