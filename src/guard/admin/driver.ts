@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { codeOf, ResourceError, textOf } from './resource-error.js';
 
 /**
- * The user's own driver: the package as a program in `folder` would get it. Fencepost depends on none, so that each project
- * keeps the version that it uses.
+ * Loads a database driver as a program in `folder` would resolve it. Fencepost does not depend on any driver, so each
+ * project keeps its own version. Throws a `ResourceError` (`NO_DRIVER`) if the package is missing or fails to load.
  */
 export function loadDriver(name: string, folder: string): unknown {
   return loadOneOf([name], folder).driver;
 }
 
-/** As {@link loadDriver}: the first of these that is there, and its name. */
+/** Like {@link loadDriver}, but loads the first installed package of `names` and also returns its name. */
 export function loadOneOf<Name extends string>(
   names: readonly Name[],
   folder: string,
@@ -34,14 +34,14 @@ export function loadOneOf<Name extends string>(
   }
   throw new ResourceError(
     'NO_DRIVER',
-    `the package ${names.join(' or ')} is not installed in ${folder}: run this in the folder of the project that has it, or npm install ${names[0] ?? ''}`,
+    `the package ${names.join(' or ')} is not installed in ${folder}: run this command in a project that has it, or run npm install ${names[0] ?? ''}`,
     { cause: missing },
   );
 }
 
-/** The package is there and does not work. */
+/** Returns the error for a driver that is installed but does not work. */
 export function unusable(name: string, cause: unknown): ResourceError {
-  return new ResourceError('NO_DRIVER', `the package ${name} cannot be used: ${textOf(cause)}; install it anew`, {
+  return new ResourceError('NO_DRIVER', `the package ${name} cannot be used: ${textOf(cause)}; reinstall it`, {
     cause,
   });
 }

@@ -1,11 +1,11 @@
 import type { Finding } from './store.js';
 
-/** Something to mend; doctor ends with another exit code then. */
+/** Returns a finding that the operator should fix. It makes `fence doctor` exit with code 1. */
 export function fault(code: string, subject: unknown, message: string): Finding {
   return { code, subject: String(subject), message, weight: 'fault' };
 }
 
-/** Something to know that no set-up avoids. */
+/** Returns an informational finding. It does not affect the exit code. */
 export function note(code: string, subject: unknown, message: string): Finding {
   return { code, subject: String(subject), message, weight: 'note' };
 }

@@ -1,6 +1,6 @@
 /**
- * What may be said when a resource cannot be opened. After a typing mistake a driver takes a part of the password for the
- * user, the host or the database, and its error and the server's quote that part.
+ * Keeps passwords out of the error for a resource that cannot be opened. If the address has a typo, a driver may parse
+ * part of the password as the user, host or database. Errors from the driver and the server then quote that part.
  */
 import { codeOf, ResourceError, textOf } from './resource-error.js';
 
@@ -8,7 +8,7 @@ const NAME = String.raw`(?:[\p{L}\p{N}_.$+-]|%(?!3[ABDabd])\p{AHex}{2})*`;
 const USER = `${NAME}(?:@${NAME})?(?::[^/?#]*)?@`;
 const HOST = String.raw`(?:${NAME}|\[[\p{AHex}:.]+\])(?::\d*)?`;
 const PARAMETER = String.raw`(?:password=[^&#]*|\w+=(?!-----)[\w./%:@+-]*)`;
-/** A URL in which the password can only be where a password belongs. */
+/** Matches URLs in which no part of the password can be mistaken for another component. */
 const UNAMBIGUOUS = new RegExp(
   String.raw`^[a-z]+://(?:${USER})?${HOST}(?:/${NAME})?(?:\?${PARAMETER}(?:&${PARAMETER})*)?$`,
   'u',
@@ -16,10 +16,10 @@ const UNAMBIGUOUS = new RegExp(
 
 const FORM = 'write it as SCHEME://USER:PASSWORD@HOST:PORT/DATABASE, with special characters as %XX';
 
-/** The error to report for `error`, which opening `address` has thrown. */
+/** Returns the error to report when opening `address` threw `error`. Hides the details if the address is ambiguous. */
 export function openFailure(address: string, error: unknown): ResourceError {
   const known = error instanceof ResourceError ? error : undefined;
-  // The path of a file has no parts that could be mistaken for each other.
+  // A file path has no components that a driver could confuse.
   const quotable = address.startsWith('sqlite:') || UNAMBIGUOUS.test(address);
   if (known !== undefined && (quotable || known.code === 'NO_DRIVER')) return known;
   const code = codeOf(known?.cause ?? error);

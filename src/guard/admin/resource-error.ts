@@ -1,12 +1,17 @@
 import type { Outcome } from '../../base/errors.js';
 
-/** `NO_DRIVER`: see the message. `NO_CONNECTION`: it cannot be reached or opened. `NOT_MIGRATED`: it has no fences. `REFUSED`: it said no. */
+/**
+ * - `NO_DRIVER`: the driver package is missing or unusable.
+ * - `NO_CONNECTION`: the resource cannot be reached or opened.
+ * - `NOT_MIGRATED`: the resource has no schema for fences.
+ * - `REFUSED`: the resource rejected the request, or the request failed.
+ */
 export type ResourceCode = 'NO_DRIVER' | 'NO_CONNECTION' | 'NOT_MIGRATED' | 'REFUSED';
 
-/** Why a resource did not do what was asked; the message ends with what to do about it. */
+/** A failed admin operation on a resource. The message ends with the next step, if one is known. */
 export class ResourceError extends Error {
   readonly code: ResourceCode;
-  /** Whether anything may have been changed. */
+  /** Whether the operation may have taken effect. */
   readonly outcome: Outcome;
 
   constructor(
@@ -21,13 +26,13 @@ export class ResourceError extends Error {
   }
 }
 
-/** The text of whatever was thrown; some errors of the network have it only in their parts. */
+/** Returns the message of any thrown value. Some network errors have a message only in their inner errors. */
 export function textOf(error: unknown): string {
   if (error instanceof AggregateError && error.message === '') return error.errors.map(textOf).join('; ');
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The `code` of an error of a driver or of the system. */
+/** Returns the `code` of a driver or system error, or an empty string if it has none. */
 export function codeOf(error: unknown): string {
   const { code } = typeof error === 'object' && error !== null ? (error as { readonly code?: unknown }) : {};
   return typeof code === 'string' ? code : '';

@@ -1,27 +1,27 @@
-/** The port of `fencepost fence`: what operators ask of a resource that keeps fences. One implementation a kind of resource. */
+/** The interface between `fencepost fence` and a resource that stores fences. Each kind of resource implements it. */
 
-/** A fence as it is stored. */
+/** A fence as read from a resource. */
 export interface StoredFence {
   readonly domain: string;
-  /** The greatest token accepted, with all its bits. */
+  /** The highest token accepted. */
   readonly token: bigint;
-  /** Kind and name of the coordinator, e.g. `fencepost:prod`; undefined where nobody said. */
+  /** The coordinator's kind and name, such as `fencepost:prod`. Undefined if no writer supplied one. */
   readonly issuer: string | undefined;
-  /** The history in which the token was granted; undefined where nobody said. */
+  /** The cluster incarnation that granted the token. Undefined if the writer did not supply one. */
   readonly incarnation: string | undefined;
-  /** When it was raised, as ISO 8601; undefined where the resource does not keep that. */
+  /** The time of the last raise, in ISO 8601. Undefined if the resource does not record it. */
   readonly raisedAt: string | undefined;
 }
 
-/** What mode `observe` let pass and `enforce` would have refused. Only of resources that can observe. */
+/** Writes that `observe` mode allowed and `enforce` mode would have rejected. Only PostgreSQL has these modes. */
 export interface Observation {
-  /** Where: the table. */
+  /** The table that was written. */
   readonly relation: string;
-  /** What was done to it, e.g. `UPDATE`. */
+  /** The kind of write, such as `UPDATE`. */
   readonly operation: string;
-  /** The error that `enforce` would have raised. */
+  /** The error code that `enforce` mode would have raised. */
   readonly code: string;
-  /** Empty where the write named none. */
+  /** Empty if the write had no domain. */
   readonly domain: string;
   readonly role: string;
   readonly application: string;
@@ -32,81 +32,84 @@ export interface Observation {
   readonly lastAt: string;
 }
 
-/** Something that `doctor` has to say. */
+/** One result of `fence doctor`. */
 export interface Finding {
-  /** The kind of fault, for scripts. Never renamed or reused. */
+  /** A stable identifier for scripts. Codes are never renamed or reused. */
   readonly code: string;
-  /** The table, role, domain or setting that it is about. */
+  /** The table, role, domain or setting concerned. */
   readonly subject: string;
-  /** What is the matter, and what to do about it. */
+  /** The problem and its remedy. */
   readonly message: string;
-  /** `fault` counts for the exit code; `note` is what no set-up of this resource avoids. */
+  /** A `fault` affects the exit code. A `note` is informational, such as a limitation that no setup avoids. */
   readonly weight: 'fault' | 'note';
 }
 
-/** What a resource says about itself. */
+/** The result of checking a resource. */
 export interface Diagnosis {
   readonly findings: readonly Finding[];
-  /** Can its fences be read? Not when there is no schema for them, or it is broken; a finding says which. */
+  /** Whether the fences can be read. False if their schema is missing or damaged; a finding gives the reason. */
   readonly readable: boolean;
 }
 
-/** A fence that an operator sets by hand. */
+/** An operator's request to set a fence. */
 export interface ResetRequest {
   readonly domain: string;
   readonly token: bigint;
-  /** For those who come later. Not empty. */
+  /** The reason, for the resource's reset history. Must not be empty. */
   readonly note: string;
-  /** What is stored beside it; undefined leaves what stands. */
+  /** The incarnation to store with the token. Undefined keeps the stored one. */
   readonly incarnation: string | undefined;
 }
 
 /** An open resource. Every method rejects with a `ResourceError`. */
 export interface FenceStore {
-  /** Kind and version of the server, for people. */
+  /** The server's product name, version and address, for display. */
   readonly name: string;
   /**
-   * Brings the schema to the shipped version; as often as one likes. Gives the version before, undefined when there was none.
-   * Does nothing where the kind has no schema.
+   * Upgrades the schema to this package's version, and is idempotent. Returns the previous version, or undefined if
+   * there was no schema. Does nothing for resources that need no schema.
    */
   migrate(): Promise<number | undefined>;
-  /** All fences, by domain. */
+  /** Lists all fences, sorted by domain. */
   fences(): AsyncIterable<StoredFence>;
-  /** Undefined when nobody has advanced this domain. */
+  /** Returns the domain's fence, or undefined if it has none. */
   fence(domain: string): Promise<StoredFence | undefined>;
-  /** Of one domain, or of all. */
+  /** Returns the observations for one domain, or for all domains if `domain` is undefined. */
   observed(domain: string | undefined): Promise<readonly Observation[]>;
-  /** Sets a fence that stands, up or down, and keeps the note. Gives the fence before; undefined, with nothing done, when there is none. */
+  /**
+   * Raises or lowers an existing fence and records the note. Returns the previous fence. If the domain has no fence,
+   * changes nothing and returns undefined.
+   */
   reset(request: ResetRequest): Promise<StoredFence | undefined>;
   diagnose(): Promise<Diagnosis>;
   close(): Promise<void>;
 }
 
-/** Where a resource is opened from. */
+/** Options for opening a resource. */
 export interface Surroundings {
-  /** The folder in whose `node_modules` the driver is looked for. */
+  /** The folder from which the driver package is resolved. */
   readonly folder: string;
-  /** For connecting, and for each statement. */
+  /** The timeout for connecting and for each statement. */
   readonly timeoutMs: number;
 }
 
-/** What makes the schema of the fences. */
+/** The SQL that creates or upgrades the schema for fences. */
 export interface Migration {
   readonly version: number;
   readonly sql: string;
 }
 
-/** A kind of resource. */
+/** A kind of resource, such as PostgreSQL or Redis. */
 export interface ResourceKind {
-  /** Of its addresses, without the colon. */
+  /** The URL schemes of its addresses, without the colon. */
   readonly schemes: readonly string[];
-  /** How an address looks, for people. */
+  /** The address format, for help and error messages. */
   readonly form: string;
-  /** What `migrate` applies; undefined where a resource needs no schema. */
+  /** Returns the SQL that `migrate` applies, or undefined if the resource needs no schema. */
   migration(): Migration | undefined;
-  /** What is wrong with an address of one of the schemes, undefined when nothing is. */
+  /** Validates an address that has one of `schemes`. Returns the problem, or undefined if the address is valid. */
   addressFault(address: string): string | undefined;
-  /** Rejects with a `ResourceError`. */
+  /** Connects to the resource. Rejects with a `ResourceError`. */
   open(address: string, surroundings: Surroundings): Promise<FenceStore>;
 }
 

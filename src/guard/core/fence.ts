@@ -1,73 +1,74 @@
-/** The comparison at the heart of every guard that compares tokens itself. Pure. */
+/** Lease validation and the token comparison for guards that compare in this process. All functions are pure. */
 import { leasedDomainFault } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
-/** What is stored for a domain. It outlives the data that it guards. */
+/** The state that a guard stores for one domain. A fence must outlive the data that it guards. */
 export interface Fence {
-  /** The greatest token accepted. */
+  /** The highest token accepted in the domain. */
   readonly token: bigint;
-  /** Kind and name of the coordinator whose tokens these are, e.g. `fencepost:prod`. */
+  /** The kind and name of the coordinator that issued the token, such as `fencepost:prod`. */
   readonly issuer: string;
-  /** The history of the cluster in which that token was granted. */
+  /** The cluster incarnation that granted the token. A cluster gets a new incarnation at each bootstrap. */
   readonly incarnation: string;
 }
 
-/** The operation may go on; `fence` is what has to be stored with it, undefined when it stands already. */
+/** The operation may proceed. `fence` must be stored atomically with it; it is undefined if nothing changes. */
 export interface Admitted {
   readonly status: 'admitted';
   readonly fence: Fence | undefined;
   readonly earlierIncarnation: string | undefined;
 }
 
-/** The greatest token: 64 bits, signed, as SQL and most languages have them. */
+/** The highest valid token. Tokens fit in a signed 64-bit integer, which SQL and most languages support. */
 export const MAX_TOKEN = 2n ** 63n - 1n;
 
 /**
- * The greatest step from a fence to a token: 20 years of microseconds, which is what revisions count. A cluster's
- * revisions follow the clock, or a floor at most 10 years ahead of it; a greater step is a token that somebody made up, and
- * taking it would shut the domain for all to come. The first token of a domain is no step.
+ * The maximum distance from a fence to the next token: 20 years in microseconds, the unit of revisions. A cluster's
+ * revisions follow the wall clock, or a floor at most 10 years ahead of it, so no cluster grants a token further away.
+ * Accepting such a token would lock out all future holders. The limit does not apply to a domain's first token.
  */
 export const MAX_JUMP = 631_152_000_000_000n;
 
-/** Whether a stored text is a token: decimal, without leading zeros. */
+/** Whether a stored value is a valid token: a decimal string from 1 to `MAX_TOKEN`, without leading zeros. */
 export function isToken(text: unknown): text is string {
   return typeof text === 'string' && /^[1-9][0-9]{0,18}$/.test(text) && BigInt(text) <= MAX_TOKEN;
 }
 
 /**
- * The issuer of a cluster's tokens. The name, never the incarnation: a restore must not lock every resource (S8). Throws a
- * TypeError for a name that no lease has: a fence that was given to it would refuse everybody.
+ * Returns the issuer of a cluster's tokens. The issuer contains the cluster's name but not its incarnation; otherwise
+ * bootstrapping the cluster again would lock it out of every resource. Throws a TypeError for an empty or non-string
+ * name, because a fence with that issuer would reject every lease.
  */
 export function issuerOf(cluster: string): string {
   if (typeof cluster !== 'string' || cluster === '') throw new TypeError('cluster must be the name of a cluster');
   return `fencepost:${cluster}`;
 }
 
-/** The fence when this lease's operation was the last that was accepted. */
+/** Returns the fence that is stored once an operation under this lease has been accepted. */
 export function fenceOf({ token, cluster, incarnation }: FencedLease): Fence {
   return serializable({ token, issuer: issuerOf(cluster), incarnation });
 }
 
-/** Throws a TypeError, with every fault, when this is no lease. */
+/** Throws a TypeError that lists every problem if `lease` is invalid. */
 export function checkLease(lease: FencedLease): void {
   const faults = faultsOf(lease);
   if (faults.length > 0) throw new TypeError(`not a lease: ${faults.join('; ')}`);
 }
 
 /**
- * The leases of one operation: copies, because the caller's objects may change while it waits for its turn, and in the
- * order of their domains, so that no two operations wait for one another. Throws a TypeError, with every fault, when one
- * is no lease, when there is none, and when two are of one domain.
+ * Validates the leases of one operation and returns copies, sorted by domain. The caller's objects may change while
+ * the operation waits. The fixed order keeps operations from deadlocking. Throws a TypeError that lists every problem
+ * if a lease is invalid, the list is empty, or two leases have the same domain.
  */
 export function leasesOf(given: FencedLease | readonly FencedLease[]): readonly FencedLease[] {
   const leases = isList(given) ? given.map(copyOf) : [copyOf(given)];
   const faults = leases.flatMap((lease, at) =>
-    faultsOf(lease).map((fault) => (leases.length > 1 ? `${fault} (the ${at + 1}. of ${leases.length})` : fault)),
+    faultsOf(lease).map((fault) => (leases.length > 1 ? `${fault} (lease ${at + 1} of ${leases.length})` : fault)),
   );
-  if (leases.length === 0) faults.push('an operation needs one at least');
+  if (leases.length === 0) faults.push('an operation needs at least one lease');
   const domains = leases.map(({ domain }) => domain);
-  if (new Set(domains).size < domains.length) faults.push('an operation takes one of each domain');
+  if (new Set(domains).size < domains.length) faults.push('an operation takes only one lease per domain');
   if (faults.length > 0) throw new TypeError(`not a lease: ${faults.join('; ')}`);
   return leases.sort((a, b) => (a.domain < b.domain ? -1 : 1));
 }
@@ -79,19 +80,19 @@ function isList(given: FencedLease | readonly FencedLease[]): given is readonly 
 function faultsOf(lease: FencedLease): string[] {
   const faults: string[] = [];
   const { domain, token, cluster, incarnation }: Record<keyof FencedLease, unknown> = { ...copyOf(lease) };
-  const fault = typeof domain === 'string' ? leasedDomainFault(domain) : 'must be text';
+  const fault = typeof domain === 'string' ? leasedDomainFault(domain) : 'must be a string';
   if (fault !== undefined) faults.push(`domain ${fault}`);
   if (typeof token !== 'bigint' || token < 1n || token > MAX_TOKEN)
     faults.push('token must be a bigint from 1 to 2^63 - 1');
   if (typeof cluster !== 'string' || cluster === '') faults.push('cluster must be the name of the cluster');
-  if (typeof incarnation !== 'string') faults.push('incarnation must be text');
+  if (typeof incarnation !== 'string') faults.push('incarnation must be a string');
   return faults;
 }
 
 /**
- * May this lease act, given the fence of its domain? Accepts a token that is not lower than the fence; the equal one
- * again and again, because a tenure makes many operations under one token. Looks at no clock: an expired lease that
- * nobody superseded may still act, and that is harmless.
+ * Decides whether a lease may act, given its domain's fence. A token passes if it is not lower than the fence. An equal
+ * token must pass, because one tenure performs many operations. No clock is read: an expired lease may still act until
+ * a higher token is accepted, and that cannot conflict with a successor.
  */
 export function admit(fence: Fence | undefined, lease: FencedLease): Admitted | Stale | Rejected {
   const wanted = fenceOf(lease);
@@ -101,8 +102,8 @@ export function admit(fence: Fence | undefined, lease: FencedLease): Admitted | 
       status: 'rejected',
       reason: 'issuer',
       message:
-        `the fence of ${lease.domain} belongs to ${fence.issuer}, this lease to ${wanted.issuer}; their tokens do not compare. ` +
-        'If the domain has moved for good, and nobody writes under the old cluster any more, call allowIssuer.',
+        `the fence of ${lease.domain} belongs to ${fence.issuer}, but this lease is from ${wanted.issuer}, so their tokens are not comparable. ` +
+        'If the domain has moved permanently and no holder from the old cluster still writes, call allowIssuer.',
     };
   }
   if (wanted.token < fence.token) return serializable({ status: 'stale', fence: fence.token });
@@ -112,8 +113,8 @@ export function admit(fence: Fence | undefined, lease: FencedLease): Admitted | 
       status: 'rejected',
       reason: 'jump',
       message:
-        `token ${wanted.token} of ${lease.domain} is more than ${MAX_JUMP} above its fence, ${fence.token}: no cluster grants ` +
-        'that. If it is the lease that was granted last all the same, call reset with it.',
+        `token ${wanted.token} of ${lease.domain} is more than ${MAX_JUMP} above its fence, ${fence.token}; no cluster grants ` +
+        'such a token. If this really is the most recently granted lease, call reset with it.',
     };
   }
   if (wanted.token > fence.token) {
@@ -124,20 +125,20 @@ export function admit(fence: Fence | undefined, lease: FencedLease): Admitted | 
     status: 'rejected',
     reason: 'incarnation',
     message:
-      `token ${lease.token} of ${lease.domain} was accepted in incarnation ${fence.incarnation}, and this lease has it in ` +
-      `${lease.incarnation}: two histories issue the same tokens. Stop the cluster that was left behind, and acquire anew.`,
+      `token ${lease.token} of ${lease.domain} was accepted from incarnation ${fence.incarnation}, but this lease is from ` +
+      `${lease.incarnation}: two incarnations are issuing the same tokens. Stop the obsolete cluster and acquire a new lease.`,
   };
 }
 
-/** All of an operation's leases may act; `raised` is what has to be stored with it. */
+/** All leases of an operation may act. The fences in `raised` must be stored atomically with the operation. */
 export interface AllAdmitted {
   readonly status: 'admitted';
   readonly raised: readonly { readonly domain: string; readonly fence: Fence }[];
-  /** Of the first domain that has one. */
+  /** The previous incarnation of the first domain whose incarnation changes. */
   readonly earlierIncarnation: string | undefined;
 }
 
-/** As {@link admit} for every lease of an operation: one that may not act refuses the whole. */
+/** Applies {@link admit} to every lease of an operation. The first lease that fails rejects the whole operation. */
 export function admitAll(
   leases: readonly FencedLease[],
   stored: (domain: string) => Fence | undefined,
@@ -155,8 +156,8 @@ export function admitAll(
 }
 
 /**
- * What counts of a lease, as a copy, because the caller's object may change while it is used. Throws a TypeError for what
- * is no object; whether it is a lease {@link checkLease} says.
+ * Copies the four fields that guards use, because the caller's object may change during an operation. Throws a
+ * TypeError if `lease` is not an object. {@link checkLease} validates the fields.
  */
 export function copyOf(lease: FencedLease): FencedLease {
   const given: unknown = lease;
@@ -164,7 +165,7 @@ export function copyOf(lease: FencedLease): FencedLease {
     const hint =
       typeof given === 'bigint'
         ? 'Pass the lease, not its token'
-        : 'What tryAcquire gives is undefined when nothing was granted';
+        : 'Note that tryAcquire returns undefined when no lease was granted';
     throw new TypeError(`not a lease: ${String(given)}. ${hint}`);
   }
   const { domain, token, cluster, incarnation } = lease;

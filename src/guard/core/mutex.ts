@@ -1,8 +1,8 @@
-/** Runs one piece of work after another. */
+/** Runs asynchronous tasks one at a time, in call order. */
 export class Mutex {
   #last: Promise<unknown> = Promise.resolve();
 
-  /** Runs `work` when all that came before has ended, well or not. */
+  /** Runs `work` after all earlier tasks have settled. */
   run<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#last.then(work);
     this.#last = result.catch(() => undefined);

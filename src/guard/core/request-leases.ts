@@ -1,55 +1,55 @@
-/** The leases that a request over a network presents: whether they can be read, and whether they are those that it needs. */
+/** Parses and validates the leases in an HTTP or gRPC request, and checks that they cover the required domains. */
 import { leasedDomainFault } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
 import { admitAll, type Fence, issuerOf, isToken, leasesOf } from './fence.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
-/** The facts of a lease, each in a field of its own. */
+/** The fields of a lease. A request carries each one in its own header or metadata key. */
 export const FACTS = ['domain', 'token', 'cluster', 'incarnation'] as const satisfies readonly (keyof FencedLease)[];
 
-/** The name of a fact. */
+/** The name of a lease field. */
 export type Fact = (typeof FACTS)[number];
 
-/** A field of a request as it came: the value for each lease, or what is wrong with the whole. */
+/** One header or metadata key of a request, split into values. */
 export interface Field {
-  /** As the client wrote it, for messages. */
+  /** The name that clients use, for error messages. */
   readonly name: string;
-  /** One for each lease. Undefined when the field is absent. */
+  /** One value per lease. Undefined if the field is absent. */
   readonly values: readonly string[] | undefined;
-  /** Undefined when the values could be told apart. */
+  /** The reason that the field could not be split into values. Undefined if it could. */
   readonly fault: string | undefined;
 }
 
-/** Where fences can be looked up; each guard of this package is one. */
+/** A source of current fences, used to reject stale requests early. The guard of any store fits. */
 export interface FenceReader {
-  /** The fence of a domain, undefined when there is none; facts that are absent are not compared. */
+  /** Returns the domain's fence, or undefined if it has none. A missing issuer or incarnation is not compared. */
   fence(domain: string): Promise<Partial<Fence> | undefined> | Partial<Fence> | undefined;
 }
 
-/** The request needs a lease of each of these domains, and presents none. */
+/** The request lacks a lease for one or more required domains. */
 export interface LeaseRequired {
-  /** Tells the refusals apart. */
+  /** Identifies the kind of rejection. */
   readonly status: 'required';
-  /** Of which it presents none. */
+  /** The required domains for which the request has no lease. */
   readonly domains: readonly string[];
 }
 
-/** What the request presents cannot be read. */
+/** The request's lease fields are invalid, or name a domain that the request does not need. */
 export interface LeaseMalformed {
-  /** Tells the refusals apart. */
+  /** Identifies the kind of rejection. */
   readonly status: 'malformed';
-  /** All of them. */
+  /** A description of each problem found. */
   readonly faults: readonly string[];
 }
 
-/** How a request is refused before any guard has seen it. Nothing was changed. */
+/** The reason that a request was rejected before it reached the store's guard. Nothing was changed. */
 export type RequestRefusal = LeaseRequired | LeaseMalformed | Stale | Rejected;
 
-/** The verdict on a request; `leases` are those that it presents, as far as they could be read. */
+/** The result of checking a request. */
 export interface Verdict {
-  /** In the order of their domains. */
+  /** The request's leases, sorted by domain. Empty if they could not be parsed. */
   readonly leases: readonly FencedLease[];
-  /** Undefined when the request may go on to its guard. */
+  /** Undefined if the request may proceed to the store's guard. */
   readonly refusal: RequestRefusal | undefined;
 }
 
@@ -61,9 +61,9 @@ const FAULT_OF: Record<Fact, (text: string) => string | undefined> = {
 };
 
 /**
- * Judges a request that needs a lease of each domain of `needed`, one at least. With `reader` it is refused at once when the
- * fence stands in its way already; a request that passes has to be judged again by the guard itself, which alone
- * does so in one step with the change.
+ * Checks that a request has exactly one lease for each domain in `needed`, which must not be empty. With a `reader`,
+ * it also rejects leases that the current fences already exclude. That check is only an optimisation: the store's guard
+ * must compare again, because only the guard compares atomically with the write.
  */
 export async function judge(
   fields: Readonly<Record<Fact, Field>>,
@@ -83,7 +83,7 @@ export async function judge(
   if (absent.length > 0) return refused({ status: 'required', domains: absent }, leases);
   const others = presented.filter((domain) => !needed.includes(domain));
   if (others.length > 0) {
-    const fault = `${fields.domain.name} names ${others.join(', ')}: this request takes ${needed.join(', ')} and no other`;
+    const fault = `${fields.domain.name} names ${others.join(', ')}, but this request takes only ${needed.join(', ')}`;
     return refused({ status: 'malformed', faults: [fault] }, leases);
   }
   return { leases, refusal: await refusedAlready(leases, reader) };
@@ -102,7 +102,7 @@ function faultsOf(fields: Readonly<Record<Fact, Field>>): string[] {
   const given = FACTS.map((fact) => fields[fact]).filter(({ values }) => values !== undefined);
   if (new Set(given.map(({ values }) => values?.length)).size > 1) {
     const counts = given.map(({ name, values }) => `${name} ${values?.length ?? 0}`).join(', ');
-    faults.push(`each lease has one value in each field, and these differ in number: ${counts}`);
+    faults.push(`each field needs one value per lease, but the counts differ: ${counts}`);
   }
   const domains = fields.domain.values ?? [];
   const twice = domains.filter((domain, at) => domains.indexOf(domain) < at);
@@ -110,7 +110,7 @@ function faultsOf(fields: Readonly<Record<Fact, Field>>): string[] {
   return faults;
 }
 
-/** Of fields without faults. */
+/** Builds the leases from fields that have passed validation. */
 function leasesFrom(fields: Readonly<Record<Fact, Field>>): readonly FencedLease[] {
   const value = (fact: Fact, at: number): string => fields[fact].values?.[at] ?? '';
   return leasesOf(

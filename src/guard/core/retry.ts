@@ -1,15 +1,15 @@
-/** Operations that a database gave up because of others at the same time are run again. */
+/** Retries operations that a database aborted because of contention. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Outcome } from './types.js';
 
-/** What one attempt came to: `again` may be tried anew at once, unless it is the `last`. */
+/** The result of one attempt. `again` asks for another attempt, unless `last` is set. */
 export type Attempt<T> = Outcome<T> | { readonly status: 'again'; readonly cause: unknown; readonly last: boolean };
 
 const ATTEMPTS = 5;
-/** The longest pause before the second attempt, in milliseconds; it doubles with each. */
+/** The maximum backoff before the second attempt. It doubles with each further attempt. */
 const PAUSE_MS = 10;
 
-/** Attempts until one has an outcome; a bounded number of times. */
+/** Calls `attempt` until it has an outcome, with jittered backoff. Returns `retry` when the attempts run out. */
 export async function repeated<T>(attempt: () => Promise<Attempt<T>>): Promise<Outcome<T>> {
   for (let attempts = 1; ; attempts++) {
     const done = await attempt();

@@ -1,41 +1,41 @@
-/** What is the same for every database whose guard keeps the fence in the row that it guards. */
+/** Code shared by the guards that store the fence in the guarded row. */
 import { admit, type Admitted, issuerOf } from './fence.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
-/** The table of a guard over rows. */
+/** The table that a row guard protects. */
 export interface RowTable {
-  /** Its name, behind that of its schema or database and a dot where it has to be. */
+  /** The table's name, unquoted. It may be qualified with a schema or database, as in `shop.account`. */
   readonly table: string;
-  /** The column of its primary key. */
+  /** The name of the primary key column, unquoted. */
   readonly key: string;
 }
 
-/** What a row says of its fence. */
+/** The fence columns of a row. */
 export interface RowFence {
-  /** `fence_token` as text; `0` while nobody has written under a lease. */
+  /** `fence_token` as a string. It is `0` until the first guarded write. */
   readonly token: string | null;
   /** `fence_issuer`. */
   readonly issuer: string | null;
 }
 
 /**
- * May this lease change the row? As `admit`, but for the incarnation: a row stores none, so none is ever another one.
- * Throws an Error when what is stored is no fence. `row` names it, for messages.
+ * Decides whether a lease may change a row. Works like `admit`, except that rows store no incarnation, so incarnations
+ * are not compared. Throws an Error if the stored token is null or negative. `row` names the row in messages.
  */
 export function admitToRow(row: string, { token, issuer }: RowFence, lease: FencedLease): Admitted | Stale | Rejected {
   if (token === null || token.startsWith('-')) {
     throw new Error(
-      `fence_token of ${row} is ${String(token)}: no fence. Nothing was changed. Find out who wrote there, then set it by hand ` +
-        'to the token of the lease that was granted last',
+      `fence_token of ${row} is ${String(token)}, which is not a valid fence. Nothing was changed. Find out what wrote this value, ` +
+        'then set it manually to the token of the most recently granted lease',
     );
   }
   if (token === '0') return admit(undefined, lease);
   const { cluster, incarnation } = lease;
   const verdict = admit({ token: BigInt(token), issuer: issuer ?? issuerOf(cluster), incarnation }, lease);
   if (verdict.status !== 'rejected') return verdict;
-  // No function of a guard changes it.
+  // The message recommends `reset` or `allowIssuer`, which row guards do not have.
   return {
     ...verdict,
-    message: `${verdict.message} The fence is that of ${row}: set its fence_token and fence_issuer by hand.`,
+    message: `${verdict.message} This fence is stored in ${row}: set its fence_token and fence_issuer manually instead.`,
   };
 }

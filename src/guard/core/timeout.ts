@@ -1,18 +1,18 @@
-/** A holder that hangs must not keep its successor out: the work of one guarded operation has a time limit. */
+/** The time limit for the work of a guarded operation. Without it, a hung holder would block its successor. */
 
 const DEFAULT_WORK_MS = 10_000;
 const MAX_WORK_MS = 3_600_000;
 
-/** Of every guard that runs the caller's work in this process. */
+/** Options of every guard that runs the caller's work in this process. */
 export interface WorkTimeOptions {
   /**
-   * How long the work of one `run` may take, in milliseconds; 1 to 3 600 000. Default: 10 000. Work that is not done by
-   * then is given up, so that a holder that hangs does not keep its successor out.
+   * The time limit for the work of one operation, in milliseconds: an integer from 1 to 3 600 000. Default: 10 000.
+   * The guard abandons work that exceeds it, so that a hung holder does not block its successor.
    */
   readonly workTimeoutMs?: number;
 }
 
-/** The limit that the options give. Throws a TypeError when it is none. */
+/** Returns `workTimeoutMs` or its default. Throws a TypeError if the value is invalid. */
 export function workTimeoutOf({ workTimeoutMs = DEFAULT_WORK_MS }: WorkTimeOptions): number {
   if (!Number.isInteger(workTimeoutMs) || workTimeoutMs < 1 || workTimeoutMs > MAX_WORK_MS) {
     throw new TypeError(`workTimeoutMs must be an integer from 1 to ${MAX_WORK_MS}, not ${workTimeoutMs}`);
@@ -20,7 +20,7 @@ export function workTimeoutOf({ workTimeoutMs = DEFAULT_WORK_MS }: WorkTimeOptio
   return workTimeoutMs;
 }
 
-/** Waits for `work`, no longer than the limit: then `giveUp` stops it, and says what became of it. */
+/** Waits up to `limitMs` for `work`. On timeout, calls `onTimeout`, which may stop the work, and throws its result. */
 export async function inTime<T>(work: Promise<T>, limitMs: number, giveUp: () => Error): Promise<T> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {

@@ -1,74 +1,76 @@
-/** What all guards share: what they need of a lease, and how a guarded operation ends. */
+/** The types that all guards share: the lease that they take and the outcomes that they return. */
 
-/** What a guard needs of a lease. The client's `Lease` has it; so has any object with the same four facts. */
+/** The part of a lease that a guard needs. The client's `Lease` fits, as does any object with these four fields. */
 export interface FencedLease {
-  /** The ownership domain. */
+  /** The ownership domain: the name of the lock. Guards keep a separate fence for each domain. */
   readonly domain: string;
-  /** The fencing token: 1 to 2^63 − 1, compared with all its bits. */
+  /** The fencing token, from 1 to 2^63 − 1. Guards compare it exactly, as a 64-bit integer. */
   readonly token: bigint;
-  /** The name of the cluster that granted it. */
+  /** The name of the cluster that granted the lease. */
   readonly cluster: string;
-  /** The history of that cluster; compared for equality only. */
+  /** The cluster's id, which is new at each bootstrap. Guards compare it only for equality. */
   readonly incarnation: string;
 }
 
-/** The operation was carried out, and the fence stands at the lease's token. */
+/** The operation took effect, and the fence is at the lease's token. */
 export interface Applied<T> {
-  /** Tells the outcomes apart. */
+  /** Identifies the outcome. */
   readonly status: 'applied';
-  /** What the work returned. */
+  /** The value that the work returned. */
   readonly value: T;
   /**
-   * Set when this operation was the first of another history of the cluster (a restore): the incarnation before. Worth
-   * a line in the log; the greater token made it safe.
+   * The fence's previous incarnation, if this operation was the first from a different incarnation of the cluster.
+   * The higher token makes the change safe, but it is worth logging.
    */
   readonly earlierIncarnation: string | undefined;
 }
 
-/** A greater token was accepted before: nothing was changed. Never try again under this lease. */
+/** The resource has already accepted a higher token. Nothing was changed. Do not retry under this lease. */
 export interface Stale {
-  /** Tells the outcomes apart. */
+  /** Identifies the outcome. */
   readonly status: 'stale';
-  /** The greatest token accepted. */
+  /** The highest token that the resource has accepted in the domain. */
   readonly fence: bigint;
 }
 
-/**
- * Refused for another cause than a greater token: nothing was changed. `issuer`: the fence belongs to another cluster
- * than the lease's, and their tokens do not compare. `incarnation`: the very token of the fence, but of another history:
- * two leases that nothing orders. `jump`: a token so far above the fence that no cluster grants it.
- */
+/** The lease was rejected for a reason other than a stale token. Nothing was changed. An operator needs to act. */
 export interface Rejected {
-  /** Tells the outcomes apart. */
+  /** Identifies the outcome. */
   readonly status: 'rejected';
-  /** See above. */
+  /**
+   * The cause of the rejection.
+   *
+   * - `issuer`: the fence belongs to a cluster with another name, so the tokens are not comparable.
+   * - `incarnation`: the token equals the fence but is from another incarnation, so the two leases have no order.
+   * - `jump`: the token is so far above the fence that no cluster can have granted it.
+   */
   readonly reason: 'issuer' | 'incarnation' | 'jump';
-  /** What happened, and what an operator does about it. */
+  /** A description of the problem and its remedy, for an operator. */
   readonly message: string;
 }
 
 /**
- * The fence let the operation pass, and a row condition of the operation met no row: what it was to change is not there.
- * Nothing was changed. Only of resources with row conditions.
+ * The lease passed the fence, but a row condition of the operation matched no row. Nothing was changed. Only guards
+ * with row conditions return this outcome.
  */
 export interface Missing {
-  /** Tells the outcomes apart. */
+  /** Identifies the outcome. */
   readonly status: 'missing';
 }
 
 /**
- * The resource gave the operation up because of others at the same time (a serialization failure, a deadlock), and did so
- * again each time that the guard ran it anew. Nothing was changed, and nothing is said about the lease: trying again is
- * allowed, after a pause. Only of resources with transactions of their own.
+ * Every attempt failed because of contention, such as a serialization failure, a deadlock or a lock timeout. Nothing
+ * was changed. The lease may still be valid, so the caller may retry after a pause. Only guards of resources with
+ * their own concurrency control return this outcome.
  */
 export interface Retry {
-  /** Tells the outcomes apart. */
+  /** Identifies the outcome. */
   readonly status: 'retry';
-  /** How often the guard ran the operation, the first time included. */
+  /** The number of attempts that the guard made, including the first. */
   readonly attempts: number;
-  /** The resource's own error of the last time. */
+  /** The resource's error from the last attempt. */
   readonly cause: unknown;
 }
 
-/** How a guarded operation ends on any resource. Failures of the resource itself are thrown. */
+/** The result of a guarded operation; check `status`. Failures of the resource itself are thrown, not returned. */
 export type Outcome<T> = Applied<T> | Stale | Rejected | Missing | Retry;

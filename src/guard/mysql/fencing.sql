@@ -1,43 +1,49 @@
--- Fencing for MariaDB 10.6 and later, for clients in any language. Version 1. For InnoDB.
+-- Fencing for MariaDB 10.6 and later with InnoDB, for clients in any language. Version 1.
 --
--- Apply this file to the database that has the guarded tables, with a client that knows `delimiter`, as often as you like: it
--- makes what is missing and renews the procedures, and refuses when a newer version is there. Tables that refuse what was not
--- advanced need protect.sql behind it:    cat fencing.sql protect.sql | mariadb app
--- Whoever applies it owns the procedures, and they run with the owner's rights: best not the application's account.
+-- Apply this file to the database that holds the guarded tables, with a client that supports `delimiter`. It is
+-- idempotent: it creates missing objects and replaces the procedures. It fails if a newer version is installed.
+-- To make tables reject unfenced writes, also apply protect.sql:
+--   cat fencing.sql protect.sql | mariadb app
+-- The procedures run with the privileges of the account that applies the file. Do not use the account of the
+-- application.
 --
 --   start transaction;
---   call fencing_advance('orders/eu', 1796000000000041, null, null);    -- the first statement; FT001 when stale
+--   call fencing_advance('orders/eu', 1796000000000041, null, null);    -- the first statement; FT001 if stale
 --   update stock set qty = qty - 1 where sku = 'a';
 --   commit;
 --
--- SQLSTATE of what it refuses: FT001 stale. FT002 write to a protected table without advance (protect.sql). FT003 the fence
--- belongs to another issuer. FT004 the equal token of another history. FT005 the token is too far ahead of the fence. FT006
--- advance outside of a transaction.
+-- Error codes (SQLSTATE):
+--   FT001  The token is stale.
+--   FT002  A protected table was written without advancing the fence (protect.sql).
+--   FT003  The fence belongs to another issuer.
+--   FT004  The token equals the fence but is from another incarnation.
+--   FT005  The token is too far above the fence.
+--   FT006  fencing_advance was called outside a transaction.
 
 set @fencing_mode = @@session.sql_mode;
--- The procedures keep it, whatever the mode of their callers.
+-- A procedure always runs in the SQL mode in which it was created, regardless of its caller.
 set session sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO';
 
 create table if not exists fencing_settings (
   only_row tinyint not null default 1 primary key check (only_row = 1),
   version integer not null,
-  -- How far one raise may go. Tokens of Fencepost are microseconds: 20 years, twice the farthest floor of a cluster.
+  -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
   max_jump bigint not null default 631152000000000 check (max_jump > 0)
 ) engine = InnoDB;
 
--- The greatest token accepted in each domain; 0 where nobody has one yet. It outlives the data, so nothing here refers to it,
--- and nothing expires. Bytes (of UTF-8), because no collation may take two names for one.
+-- The highest token accepted in each domain, or 0 if none was. A fence must outlive the data, so it has no foreign key
+-- and never expires. Names are stored as UTF-8 bytes, because a collation could treat two names as equal.
 create table if not exists fencing_fence (
   domain varbinary(255) not null primary key check (domain <> ''),
   token bigint not null check (token >= 0),
   issuer varbinary(512),
   incarnation varbinary(512),
-  -- Changes with every use, so that a use is a write: replication with several primaries orders nothing else.
+  -- Incremented so that using the fence is a write. Multi-primary replication orders only conflicting writes.
   writes bigint unsigned not null default 0,
   raised_at timestamp(6) not null default current_timestamp(6)
 ) engine = InnoDB;
 
--- What operators changed by hand.
+-- The audit log of fencing_reset and fencing_allow_issuer.
 create table if not exists fencing_history (
   id bigint unsigned not null auto_increment primary key,
   at timestamp(6) not null default current_timestamp(6),
@@ -50,7 +56,7 @@ create table if not exists fencing_history (
   note text character set utf8mb4 not null
 ) engine = InnoDB;
 
--- The fences for people: in some clients bytes show as hexadecimal digits.
+-- The fences in readable form. Some clients display binary columns in hexadecimal.
 create or replace view fencing_fences as
   select convert(domain using utf8mb4) collate utf8mb4_nopad_bin as domain, token, convert(issuer using utf8mb4) as issuer,
     convert(incarnation using utf8mb4) as incarnation, raised_at
@@ -69,13 +75,13 @@ end //
 call fencing_install() //
 drop procedure fencing_install //
 
--- Raises the fence of a domain to this token unless a greater one was accepted, and keeps it there until the transaction ends.
--- Says how that went instead of failing. `o_status`: applied, or stale, issuer, incarnation, jump. The others: the fence that
--- was found, token 0 when there was none. Issuer and incarnation that are not given (null) are not compared, and an issuer
--- that is stored stays.
+-- Raises the fence of a domain to this token, unless a higher token was accepted. The fence stays locked until the
+-- transaction ends. A rejection is reported in `o_status`, not as an error: the values are applied, stale, issuer,
+-- incarnation and jump. The other outputs hold the previous fence, with token 0 if there was none. A null issuer or
+-- incarnation is not compared, and a null issuer keeps the stored one.
 --
--- The row is written first, which locks it, and then read: what was affected says nothing here, because it depends on how the
--- client connected.
+-- The row is first written, which locks it, and then read. The affected-rows count is not used, because it depends on
+-- the connection flags of the client.
 create or replace procedure fencing_try_advance(
   p_domain varchar(255) character set utf8mb4, p_token bigint, p_issuer varchar(512) character set utf8mb4,
   p_incarnation varchar(512) character set utf8mb4,
@@ -91,7 +97,7 @@ begin
     from fencing_fence f where f.domain = p_domain for update;
   select s.max_jump into v_cap from fencing_settings s lock in share mode;
   if v_cap is null then
-    signal sqlstate '45000' set message_text = 'fencing_settings has lost its row: apply fencing.sql again';
+    signal sqlstate '45000' set message_text = 'fencing_settings is empty: apply fencing.sql again';
   end if;
 
   if o_issuer <> p_issuer then
@@ -113,16 +119,17 @@ begin
   end if;
 end //
 
--- What has ended the transactions of this connection so far, as a count: while it stays, the transaction is the same. What
--- defines something ends one too, and does not count.
+-- Counts the statements that have begun or ended a transaction on this connection. An unchanged count identifies the
+-- same transaction. DDL also ends a transaction, but is not counted.
 create or replace procedure fencing_count_ends(out o_ends varchar(64))
 begin
   select concat(sum(s.variable_value), '/', @@session.autocommit) into o_ends from information_schema.session_status s
   where s.variable_name in ('COM_BEGIN', 'COM_COMMIT', 'COM_ROLLBACK', 'COM_XA_START', 'COM_XA_COMMIT', 'COM_XA_ROLLBACK');
 end //
 
--- As fencing_try_advance, and fails unless applied. Has to be the first statement of its transaction: one that has read before
--- goes on reading what was true then. A first token can meet another one in a deadlock (1213): run the transaction again.
+-- Like fencing_try_advance, but raises an error unless the token is accepted. It must be the first statement of its
+-- transaction: an earlier read would fix a snapshot that misses the last commits of the previous holder. Concurrent
+-- first uses of a domain can deadlock (error 1213); retry the transaction in that case.
 create or replace procedure fencing_advance(
   p_domain varchar(255) character set utf8mb4, p_token bigint, p_issuer varchar(512) character set utf8mb4,
   p_incarnation varchar(512) character set utf8mb4
@@ -138,19 +145,20 @@ begin
   end if;
   call fencing_try_advance(p_domain, p_token, p_issuer, p_incarnation, v_status, v_token, v_issuer, v_incarnation);
   if v_status = 'stale' then
-    set v_message = left(concat('stale: token ', p_token, ', and ', v_token, ' was accepted before, of ', p_domain), 128);
+    set v_message = left(concat('stale: token ', p_token, ' is below the fence ', v_token, ' of ', p_domain), 128);
     signal sqlstate 'FT001' set message_text = v_message;
   elseif v_status = 'issuer' then
-    set v_message = left(concat('the fence belongs to ', convert(v_issuer using utf8mb4), ', of ', p_domain), 128);
+    set v_message = left(concat('issuer ', convert(v_issuer using utf8mb4), ' owns the fence of ', p_domain), 128);
     signal sqlstate 'FT003' set message_text = v_message;
   elseif v_status = 'incarnation' then
-    set v_message = left(concat('token ', p_token, ' was accepted of another history, of ', p_domain), 128);
+    set v_message = left(concat('token ', p_token, ' was accepted from another incarnation for ', p_domain), 128);
     signal sqlstate 'FT004' set message_text = v_message;
   elseif v_status = 'jump' then
-    set v_message = left(concat('token ', p_token, ' is too far ahead of ', v_token, ', of ', p_domain), 128);
+    set v_message = left(concat('token ', p_token, ' is too far above the fence ', v_token, ' of ', p_domain), 128);
     signal sqlstate 'FT005' set message_text = v_message;
   end if;
-  -- For protected tables. A variable outlives its transaction, so it names it.
+  -- Record the claim for the triggers of protected tables. Session variables outlive the transaction, so the claim is
+  -- tagged with the current transaction.
   call fencing_count_ends(v_ends);
   if not @fencing_claimed_in <=> v_ends then
     set @fencing_claims = '{}', @fencing_claimed_in = v_ends;
@@ -159,20 +167,20 @@ begin
     @fencing_judged = null;
 end //
 
--- Keeps successors out for at most `p_ms` milliseconds (1 500 or more), whatever becomes of the client: the server ends a
--- connection that idles within a transaction for a third of it (in whole seconds, one at least), and a statement that takes
--- half of the rest; `o_work_ms` is what is left for the client's own work. Limits that are lower already stay. For this
--- connection, from its next statement on.
+-- Limits how long a transaction can block the next holder to `p_ms` milliseconds (at least 1500), even if the client
+-- hangs. The idle timeout is a third of `p_ms`, in whole seconds and at least one. Half of the remainder is the
+-- statement timeout. The other half, `o_work_ms`, is the time for the work, which the client must enforce itself.
+-- Existing lower limits are kept. The limits apply to this connection from its next statement on.
 create or replace procedure fencing_limit_transaction(p_ms integer, out o_work_ms integer)
 begin
   declare v_idle integer default greatest(floor(p_ms / 3000), 1);
   if p_ms is null or p_ms < 1500 then
-    signal sqlstate '22023' set message_text = 'fencing_limit_transaction: at least 1500 milliseconds';
+    signal sqlstate '22023' set message_text = 'fencing_limit_transaction: the limit must be at least 1500 milliseconds';
   end if;
   set o_work_ms = floor((p_ms - 1000 * v_idle) / 2);
   set session
     idle_transaction_timeout = if(@@session.idle_transaction_timeout between 1 and v_idle, @@session.idle_transaction_timeout, v_idle),
-    -- These two go before the first where they are set.
+    -- If set, these two override idle_transaction_timeout.
     idle_write_transaction_timeout = if(@@session.idle_write_transaction_timeout between 1 and v_idle,
       @@session.idle_write_transaction_timeout, v_idle),
     idle_readonly_transaction_timeout = if(@@session.idle_readonly_transaction_timeout between 1 and v_idle,
@@ -181,14 +189,19 @@ begin
       @@session.max_statement_time, o_work_ms / 1000);
 end //
 
--- All that begins a guarded transaction, for clients that end it by fencing_leave: begins it, waits for the fences up to `p_ms`,
--- advances, limits the transaction to `p_ms`. `p_leases`: a JSON list of objects with domain, token (as text), issuer and
--- incarnation, each of another domain, in the order in which everybody locks them; while it waits for one of them, the time of
--- those before it runs. Gives one row, names in it as hexadecimal digits, because connections have character sets; unless its status is `applied` the transaction is over already.
+-- Begins a guarded transaction, which the client must end with fencing_leave. It waits up to `p_ms` for the fences,
+-- advances them and limits the transaction to `p_ms`.
 --
--- Transactions under the equal token run side by side: they share a lock that a raise takes for itself. InnoDB hands it out in
--- the order of asking, so a stream of stale holders cannot keep their successor out. Where several servers take
--- writes (Galera), a lock is no more than local: there each writes the row.
+-- `p_leases` is a JSON array of objects with domain, token (as a string), issuer and incarnation. The domains must be
+-- distinct, and all clients must list them in the same order to avoid deadlocks. Once the first fence is locked, the
+-- wait for the others counts towards `p_ms`.
+--
+-- Returns one row. Names in it are hex-encoded, so the character set of the connection cannot alter them. Unless the
+-- status is `applied`, the transaction has already been rolled back.
+--
+-- Transactions with an equal token run concurrently: they take a shared lock, and a raise takes an exclusive one.
+-- InnoDB grants locks in request order, so a stream of stale holders cannot starve their successor. With Galera a lock
+-- covers only one server, so there every transaction writes the fence row.
 create or replace procedure fencing_enter(
   p_ms integer, p_isolation varchar(20), p_leases longtext character set utf8mb4
 )
@@ -205,7 +218,7 @@ begin
   declare v_left integer default p_ms;
   declare v_stood datetime(6);
 
-  -- What somebody left behind in this connection is not ours to commit.
+  -- Do not commit a transaction that a previous user left open on this connection.
   rollback and no chain no release;
   set @fencing_autocommit = @@session.autocommit,
     @fencing_lock_wait = @@session.innodb_lock_wait_timeout,
@@ -213,21 +226,21 @@ begin
     @fencing_idle_write = @@session.idle_write_transaction_timeout,
     @fencing_idle_readonly = @@session.idle_readonly_transaction_timeout,
     @fencing_statement = @@session.max_statement_time,
-    -- Until fencing_leave.
+    -- These claims are valid until fencing_leave.
     @fencing_claims = '{}', @fencing_claimed_in = 'fencing_enter', @fencing_judged = null;
-  -- A deadlock ends the transaction, and so does a statement that defines something: what follows would commit at once, behind
-  -- no fence. Now it stays open, and fencing_leave rolls it back.
+  -- A deadlock or DDL ends the transaction. With autocommit on, later statements would commit without a fence. With it
+  -- off they stay uncommitted, and fencing_leave rolls them back.
   set session autocommit = 0;
   set session innodb_lock_wait_timeout = least(@@session.innodb_lock_wait_timeout, ceil(p_ms / 1000));
   if @fencing_local is null then
-    -- In a variable, because asking takes longer than all the rest.
+    -- Cached for the session, because this query takes longer than the rest of the procedure.
     select count(*) = 0 into @fencing_local from information_schema.global_variables g
       where g.variable_name = 'WSREP_ON' and g.variable_value = 'ON';
   end if;
 
-  -- In a transaction of its own: only to know which lock to take, that what is stale need not wait, and that rows are there.
-  -- Two that lock a row that is not there wait for each other when they insert it. Never a raise that may be taken back: the
-  -- session's own level may be one that reads it.
+  -- A separate transaction chooses the lock mode, rejects stale tokens without waiting, and creates missing rows. Two
+  -- transactions that both lock a missing row would deadlock on inserting it. The isolation level is set explicitly,
+  -- because at read uncommitted this check could see a raise that is later rolled back.
   set transaction isolation level read committed;
   while v_at < v_count and v_status is null do
     set v_domain = json_unquote(json_extract(p_leases, concat('$[', v_at, '].domain'))),
@@ -255,7 +268,7 @@ begin
   else set transaction isolation level repeatable read;
   end if;
   start transaction;
-  -- Gone if the transaction ends before fencing_leave.
+  -- The savepoint disappears if the transaction ends early, which fencing_leave detects.
   savepoint fencing_guard;
   if v_shared and v_status is null then
     select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
@@ -282,7 +295,7 @@ begin
         set v_stood = coalesce(v_stood, sysdate(6)),
           v_left = least(p_ms, p_ms - timestampdiff(microsecond, v_stood, sysdate(6)) div 1000);
         if v_left < 1500 then
-          signal sqlstate 'HY000' set mysql_errno = 1205, message_text = 'fencing_enter: not all fences were free in time';
+          signal sqlstate 'HY000' set mysql_errno = 1205, message_text = 'fencing_enter: timed out waiting for the fences';
         end if;
         set session innodb_lock_wait_timeout = least(@@session.innodb_lock_wait_timeout, greatest((v_left - 1500) div 1000, 1));
       end if;
@@ -298,8 +311,8 @@ begin
     hex(v_fence_incarnation) as incarnation, hex(v_earlier) as earlier, v_work as work_ms;
 end //
 
--- Ends what fencing_enter began, and gives the connection the settings that it had. Fails with 1305 (no such savepoint) when
--- the transaction of the guard is over already, because a statement in it had ended it: nothing that came later is kept then.
+-- Ends the transaction that fencing_enter began, and restores the settings of the connection. A commit fails with error
+-- 1305 (no such savepoint) if a statement has already ended that transaction. Later writes are then not committed.
 create or replace procedure fencing_leave(p_commit boolean)
 begin
   if p_commit then
@@ -317,16 +330,16 @@ begin
   set @fencing_claims = null, @fencing_claimed_in = null, @fencing_judged = null;
 end //
 
--- The fence of a domain, names as hexadecimal digits; no row when nobody has advanced it.
+-- Returns the fence of a domain, with hex-encoded names. Returns no row if the domain has no fence.
 create or replace procedure fencing_show(p_domain varchar(255) character set utf8mb4)
 begin
   select cast(f.token as char) as token, hex(f.issuer) as issuer, hex(f.incarnation) as incarnation
   from fencing_fence f where f.domain = p_domain and f.token > 0;
 end //
 
--- For operators: sets the fence, upward or downward, for example below a token that nobody was ever granted. Whoever held a
--- greater token writes again when it is set below. The note says why. Gives one row, `token_before`: null when there was no
--- fence. A transaction of its own.
+-- For operators: raises or lowers a fence, for example after it accepted a token that was never granted. Lowering it
+-- lets every holder of a token at or above the new value write again. `p_note` gives the reason. Returns one row with
+-- `token_before`, which is null if there was no fence. Runs in its own transaction.
 create or replace procedure fencing_reset(
   p_domain varchar(255) character set utf8mb4, p_token bigint, p_note text character set utf8mb4,
   p_issuer varchar(512) character set utf8mb4, p_incarnation varchar(512) character set utf8mb4
@@ -336,7 +349,7 @@ begin
   declare v_issuer varbinary(512);
   declare exit handler for sqlexception begin rollback; resignal; end;
   if p_domain is null or p_domain = '' or p_token is null or p_token < 1 or coalesce(trim(p_note), '') = '' then
-    signal sqlstate '22023' set message_text = 'fencing_reset: token must be 1 to 2^63 - 1, and the note must say why';
+    signal sqlstate '22023' set message_text = 'fencing_reset: token must be 1 to 2^63 - 1, and domain and note must not be empty';
   end if;
   start transaction;
   insert into fencing_fence (domain, token) values (p_domain, 0) on duplicate key update writes = writes + 1;
@@ -349,9 +362,9 @@ begin
   select cast(nullif(v_token, 0) as char) as token_before;
 end //
 
--- For operators: from now on the fence takes tokens of this issuer (`fencepost:` and the name of the cluster) and no others.
--- It stays where it is, so the new tokens have to be greater. Gives one row, `done`: 0 when there is no fence. A transaction of
--- its own.
+-- For operators: makes the fence accept tokens only from this issuer (`fencepost:` followed by the cluster name). The
+-- fence keeps its token, so the new issuer must grant higher ones. Returns one row with `done`, which is 0 if there is
+-- no fence. Runs in its own transaction.
 create or replace procedure fencing_allow_issuer(
   p_domain varchar(255) character set utf8mb4, p_issuer varchar(512) character set utf8mb4, p_note text character set utf8mb4
 )
@@ -360,7 +373,7 @@ begin
   declare v_issuer varbinary(512);
   declare exit handler for sqlexception begin rollback; resignal; end;
   if coalesce(p_issuer, '') = '' or coalesce(trim(p_note), '') = '' then
-    signal sqlstate '22023' set message_text = 'fencing_allow_issuer: issuer must not be empty, and the note must say why';
+    signal sqlstate '22023' set message_text = 'fencing_allow_issuer: issuer and note must not be empty';
   end if;
   start transaction;
   select f.token, f.issuer into v_token, v_issuer from fencing_fence f where f.domain = p_domain and f.token > 0 for update;
@@ -377,6 +390,7 @@ delimiter ;
 
 set session sql_mode = @fencing_mode;
 
--- Give an application what it needs:
---   grant execute on procedure app.fencing_enter to app;    and fencing_leave, fencing_advance, fencing_show
--- fencing_limit_transaction where it calls that itself. Reset, allow_issuer and the tables stay with the owner.
+-- Grant an application the procedures that it needs:
+--   grant execute on procedure app.fencing_enter to app;
+-- Do the same for fencing_leave, fencing_advance and fencing_show, and for fencing_limit_transaction if the application
+-- calls it directly. Reserve fencing_reset, fencing_allow_issuer and the tables for the owner.

@@ -1,12 +1,18 @@
 /**
- * Guards for MariaDB 10.6 and later, through `mysql2/promise`, for InnoDB tables. {@link mysqlFence} keeps one fence for each
- * domain, beside the data: for inserts, deletes, many rows, many tables. It needs the procedures of `fencing.sql`, which lies
- * in this package, in the same database. {@link mysqlRows} keeps the fence in the row: cheaper, and for updates of single rows
- * only.
+ * Guards for InnoDB tables in MariaDB 10.6 and later, through `mysql2/promise`.
  *
- * Not protected: what goes past the guard; reads outside of a run; tables of engines without transactions; effects outside
- * of the database; two processes under one token, which nothing orders; a raise that a promoted replica never got (asynchronous
- * and semi-synchronous replication) or that a restored backup has not: raise the fences of all live leases anew then.
+ * - {@link mysqlFence} keeps one fence per domain in a separate table, and guards any transaction. It needs the
+ *   procedures from this package's `fencing.sql` in the same database.
+ * - {@link mysqlRows} keeps the fence in the guarded row. It is cheaper, but guards only single-row updates.
+ *
+ * These guards do not protect:
+ *
+ * - writes that bypass the guard, unless the table is protected with `fencing_protect`;
+ * - reads outside a guarded transaction, and effects outside the database;
+ * - tables with a non-transactional engine;
+ * - two processes that share one token from each other;
+ * - a fence that moves back after a database restore, or after failover to an asynchronous or semi-synchronous
+ *   replica. Every current holder must then call `open` again.
  *
  * @packageDocumentation
  */
@@ -43,64 +49,72 @@ export { mysqlRows } from './rows.js';
 export type { MysqlRows, RowChange, RowTable, RowTenure } from './rows.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
-/** For {@link mysqlFence}. */
+/** Options for {@link mysqlFence}. */
 export interface MysqlFenceOptions {
   /**
-   * How long a run may keep its successor out once its fence stands, in milliseconds; 2 000 to 3 600 000. Default: 3 000,
-   * the least TTL of a lease. Set it as far as your TTL, not further. The server ends a connection that idles within the
-   * transaction for a third of it, in whole seconds and one at least, also when this process stands still
-   * (`idle_transaction_timeout`); the work, and each statement (`max_statement_time`), get half of the rest.
+   * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
+   * 2 000 to 3 600 000. Default: 3 000, the minimum lease TTL. Do not set it above your lease's TTL.
+   *
+   * A third of it, rounded down to whole seconds but at least one, becomes `idle_transaction_timeout`. The server
+   * closes a connection that idles for that long in the transaction, even if this process is paused. Half of the
+   * remainder is the limit for the work, and also for each statement (`max_statement_time`).
    */
   readonly limitMs?: number;
   /**
-   * Of the transactions. Default: `repeatable read`, as the server's. Any is right for the fence: it is the first statement
-   * and locks, so what the work reads is not older.
+   * The isolation level of guarded transactions. Default: `repeatable read`, as in MariaDB. Every level is safe: the
+   * fence is locked before the work reads, so the work sees all commits of earlier holders.
    */
   readonly isolation?: 'read committed' | 'repeatable read' | 'serializable';
 }
 
-/** A tenure that has raised its fence: from here on no lower token is accepted, so what it reads stays true. */
+/** A lease whose fence has been raised. No holder of a lower token can change the data that this tenure reads. */
 export interface MysqlTenure {
-  /** Whose fence it raised. */
+  /** The domain whose fence was raised. */
   readonly domain: string;
-  /** Where the fence stands at least. */
+  /** The lease's token. The fence is at least this high. */
   readonly token: bigint;
-  /** As {@link MysqlFence.run} under the lease that was opened. */
+  /** Calls {@link MysqlFence.run} with the lease that opened this tenure. */
   run<T>(work: MysqlWork<T>): Promise<Outcome<T>>;
 }
 
-/** A guard over one database. */
+/** A guard for one MariaDB database, with one fence per domain. Create it with {@link mysqlFence}. */
 export interface MysqlFence {
   /**
-   * Begins a tenure: raises the fence to the lease's token before anything is read. Do this first; without it a
-   * predecessor may still write between your first read and your first write.
+   * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
+   * holder can still write between your first read and your first write.
    */
   open(lease: FencedLease): Promise<Outcome<MysqlTenure>>;
   /**
-   * One transaction: checks and raises the fence, runs `work`, commits. When the lease is stale or rejected, `work` is not
-   * called. When `work` throws, everything is rolled back, and `run` throws the same. Deadlocks (1213), locks not granted in
-   * time (1205) and rows changed since the snapshot (1020) run the whole again, `work` included, up to five times; then the
-   * outcome is `retry`, as it is when predecessors keep their locks for longer than `limitMs`. An operation on several
-   * domains takes a lease of each: all are checked and raised, or none.
+   * Checks and raises the fence, runs `work` and commits, all in one transaction. If the lease is stale or rejected,
+   * `work` is not called. With several leases, one per domain, either all fences are raised or none.
    *
-   * Throws, with nothing applied, what the database says otherwise, and when `work` takes longer than it may. When the
-   * connection is lost, or `max_statement_time` is over, while it commits, nobody knows: it throws, and you look. It throws
-   * too when `work` got past the guard with a statement that commits (in a procedure, for example): what was before that is
-   * kept, under the fence; what such a procedure commits after it is kept too, behind no fence.
+   * A deadlock (1213), a lock wait timeout (1205) or a snapshot conflict (1020) restarts the transaction, including
+   * `work`. The outcome is `retry` after five attempts, or if earlier holders lock the fence for longer than `limitMs`.
+   *
+   * If `work` throws or exceeds its time limit, or the database reports another error, `run` rolls back and throws.
+   * It throws a TypeError for an invalid lease. In two cases `run` throws although data may have been committed:
+   *
+   * - The connection is lost or `max_statement_time` expires during the commit. Check the data before retrying.
+   * - `work` commits indirectly, for example in a procedure. The writes before that commit persist and were fenced.
+   *   Any further writes that the procedure commits also persist, but were not fenced.
    */
   run<T>(lease: FencedLease | readonly FencedLease[], work: MysqlWork<T>): Promise<Outcome<T>>;
-  /** The fence of a domain, undefined when nobody has written under it. For operators. */
+  /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */
   fence(domain: string): Promise<Partial<Fence> | undefined>;
   /**
-   * For operators (it needs the right to call `fencing_allow_issuer`): from now on the fence of this domain takes tokens of
-   * the cluster `cluster`, and no others. It stays where it is, so the new cluster's tokens have to be greater (form it with
-   * a floor). `note` says why. False when there is no fence.
+   * Moves a domain to another cluster: its fence then accepts tokens only from `cluster`. The fence keeps its token, so
+   * the new cluster must issue higher ones; bootstrap it with `--floor`. Returns false if the domain has no fence.
+   *
+   * This is an operator action and needs the privilege to call `fencing_allow_issuer`. `note` must not be empty; it is
+   * recorded in `fencing_history` as the reason.
    */
   allowIssuer(domain: string, cluster: string, note: string): Promise<boolean>;
   /**
-   * For operators (`fencing_reset`): sets the fence to what this lease says, also lower than it stands. For one case: somebody
-   * presented a token that the cluster never granted. It has to be the lease that was granted last; after an older one
-   * stale holders pass. `note` says why.
+   * Sets the fence to this lease, even if that lowers it. Use it only after the fence has accepted a token that the
+   * cluster never granted. Pass the most recently granted lease: an older one would let stale holders write.
+   *
+   * This is an operator action and needs the privilege to call `fencing_reset`. `note` must not be empty; it is
+   * recorded in `fencing_history` as the reason.
    */
   reset(lease: FencedLease, note: string): Promise<void>;
 }
@@ -110,7 +124,10 @@ const MIN_LIMIT_MS = 2_000;
 const MAX_LIMIT_MS = 3_600_000;
 const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
 
-/** A guard over the database of this pool, one fence for each domain. */
+/**
+ * Creates a guard for the pool's database, with one fence per domain. Apply `fencing.sql` to the database first.
+ * Throws a TypeError if an option is invalid.
+ */
 export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): MysqlFence {
   const { limitMs = DEFAULT_LIMIT_MS, isolation = 'repeatable read' } = options;
   const faults: string[] = [];
@@ -161,8 +178,9 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
 }
 
 /**
- * One call, so that the client cannot stop between its parts: nobody holds a fence without a limit. The wait for the fence
- * itself may take as long as the predecessors may need.
+ * Builds the statement that begins the transaction, locks the fences and sets the time limits. It is a single call, so
+ * a client that pauses cannot hold a fence without a limit. It waits for the fence up to `limitMs`, the time that an
+ * earlier holder may need.
  */
 function beginning(leases: readonly FencedLease[], limitMs: number, isolation: string): string {
   const list = leases.map(({ domain, token, cluster, incarnation }) => ({
@@ -174,10 +192,10 @@ function beginning(leases: readonly FencedLease[], limitMs: number, isolation: s
   return `call fencing_enter(${limitMs}, '${isolation}', ${literal(JSON.stringify(list))})`;
 }
 
-/** What `fencing_enter` says; names as hexadecimal digits. */
+/** The row that `fencing_enter` returns. Issuer and incarnations are hex-encoded. */
 interface Entered {
   readonly status: 'applied' | 'stale' | Rejected['reason'];
-  /** Of the lease that was refused. */
+  /** The index of the rejected lease. */
   readonly at: number | string;
   readonly fence: string;
   readonly issuer: string | null;
@@ -196,7 +214,7 @@ async function attemptOf<T>(
   const connection = await pool.getConnection();
   const handle = new TransactionHandle(connection);
   const leave = (commit: boolean) => rowsOf(connection, `call fencing_leave(${commit})`);
-  // Closing a connection rolls back, whatever it is doing: that is its end unless all is known to be well.
+  // Unless the connection is known to be clean, it is destroyed. That rolls back whatever it is doing.
   let reusable = false;
   let begun = false;
   try {
@@ -210,7 +228,7 @@ async function attemptOf<T>(
     const workMs = Number(entered.work_ms);
     const call = async (): Promise<T> => work(handle.tx);
     const value = await inTime(call(), workMs, () => {
-      const message = `the guarded work was not done within ${workMs} ms (limitMs is ${limitMs}): nothing was written`;
+      const message = `the guarded work did not finish within ${workMs} ms (limitMs is ${limitMs}): nothing was written`;
       return new OutOfTime(message);
     }).finally(() => {
       handle.close();
@@ -219,14 +237,14 @@ async function attemptOf<T>(
     await leave(true).catch((error: unknown) => {
       if (errnoOf(error) !== DOES_NOT_EXIST) throw error;
       const message =
-        'a statement of the guarded work ended its transaction: what came before it is committed, under the fence; what ' +
-        'came later is not';
+        'a statement in the guarded work ended the transaction: earlier writes were committed under the fence, and later ' +
+        'writes were rolled back';
       throw new Error(message, { cause: error });
     });
     reusable = true;
     return { status: 'applied', value, earlierIncarnation: textOf(entered.earlier) ?? undefined };
   } catch (error) {
-    // Behind a statement that still runs, a rollback would wait for it.
+    // After a timeout a statement may still be running, and a rollback would queue behind it.
     if (!reusable && !(error instanceof OutOfTime)) {
       reusable = await leave(false).then(
         () => true,
@@ -234,7 +252,8 @@ async function attemptOf<T>(
       );
     }
     if (handle.failure instanceof MetNoRow) return { status: 'missing' };
-    // Whoever waited in vain for the only fence has waited long enough; with several, those that stood do not wait long.
+    // The wait for a single fence used the whole limit, so it is not retried. With several fences the waits are
+    // shorter, because the limit of those already locked is running.
     if (!begun && isTimeout(error)) return { status: 'again', cause: error, last: leases.length === 1 };
     const cause = [error, handle.failure].find(mayRunAgain);
     if (cause !== undefined) return { status: 'again', cause, last: false };
@@ -246,13 +265,13 @@ async function attemptOf<T>(
   }
 }
 
-/** The server has compared; the same comparison says it in the words of all guards. */
+/** Builds the outcome for a lease that the server rejected. It repeats the comparison to get the standard messages. */
 function refusal(
   { status, at, fence, issuer, incarnation }: Entered,
   leases: readonly FencedLease[],
 ): Stale | Rejected {
   const lease = leases[Number(at)];
-  if (lease === undefined) throw new Error(`fencing_enter refused lease ${at} of ${leases.length}`);
+  if (lease === undefined) throw new Error(`fencing_enter rejected lease ${at}, but was given only ${leases.length}`);
   const stored = {
     token: BigInt(fence),
     issuer: textOf(issuer) ?? issuerOf(lease.cluster),
@@ -262,9 +281,9 @@ function refusal(
   if (verdict.status !== 'admitted') return verdict;
   const message =
     `token ${lease.token} of ${lease.domain} is further above its fence, ${fence}, than max_jump in fencing_settings allows. ` +
-    'If it is the lease that was granted last all the same, call reset with it.';
+    'If this really is the most recently granted lease, call reset with it.';
   if (status === 'jump') return { status: 'rejected', reason: 'jump', message };
-  throw new Error(`fencing_enter refused the lease of ${lease.domain} (${status}) for no reason that shows`);
+  throw new Error(`fencing_enter rejected the lease of ${lease.domain} (${status}), although its fence allows it`);
 }
 
 class OutOfTime extends Error {}

@@ -1,12 +1,12 @@
--- Tables of MariaDB that refuse what was not advanced, whoever writes, also by hand. Apply it behind fencing.sql of the same
--- package, likewise as often as you like, by the same account.
+-- Makes MariaDB tables reject writes from any transaction that has not advanced the fence, including manual ones.
+-- Apply it after fencing.sql from the same package, with the same account. It is idempotent.
 --
 --   call fencing_protect('stock', 'orders/eu');
 --
--- FT002 is a write without advance in its transaction; the other codes are those of fencing.sql.
+-- Such a write fails with SQLSTATE FT002. The other codes are listed in fencing.sql.
 
 set @fencing_mode = @@session.sql_mode;
--- The procedures keep it, whatever the mode of their callers.
+-- A procedure always runs in the SQL mode in which it was created, regardless of its caller.
 set session sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO';
 
 delimiter //
@@ -15,7 +15,7 @@ drop procedure if exists fencing_install //
 create procedure fencing_install()
 begin
   declare v_version int;
-  -- Without fencing.sql there is no such table.
+  -- The table does not exist if fencing.sql has not been applied.
   declare continue handler for sqlstate '42S02' set v_version = null;
   set v_version = (select max(s.version) from fencing_settings s);
   if not v_version <=> 1 then
@@ -25,9 +25,9 @@ end //
 call fencing_install() //
 drop procedure fencing_install //
 
--- Called by the triggers of protected tables, for each row. It compares by itself, under a lock that stays until the transaction
--- ends, so what a variable says can never let a stale token pass. That a variable is of this transaction is asked once for each
--- statement, because asking takes long: now() stands still within one.
+-- Checks one row for the triggers of a protected table. It compares the claimed token with the fence itself, under a
+-- lock held until the transaction ends, so no session variable can let a stale token pass. Checking that the claim
+-- belongs to this transaction is slow, so that runs once per statement; now() is constant within a statement.
 create or replace procedure fencing_judge(p_relation varchar(192) character set utf8mb4, p_domain varchar(255) character set utf8mb4)
 begin
   declare v_token, v_highest bigint;
@@ -42,18 +42,18 @@ begin
     set v_token = cast(json_unquote(json_extract(@fencing_claims, concat('$."', p_domain, '"'))) as signed);
   end if;
   if v_token is null then
-    set v_message = left(concat('protected: call fencing_advance first in this transaction, for a write to ', p_relation), 128);
+    set v_message = left(concat('protected: call fencing_advance in this transaction before writing to ', p_relation), 128);
     signal sqlstate 'FT002' set message_text = v_message;
   end if;
   select f.token into v_highest from fencing_fence f where f.domain = p_domain lock in share mode;
   if not v_highest <=> v_token then
-    set v_message = left(concat('stale: token ', v_token, ', and the fence is at ', coalesce(v_highest, 0), ', of ', p_domain), 128);
+    set v_message = left(concat('stale: token ', v_token, ' differs from the fence ', coalesce(v_highest, 0), ' of ', p_domain), 128);
     signal sqlstate 'FT001' set message_text = v_message;
   end if;
   set @fencing_judged = concat(now(6));
 end //
 
--- Takes the protection off. By an account with the right TRIGGER on the table; commits, as whatever defines something.
+-- Removes the protection from a table. The caller needs the TRIGGER privilege on it. Commits implicitly, like all DDL.
 create or replace procedure fencing_unprotect(p_table varchar(64) character set utf8mb4)
 sql security invoker
 begin
@@ -63,7 +63,8 @@ begin
   execute immediate concat('drop trigger if exists `', v_name, 'delete`');
 end //
 
--- After the row, so that it sees what other triggers made of it. `p_old` and `p_new`: the domain before and after, as SQL.
+-- Creates AFTER triggers, so that the check sees changes made by other triggers. `p_old` and `p_new` are SQL
+-- expressions for the domain of the old and the new row.
 create or replace procedure fencing_make_triggers(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4
 )
@@ -81,21 +82,22 @@ begin
     concat('create or replace trigger `', v_name, 'delete` after delete', v_rest, v_judge, p_old, '); end');
 end //
 
--- From now on every insert, update and delete of a row of this table (of this database) needs the domain advanced in the same
--- transaction. TRUNCATE, the cascades of foreign keys, and statements that define something fire no trigger: they pass. Takes the
--- same rights as fencing_unprotect; whoever calls it needs the right to call fencing_judge for good.
+-- Protects a table in this database: every insert, update and delete of a row then requires that the same transaction
+-- has advanced the domain. TRUNCATE, foreign key cascades and DDL fire no triggers and are not checked. The caller
+-- needs the TRIGGER privilege on the table. The triggers run as the caller, so that account must keep the privilege to
+-- call fencing_judge.
 create or replace procedure fencing_protect(
   p_table varchar(64) character set utf8mb4, p_domain varchar(255) character set utf8mb4
 )
 sql security invoker
 begin
   if p_domain is null or p_domain not regexp '^[A-Za-z0-9._~:@+=/#-]+$' then
-    signal sqlstate '22023' set message_text = 'fencing_protect: the domain must be one of Fencepost';
+    signal sqlstate '22023' set message_text = 'fencing_protect: the domain must be a valid Fencepost domain';
   end if;
   call fencing_make_triggers(p_table, quote(p_domain), quote(p_domain));
 end //
 
--- As fencing_protect, of the domain that this column of each row has; an update needs the one before and the one after.
+-- Like fencing_protect, but reads the domain from a column of each row. An update needs the old and the new domain.
 create or replace procedure fencing_protect_by_column(
   p_table varchar(64) character set utf8mb4, p_column varchar(64) character set utf8mb4
 )
@@ -105,7 +107,7 @@ begin
   call fencing_make_triggers(p_table, concat('old.', v_column), concat('new.', v_column));
 end //
 
--- What is protected, each with the statement of its trigger.
+-- The protected tables, with the statement of each trigger.
 create or replace view fencing_protected as
   select t.event_object_table as relation, t.event_manipulation as operation, t.action_statement as judged_by
   from information_schema.triggers t where t.trigger_schema = database() and t.trigger_name like 'fencing\_%' //

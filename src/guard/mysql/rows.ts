@@ -1,4 +1,4 @@
-/** The guard of MariaDB that keeps the fence in the row that it guards. */
+/** The MariaDB guard that stores the fence in the guarded row. */
 import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyOf, issuerOf } from '../core/fence.js';
 import { type Attempt, repeated } from '../core/retry.js';
@@ -8,53 +8,63 @@ import { literal, mayRunAgain, type MysqlPool, type Row, rowsOf, textOf } from '
 
 export type { RowTable } from '../core/row-fence.js';
 
-/** A change of one row, in SQL. */
+/** An update of one row, as SQL fragments. The fragments are not escaped: pass user input only in `values`. */
 export interface RowChange {
-  /** What comes after `set`, for example `balance = balance - ?`. Written by you, never by a user. */
+  /** The assignments of the `set` clause, such as `balance = balance - ?`. */
   readonly set: string;
-  /** A condition of your own, for example `balance >= ?`. When it does not hold the outcome is `missing`. */
+  /** An extra condition, such as `balance >= ?`. If it is false, the outcome is `missing`. */
   readonly where?: string;
-  /** A value for each `?`, those of `set` first. */
+  /** One value for each `?`: first those in `set`, then those in `where`. */
   readonly values?: readonly unknown[];
 }
 
-/** A tenure that has raised the fence of its row. */
+/** A lease that has raised the fence of one row. */
 export interface RowTenure {
-  /** The row as it is under the fence: no lower token changes it any more. */
+  /** The row, read after the fence was raised. No holder of a lower token can change it any more. */
   readonly row: Row;
-  /** Where the fence stands at least. */
+  /** The lease's token. The row's fence is at least this high. */
   readonly token: bigint;
-  /** As {@link MysqlRows.change} under the lease, and of the row, that was opened. */
+  /** Calls {@link MysqlRows.change} with the lease and the key that opened this tenure. */
   change(change: RowChange): Promise<Outcome<undefined>>;
 }
 
-/** A guard over the rows of one table. */
+/** A guard for the rows of one table, each with its own fence. Create it with {@link mysqlRows}. */
 export interface MysqlRows {
-  /** Begins a tenure: raises the fence of this row and gives the row. Do this first, then decide by what it says. */
+  /**
+   * Starts a tenure by raising the fence of the row with this primary key, and returns the row. Call it first, and base
+   * decisions on the returned row. The outcome is `missing` if the row does not exist.
+   */
   open(lease: FencedLease, key: unknown): Promise<Outcome<RowTenure>>;
   /**
-   * One update of one row, in one statement that compares and raises the fence: right at every isolation level, and there is
-   * no transaction that a holder who stops could leave open. `missing` when there is no such row, or `where` does not hold.
-   * Deadlocks, and locks that are not granted in time, are run again, up to five times; then `retry`. Other errors of the
-   * database are thrown, and an Error, with nothing changed, when what is stored is no fence; when the connection is lost
-   * nobody knows whether the change was made, and you look.
+   * Updates the row with this primary key. One statement compares the token, raises the fence and applies the change.
+   * That is safe at every isolation level, and a paused holder cannot leave a transaction open.
+   *
+   * The outcome is `missing` if the row does not exist or `where` is false. Deadlocks and lock wait timeouts are
+   * retried; after five attempts the outcome is `retry`.
+   *
+   * Throws other database errors, a TypeError for an invalid lease, and an Error if `fence_token` is null or negative.
+   * If the connection is lost, the update may or may not have been applied: check the row before retrying.
    */
   change(lease: FencedLease, key: unknown, change: RowChange): Promise<Outcome<undefined>>;
 }
 
 /**
- * A guard over single rows of an InnoDB table with `fence_token bigint not null default 0`, `fence_issuer varbinary(512)` and
- * `fence_writes bigint unsigned not null default 0`. It needs nothing else in the database, and so has its limits: the fence is
- * lost with the row, so a stale holder may insert it again (mark rows as deleted instead, or use `mysqlFence`); it stores no
- * incarnation, so the equal token of another history passes; only this guard compares, so all writers have to use it. The
- * lease's domain has to stand for the row, always the same. The pool's connections have to be in `autocommit`, as they are
- * unless told otherwise, and lead to the server that takes the writes.
+ * Creates a guard for single-row updates of an InnoDB table. The table needs three extra columns, and no SQL file:
+ * `fence_token bigint not null default 0`, `fence_issuer varbinary(512)` and
+ * `fence_writes bigint unsigned not null default 0`.
+ *
+ * - Always use the same domain for a given row.
+ * - All writers must use this guard, because the database does not check the fence itself.
+ * - Deleting a row deletes its fence, so a stale holder could insert the row again. Mark rows as deleted instead, or
+ *   use {@link mysqlFence}.
+ * - The row stores no incarnation, so an equal token from another incarnation is accepted.
+ * - The pool must connect to the primary, with `autocommit` on (the default).
  */
 export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable): MysqlRows {
   const name = table.split('.').map(identifier).join('.');
   const key = identifier(keyColumn);
 
-  /** The row, and what its fence says of this lease; undefined when there is no row. */
+  /** Reads the row and compares the lease with its fence. Returns undefined if the row does not exist. */
   const read = async (id: unknown, lease: FencedLease) => {
     const columns = `${name}.*, cast(fence_token as char) as fence_token, hex(fence_issuer) as fencing_issuer`;
     const [found] = await rowsOf(pool, `select ${columns} from ${name} where ${key} = ?`, [id]);
@@ -64,7 +74,7 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
     return { row, verdict: admitToRow(`row ${String(id)} in ${table}`, stored, lease) };
   };
 
-  /** Why the update met no row. Nothing was changed, and a fence only rises, so asking afterwards is soon enough. */
+  /** Finds out why an update matched no row. A separate read is safe: nothing was changed, and fences only rise. */
   const whyNot = async <T>(lease: FencedLease, id: unknown): Promise<Outcome<T>> => {
     const verdict = (await read(id, lease))?.verdict;
     return verdict === undefined || verdict.status === 'admitted' ? { status: 'missing' } : verdict;
@@ -78,8 +88,8 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
     checkLease(lease);
     const { domain, token, cluster, incarnation } = lease;
     const issuer = literal(issuerOf(cluster));
-    // The count of writes makes every update change its row: without it the equal token would seem to meet none, unless
-    // the connection asks for found rows.
+    // `fence_writes` makes every update change the row. Otherwise a no-op update under an equal token would report
+    // zero affected rows, unless the connection has the FOUND_ROWS flag.
     const sql =
       `update ${name} set ${set === '' ? '' : `${set}, `}fence_token = ${token}, fence_issuer = ${issuer}, ` +
       `fence_writes = fence_writes + 1 where ${where === undefined ? '' : `(${where}) and `}${key} = ? ` +
@@ -105,7 +115,7 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
       const { token } = lease;
       const raised = await change(lease, id, { set: '' });
       if (raised.status !== 'applied') return raised;
-      // The fence stands, so what is read now is what no lower token changes; a greater one may have come in between.
+      // No lower token can change the row now. A higher token may have been accepted since the raise, so compare again.
       const found = await read(id, lease);
       if (found === undefined) return { status: 'missing' };
       const { row, verdict } = found;

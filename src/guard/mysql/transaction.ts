@@ -1,81 +1,85 @@
-/** The part of a driver that the guards of MariaDB use, the handle that their work gets, and what errors mean. */
+/** The driver interface of the MariaDB guards, the transaction handle passed to work, and error classification. */
 
-/** A statement, with settings that go before those of the pool. */
+/** A statement with driver options that override the pool's. */
 export interface MysqlStatement {
-  /** Its text. */
+  /** The SQL text. */
   sql: string;
-  /** False: each row by its column's names. */
+  /** If false, rows are objects keyed by column name instead of arrays. */
   rowsAsArray?: boolean;
-  /** How values become JavaScript's; `next` does it as the driver does by default. */
+  /** Converts a column value to a JavaScript value. `next` applies the driver's default conversion. */
   typeCast?: (field: unknown, next: () => unknown) => unknown;
 }
 
-/** A connection out of a pool. The `PoolConnection` of `mysql2/promise` fits. */
+/** A connection taken from a pool. The `PoolConnection` of `mysql2/promise` fits. */
 export interface MysqlConnection {
-  /** Runs a statement: rows, or what was affected; then what the driver knows of the columns. */
+  /** Runs a statement. Resolves to the rows or a result header, followed by the column metadata. */
   query(statement: MysqlStatement, values?: unknown[]): Promise<[unknown, unknown]>;
-  /** Back to the pool. */
+  /** Returns the connection to the pool. */
   release(): void;
-  /** Closes it: the server rolls back. */
+  /** Closes the connection, which makes the server roll back any open transaction. */
   destroy(): void;
 }
 
-/** Where the guard gets its connections. The `Pool` of `mysql2/promise` fits, whatever its options and flags. */
+/** The guard's source of connections. The `Pool` of `mysql2/promise` fits, with any options and flags. */
 export interface MysqlPool {
-  /** A connection that nobody else uses until it is released. */
+  /** Takes a connection for exclusive use until it is released. */
   getConnection(): Promise<MysqlConnection>;
-  /** One statement on whatever connection is free. */
+  /** Runs one statement on any free connection. */
   query(statement: MysqlStatement, values?: unknown[]): Promise<[unknown, unknown]>;
 }
 
-/** A row, by the names of its columns, as the driver gives it. */
+/** A row as the driver returns it, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
 
-/** What a statement gave. */
+/** The result of a statement in a guarded transaction. */
 export interface MysqlResult {
-  /** The rows; of a procedure those of its first result. */
+  /** The returned rows. For a procedure, the rows of its first result set. */
   readonly rows: readonly Row[];
   /**
-   * Rows returned or met. An update counts those that its condition met, also where it changed nothing in them, whatever the
-   * flags of the connection; `on duplicate key update` counts as the server does.
+   * The number of rows returned or matched. An update counts matched rows even if it left them unchanged, regardless of
+   * the connection's flags. `on duplicate key update` reports the server's affected-rows count.
    */
   readonly rowCount: number;
-  /** What `auto_increment` gave to the first row that was inserted; 0 when it gave nothing. */
+  /** The `auto_increment` value of the first inserted row, or 0 if none was generated. */
   readonly insertId: number | string;
 }
 
 declare const FENCED: unique symbol;
 
 /**
- * A transaction whose fence stands: whatever goes through it is applied under the lease, or not at all. Only a guard makes
- * one, so code that takes a `FencedTransaction` cannot be called with a pool or a connection. Unusable when the run is over.
+ * A transaction that has passed and locked its fence. Its statements take effect under the lease or not at all. Only a
+ * guard can create one, so a function that takes a `FencedTransaction` cannot be called with a pool or a connection.
+ * Its methods throw once the work has ended.
  */
 export interface FencedTransaction {
-  /** Only in the types. */
+  /** A compile-time brand. It does not exist at run time. */
   readonly [FENCED]: true;
   /**
-   * Runs one statement inside the transaction. Throws what the database says, and a TypeError for statements that would end
-   * the transaction: its control, and whatever defines something (MariaDB commits before that). Savepoints are allowed, and so
-   * are temporary tables. A statement that fails takes back only itself, so work may go on after it; not after a deadlock and
-   * its like, which end the transaction.
+   * Runs one statement in the transaction, and throws any database error.
+   *
+   * Throws a TypeError for statements that would end the transaction: transaction control, and DDL, which commits
+   * implicitly in MariaDB. Savepoints and temporary tables are allowed.
+   *
+   * A failed statement rolls back only itself, so the work may continue. After a deadlock, a lock wait timeout or a
+   * snapshot conflict, however, all further statements throw and the guard restarts the transaction.
    */
   query(text: string, values?: readonly unknown[]): Promise<MysqlResult>;
   /**
-   * As `query`, for an insert, update or delete that has to meet a row: when it meets none, the whole run is rolled back and
-   * its outcome is `missing`. Do not catch what it throws then.
+   * Like `query`, for an insert, update or delete that must match a row. If it matches none, this method throws, the
+   * transaction is rolled back and the outcome is `missing`. Do not catch that error.
    */
   change(text: string, values?: readonly unknown[]): Promise<MysqlResult>;
 }
 
-/** Work inside a fenced transaction. It may be called again, so it must have no effect outside of the transaction. */
+/** The work of a guarded transaction. It may be retried, so it must have no effects outside the transaction. */
 export type MysqlWork<T> = (tx: FencedTransaction) => Promise<T> | T;
 
-/** Comments before a statement; what the server runs as code (`/*!`) is none. */
+/** Matches leading comments. Of an executable comment (`/*!`) it matches only the opener, since the rest is code. */
 const COMMENTS = /^(?:\s+|#[^\n]*(?:\n|$)|--(?:[ \t][^\n]*)?(?:\n|$)|\/\*(?!M?!)[^]*?\*\/|\/\*M?!\d*)+/;
 
 /**
- * Would end the transaction, or leave the database that has the fences. What gets past this, in a procedure for example, is
- * noticed before the commit.
+ * Matches statements that would end the transaction or switch away from the database with the fences. An end that this
+ * pattern misses, for example inside a procedure, is detected by `fencing_leave` before the commit.
  */
 const ENDS = new RegExp(
   [
@@ -89,26 +93,27 @@ const ENDS = new RegExp(
   'i',
 );
 
-/** Where an update's count is that of the rows met, the server says so beside it: matched, changed, warnings. */
+/** Matches the three counts in an update's info string (matched, changed, warnings) and captures the first. */
 const MATCHED = /^\D*(\d+)\D+\d+\D+\d+\D*$/;
 
-/** Thrown through the work by {@link FencedTransaction.change}. */
+/** Thrown by {@link FencedTransaction.change} to abort the work when a statement matches no row. */
 export class MetNoRow extends Error {}
 
-/** A handle on `connection`, and what has become of it. */
+/** Provides the {@link FencedTransaction} for a connection and tracks whether it may commit. */
 export class TransactionHandle {
-  /** The first thing that keeps the transaction from its commit, whether the work noticed or not. */
+  /** The first error that forbids the commit, even if the work caught it. */
   failure: Error | undefined;
   readonly tx: FencedTransaction;
   #open = true;
 
   constructor(connection: MysqlConnection) {
     const query = async (text: string, values?: readonly unknown[]): Promise<MysqlResult> => {
-      if (!this.#open) throw new Error('the run of this transaction is over: nothing goes through it any more');
+      if (!this.#open) throw new Error('this guarded transaction has ended and accepts no more statements');
       const statement = text.replace(COMMENTS, '');
-      if (ENDS.test(statement)) throw new TypeError(`the guard begins and ends this transaction: not ${text.trim()}`);
+      if (ENDS.test(statement))
+        throw new TypeError(`only the guard may begin or end this transaction; rejected statement: ${text.trim()}`);
       if (this.failure !== undefined) {
-        throw new Error('this transaction is rolled back: nothing more goes through it', { cause: this.failure });
+        throw new Error('this transaction is rolled back and accepts no more statements', { cause: this.failure });
       }
       try {
         const [given] = await connection.query({ sql: text, rowsAsArray: false }, values && [...values]);
@@ -121,15 +126,15 @@ export class TransactionHandle {
     const change = async (text: string, values?: readonly unknown[]): Promise<MysqlResult> => {
       const result = await query(text, values);
       if (result.rowCount !== 0) return result;
-      const cause = new MetNoRow(`met no row: ${text.trim()}`);
+      const cause = new MetNoRow(`the statement matched no row: ${text.trim()}`);
       this.failure ??= cause;
       throw cause;
     };
-    // The mark is only in the types.
+    // The brand exists only at compile time.
     this.tx = { query, change } as unknown as FencedTransaction;
   }
 
-  /** From here on nothing goes through it. */
+  /** Makes all later statements throw. */
   close(): void {
     this.#open = false;
   }
@@ -137,7 +142,7 @@ export class TransactionHandle {
 
 class SeveralStatements extends TypeError {}
 
-/** What the driver says of a statement that gives no rows. */
+/** The driver's result for a statement that returns no rows. */
 interface Header {
   readonly affectedRows: number;
   readonly insertId: number | string;
@@ -152,7 +157,8 @@ function resultOf(given: unknown, statement: string): MysqlResult {
     return { rows: [], rowCount: Math.max(affectedRows, Number(matched ?? 0)), insertId };
   }
   const [first] = given as readonly unknown[];
-  if (isHeader(first)) throw new SeveralStatements('one statement at a time: nothing of these is kept');
+  if (isHeader(first))
+    throw new SeveralStatements('send one statement at a time; this transaction will be rolled back');
   const rows = (Array.isArray(first) ? first : given) as readonly Row[];
   return { rows, rowCount: rows.length, insertId: 0 };
 }
@@ -161,7 +167,7 @@ function isHeader(given: unknown): given is Header {
   return typeof given === 'object' && given !== null && 'serverStatus' in given && 'affectedRows' in given;
 }
 
-/** The rows of a statement of the guard's own, whatever the pool makes of values. A procedure gives them first of several. */
+/** Runs a guard statement, overriding the pool's row format. For a procedure, returns the first result set. */
 export async function rowsOf(
   connection: Pick<MysqlConnection, 'query'>,
   sql: string,
@@ -173,44 +179,46 @@ export async function rowsOf(
   return (Array.isArray(first) ? first : given) as readonly Row[];
 }
 
-/** The server's number of an error, undefined when it has none. */
+/** Returns the MariaDB error number of `error`, or undefined if it has none. */
 export function errnoOf(error: unknown): number | undefined {
   if (typeof error !== 'object' || error === null || !('errno' in error)) return undefined;
   return typeof error.errno === 'number' ? error.errno : undefined;
 }
 
-/** A lock that was not granted in time. */
+/** A lock wait timed out. */
 const LOCK_TIMEOUT = 1205;
-/** A deadlock; a row that was changed since this transaction's snapshot (`innodb_snapshot_isolation`). */
+/** A deadlock, and a row that changed after the transaction's snapshot (`innodb_snapshot_isolation`). */
 const CONFLICTS = [1213, 1020];
-/** `max_statement_time`. */
+/** A statement exceeded `max_statement_time`. */
 const STATEMENT_TIMEOUT = 1969;
 
-/** May the whole transaction be run again? */
+/** Whether the error is due to contention, so that the whole transaction may be retried. */
 export function mayRunAgain(error: unknown): boolean {
   const errno = errnoOf(error);
   return errno === LOCK_TIMEOUT || CONFLICTS.includes(errno ?? 0);
 }
 
-/** Did the statement wait for longer than it may? */
+/** Whether the error is a lock wait timeout or a statement timeout. */
 export function isTimeout(error: unknown): boolean {
   const errno = errnoOf(error);
   return errno === LOCK_TIMEOUT || errno === STATEMENT_TIMEOUT;
 }
 
-/** No such procedure; also no such savepoint. */
+/** The error number for both a missing procedure and a missing savepoint. */
 export const DOES_NOT_EXIST = 1305;
 
-/** What a driver throws where the procedures, or the right to use them, are missing: with what to do about it. */
+/** Awaits a query. Wraps errors about missing procedures or privileges in an error that gives the remedy. */
 async function explained<T>(answer: Promise<T>): Promise<T> {
   try {
     return await answer;
   } catch (error) {
     if (errnoOf(error) === DOES_NOT_EXIST && !String(error).includes('fencing_guard')) {
-      throw new Error('this database has no procedures of fencing, or older ones: apply fencing.sql', { cause: error });
+      throw new Error('the fencing procedures in this database are missing or outdated: apply fencing.sql', {
+        cause: error,
+      });
     }
     if (errnoOf(error) === 1370) {
-      throw new Error('this account may not call the procedures of fencing: see the grants at the end of fencing.sql', {
+      throw new Error('this account may not call the fencing procedures: see the grants at the end of fencing.sql', {
         cause: error,
       });
     }
@@ -218,12 +226,12 @@ async function explained<T>(answer: Promise<T>): Promise<T> {
   }
 }
 
-/** The text that the server gave as hexadecimal digits, so that no character set comes between; null is null. */
+/** Decodes a hex-encoded string; null stays null. Hex keeps the connection's character set from altering it. */
 export function textOf(hex: unknown): string | null {
   return hex === null ? null : Buffer.from(hex as string, 'hex').toString();
 }
 
-/** As a literal of SQL, whatever the modes and the character set of the connection. */
+/** Quotes a string as an SQL literal that is safe under any SQL mode and connection character set. */
 export function literal(text: string): string {
   return `_utf8mb4 x'${Buffer.from(text).toString('hex')}'`;
 }

@@ -1,16 +1,21 @@
 -- Fencing for PostgreSQL 14 and later, for clients in any language. Version 2.
 --
--- Apply this file as it is, as often as you like: it makes what is missing and renews what is older, and refuses when
--- a newer version is there. Tables that refuse what was not advanced need protect.sql behind it:
+-- This file is idempotent: it creates missing objects and upgrades older ones. It fails if a newer version is
+-- installed. To make tables reject unfenced writes, also apply protect.sql:
 --   psql --single-transaction -v ON_ERROR_STOP=1 -f fencing.sql -f protect.sql
--- Whoever applies it owns it all: best a role without login that owns the guarded tables too, never the application's.
+-- The role that applies the file owns all its objects. Prefer a role without login that also owns the guarded tables.
+-- Never use the application's role.
 --
---   select fencing.advance('orders/eu', 1796000000000041);    -- first in every guarded transaction; FT001 when stale
+--   select fencing.advance('orders/eu', 1796000000000041);    -- first in every guarded transaction; FT001 if stale
 --
--- Error codes: FT001 stale. FT002 write to a protected table without advance (protect.sql). FT003 the fence belongs to
--- another issuer. FT004 the equal token of another history. FT005 the token is too far ahead of the fence.
+-- Error codes (SQLSTATE):
+--   FT001  The token is stale.
+--   FT002  A protected table was written without advancing the fence (protect.sql).
+--   FT003  The fence belongs to another issuer.
+--   FT004  The token equals the fence but is from another incarnation.
+--   FT005  The token is too far above the fence.
 
--- Two that apply it at once follow one another.
+-- Serializes concurrent runs of this file.
 select pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 
 create schema if not exists fencing;
@@ -19,7 +24,7 @@ revoke all on schema fencing from public;
 create table if not exists fencing.settings (
   only_row boolean primary key default true check (only_row),
   version integer not null,
-  -- How far one raise may go. Tokens of Fencepost are microseconds: 20 years, twice the farthest floor of a cluster.
+  -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
   max_jump bigint not null default 631152000000000 check (max_jump > 0)
 );
 do $$
@@ -31,7 +36,7 @@ begin
 end
 $$;
 
--- The greatest token accepted in each domain. It outlives the data, so nothing here refers to it, and nothing expires.
+-- The highest token accepted in each domain. A fence must outlive the data, so it has no foreign key and never expires.
 create table if not exists fencing.fence (
   domain text collate "C" primary key check (pg_catalog.octet_length(domain) between 1 and 255),
   token bigint not null check (token > 0),
@@ -40,7 +45,7 @@ create table if not exists fencing.fence (
   raised_at timestamptz not null default pg_catalog.clock_timestamp()
 ) with (fillfactor = 50);
 
--- What operators changed by hand.
+-- The audit log of fencing.reset and fencing.allow_issuer.
 create table if not exists fencing.history (
   at timestamptz not null default pg_catalog.clock_timestamp(),
   role name not null default session_user,
@@ -52,17 +57,17 @@ create table if not exists fencing.history (
   note text not null
 );
 
--- Keeps successors out for at most this long, in milliseconds, whatever becomes of the client: the whole transaction
--- where the server can limit that (17 and later), otherwise a third for each of the three parts that there are: the client's
--- own work, which the client has to limit, one statement with its waits for locks, and idling. Gives the time that the client
--- may work. Limits that are lower already stay.
+-- Limits how long this transaction can block the next holder to `ms` milliseconds, even if the client hangs.
+-- PostgreSQL 17 and later limit the whole transaction. Older versions allow a third each for one statement (including
+-- lock waits), for one idle period, and for the client's work. Returns the time for the work, which the client must
+-- enforce itself. Existing lower limits are kept.
 create or replace function fencing.limit_transaction(ms integer) returns integer
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
   limits text[] := array['transaction_timeout'];
   part integer := ms;
   each text;
-  -- Assigned instead of performed: an expression costs a tenth of a query, and this is in the way of every transaction.
+  -- Takes unused results. An assignment costs a tenth of a PERFORM, and this function runs in every transaction.
   was text;
 begin
   if ms is null or ms < 1 then
@@ -82,15 +87,17 @@ begin
 end
 $$;
 
--- Raises the fence of a domain to this token unless a greater one was accepted, and keeps it there until the
--- transaction ends. Says how that went instead of failing; writes to protected tables are judged by it. `status`:
--- applied, or stale (FT001), issuer (FT003), incarnation (FT004), jump (FT005). `fence`: the token that stands now.
--- `earlier_incarnation`: set when this raise is the first of another history. `message`: for people, unless applied.
--- Issuer and incarnation that are not given are not compared, and an issuer that is stored stays.
+-- Raises the fence of a domain to this token, unless a higher token was accepted. The fence stays locked until the
+-- transaction ends. A rejection is returned, not raised as an error, and also applies to later writes to protected
+-- tables. A null issuer or incarnation is not compared, and a null issuer keeps the stored one. The results:
+--   status               applied, stale (FT001), issuer (FT003), incarnation (FT004) or jump (FT005)
+--   fence                the token of the fence after the call
+--   earlier_incarnation  the previous incarnation, if this raise changed it
+--   message              the reason for a rejection
 --
--- Transactions under the equal token run side by side: they share a lock that a raise takes for itself. It is an advisory
--- lock because these are fair: a raise waits only for the transactions that were there before it. With row locks, a
--- stream of stale holders that do not know it yet would keep their successor out. Every change of a fence takes it.
+-- Transactions with an equal token run concurrently: they take a shared lock, and every change of a fence takes an
+-- exclusive one. The lock is advisory because advisory locks are fair: a raise waits only for earlier transactions.
+-- With row locks, a stream of transactions from a stale holder could starve its successor.
 create or replace function fencing.try_advance(
   domain text, token bigint, issuer text default null, incarnation text default null,
   out status text, out fence bigint, out earlier_incarnation text, out message text
@@ -106,7 +113,7 @@ begin
     raise exception 'not a lease: domain must have 1 to 255 bytes, token must be 1 to 2^63 - 1' using errcode = '22023';
   end if;
 
-  -- Without a lock: only to know which lock to take, and that what is stale already need not wait.
+  -- This unlocked read only chooses the lock mode, and rejects stale tokens without waiting.
   select * into old from fencing.fence f where f.domain = try_advance.domain;
   if old.token is null or old.token <= try_advance.token then
     if old.token = try_advance.token and (old.incarnation is not null or try_advance.incarnation is null)
@@ -115,9 +122,9 @@ begin
     else
       perform pg_advisory_xact_lock(1718969203, key);
     end if;
-    -- A new statement, so it sees what was committed before the lock was ours. A transaction with one snapshot for all
-    -- its statements does not; the row lock makes it fail with 40001 where it would be wrong. What such a transaction reads
-    -- itself may be older than a raise that had to wait: raise in a transaction of its own first.
+    -- At read committed, this new statement sees all commits made before the lock was granted. At stricter levels the
+    -- snapshot may be older, so the row lock forces error 40001 if the fence has changed. The caller's own reads can
+    -- also miss commits made during the wait. Such callers should first raise the fence in a separate transaction.
     if current_setting('transaction_isolation') = 'read committed' then
       select * into old from fencing.fence f where f.domain = try_advance.domain;
     else
@@ -128,27 +135,28 @@ begin
   fence := old.token;
   if old.issuer <> try_advance.issuer then
     status := 'issuer';
-    message := format('the fence of %s belongs to %s, this lease to %s; their tokens do not compare. If the domain has '
-      'moved for good, and nobody writes under the old cluster any more, call fencing.allow_issuer.',
+    message := format('the fence of %s belongs to %s, but this lease is from %s, so their tokens are not comparable. '
+      'If the domain has moved permanently and no holder from the old cluster still writes, call fencing.allow_issuer.',
       try_advance.domain, old.issuer, try_advance.issuer);
   elsif old.token > try_advance.token then
     status := 'stale';
-    message := format('token %s of %s is stale: %s was accepted before. Stop the work of this lease.',
+    message := format('token %s of %s is stale: token %s has already been accepted. Stop the work of this lease.',
       try_advance.token, try_advance.domain, old.token);
   elsif old.token = try_advance.token and old.incarnation <> try_advance.incarnation then
     status := 'incarnation';
-    message := format('token %s of %s was accepted in incarnation %s, and this lease has it in %s: two histories issue '
-      'the same tokens. Stop the cluster that was left behind, and acquire anew.',
+    message := format('token %s of %s was accepted from incarnation %s, but this lease is from %s: two incarnations '
+      'are issuing the same tokens. Stop the obsolete cluster and acquire a new lease.',
       try_advance.token, try_advance.domain, old.incarnation, try_advance.incarnation);
   else
     if old.token < try_advance.token then
       select s.max_jump into cap from fencing.settings s;
-      if cap is null then raise exception 'fencing.settings has lost its row: apply fencing.sql again'; end if;
+      if cap is null then raise exception 'fencing.settings is empty: apply fencing.sql again'; end if;
     end if;
     if try_advance.token - old.token > cap then
       status := 'jump';
-      message := format('token %s of %s is %s ahead of its fence, more than max_jump in fencing.settings allows. If it is '
-        'right, call fencing.reset with it.', try_advance.token, try_advance.domain, try_advance.token - old.token);
+      message := format('token %s of %s is %s above its fence, more than max_jump in fencing.settings allows. If this '
+        'really is the most recently granted token, call fencing.reset with it.',
+        try_advance.token, try_advance.domain, try_advance.token - old.token);
     else
       status := 'applied';
       fence := try_advance.token;
@@ -159,7 +167,8 @@ begin
     or old.issuer is null and try_advance.issuer is not null
     or old.incarnation is null and try_advance.incarnation is not null) then
     if old.incarnation <> try_advance.incarnation then earlier_incarnation := old.incarnation; end if;
-    -- Both holders of a first token may be here when one of them uses one snapshot: the condition lets none go back.
+    -- A transaction with an old snapshot can get here although another has created the fence since. The WHERE clause
+    -- keeps it from lowering that fence.
     insert into fencing.fence as f (domain, token, issuer, incarnation)
       values (try_advance.domain, try_advance.token, try_advance.issuer, try_advance.incarnation)
       on conflict on constraint fence_pkey do update set token = excluded.token,
@@ -167,22 +176,22 @@ begin
         incarnation = excluded.incarnation, raised_at = excluded.raised_at
       where f.token <= excluded.token;
     if not found then
-      raise exception 'the fence of % was raised at the same time', try_advance.domain using errcode = '40001';
+      raise exception 'the fence of % was raised concurrently', try_advance.domain using errcode = '40001';
     end if;
   end if;
 
-  -- Remembers for this transaction how it went. A setting that outlived its transaction, through a pool or a session-level
-  -- SET, names another transaction and does not count.
+  -- Record the result for the rest of this transaction. It is tagged with the transaction id, so a value that leaks
+  -- through a pooler or a session-level SET is ignored.
   noted := set_config('fencing.claims', format('%s %s', pg_current_xact_id(), coalesce(fencing.claims(), '{}')
     || jsonb_build_object(try_advance.domain, jsonb_build_object('status', status, 'presented', token,
       'highest', fence, 'message', message))), true);
 end
 $$;
 
--- Of version 1.
+-- Left over from version 1.
 drop function if exists fencing.note_claim(text, jsonb);
 
--- What this transaction has advanced. Only called from functions that pin the search path.
+-- Returns this transaction's results of try_advance, by domain. Called only from functions that pin the search path.
 create or replace function fencing.claims() returns jsonb
 language plpgsql as $$
 declare
@@ -200,7 +209,8 @@ create or replace function fencing.error_code(status text) returns text language
     when 'jump' then 'FT005' else 'FT002' end
 $$;
 
--- As try_advance, and fails unless applied. DETAIL is JSON: domain, presented, highest. Gives the fence.
+-- Like try_advance, but raises an error unless the token is accepted. The error's DETAIL is a JSON object with domain,
+-- presented and highest. Returns the fence.
 create or replace function fencing.advance(
   domain text, token bigint, issuer text default null, incarnation text default null
 ) returns bigint language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
@@ -215,9 +225,11 @@ begin
 end
 $$;
 
--- All that begins a guarded transaction: waits for the fence up to `ms`, advances, limits the transaction to `ms`. Gives JSON:
--- what try_advance gives, and `work_ms` of limit_transaction. For several domains call it for each, in an order that all keep:
--- the time of the first, once it stands, runs while the others are waited for, up to half of what is left of it.
+-- Starts the guarded part of a transaction: waits up to `ms` for the fence, advances it and limits the transaction to
+-- `ms`. Returns the results of try_advance as JSON, with `work_ms` from limit_transaction.
+--
+-- For several domains, call it once for each. All clients must use the same order to avoid deadlocks. The limit starts
+-- when the first fence is locked, and each later call waits for at most half of the remaining time.
 create or replace function fencing.enter(ms integer, domain text, token bigint, issuer text, incarnation text)
 returns json language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
@@ -243,7 +255,7 @@ begin
 end
 $$;
 
--- The fence of a domain; null when nobody has advanced it.
+-- Returns the token of a domain's fence, or null if the domain has none.
 create or replace function fencing.highest(domain text) returns bigint
 language sql stable security definer set search_path = pg_catalog, pg_temp as $$
   select f.token from fencing.fence f where f.domain = $1
@@ -254,8 +266,9 @@ language sql stable security definer set search_path = pg_catalog, pg_temp as $$
   select f.token, f.issuer, f.incarnation from fencing.fence f where f.domain = $1
 $$;
 
--- For operators: sets the fence, upward or downward, for example below a token that nobody was ever granted. Whoever held a
--- greater token writes again when it is set below. The note says why. Gives the token before.
+-- For operators: raises or lowers a fence, for example after it accepted a token that was never granted. Lowering it
+-- lets every holder of a token at or above the new value write again. `note` gives the reason. Returns the previous
+-- token.
 create or replace function fencing.reset(
   domain text, token bigint, note text, issuer text default null, incarnation text default null
 ) returns bigint language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
@@ -263,7 +276,7 @@ declare
   old fencing.fence;
 begin
   if reset.token is null or reset.token < 1 or coalesce(btrim(note), '') = '' then
-    raise exception 'reset: token must be 1 to 2^63 - 1, and the note must say why' using errcode = '22023';
+    raise exception 'reset: token must be 1 to 2^63 - 1, and note must not be empty' using errcode = '22023';
   end if;
   perform pg_advisory_xact_lock(1718969203, hashtext(reset.domain));
   select * into old from fencing.fence f where f.domain = reset.domain for update;
@@ -277,15 +290,15 @@ begin
 end
 $$;
 
--- For operators: from now on the fence takes tokens of this issuer (`fencepost:` and the name of the cluster) and no
--- others. It stays where it is, so the new tokens have to be greater. False when there is no fence.
+-- For operators: makes the fence accept tokens only from this issuer (`fencepost:` followed by the cluster name). The
+-- fence keeps its token, so the new issuer must grant higher ones. Returns false if there is no fence.
 create or replace function fencing.allow_issuer(domain text, issuer text, note text) returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
   old fencing.fence;
 begin
   if coalesce(allow_issuer.issuer, '') = '' or coalesce(btrim(note), '') = '' then
-    raise exception 'allow_issuer: issuer must not be empty, and the note must say why' using errcode = '22023';
+    raise exception 'allow_issuer: issuer and note must not be empty' using errcode = '22023';
   end if;
   perform pg_advisory_xact_lock(1718969203, hashtext(allow_issuer.domain));
   select * into old from fencing.fence f where f.domain = allow_issuer.domain for update;
@@ -297,7 +310,7 @@ begin
 end
 $$;
 
--- Nothing of this is anybody's but the owner's. Give an application what it needs:
+-- Only the owner has access by default. Grant an application what it needs:
 --   grant usage on schema fencing to app;
 --   grant execute on function fencing.advance, fencing.try_advance, fencing.enter, fencing.limit_transaction,
 --     fencing.highest, fencing.show to app;

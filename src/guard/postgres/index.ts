@@ -1,11 +1,17 @@
 /**
- * Guards for PostgreSQL 14 and later. They need the schema `fencing` in the database: apply `fencing.sql`, which lies in
- * this package. {@link postgresFence} keeps one fence for each domain, beside the data: for inserts, deletes, many rows, many
- * tables. {@link postgresRows} keeps it in the row: cheaper, and for updates of single rows only.
+ * Guards for PostgreSQL 14 and later.
  *
- * Not protected: what goes past the guard, unless `fencing.protect` has the table refuse it; reads outside of a run; effects
- * outside of the database; two processes under one token, which nothing orders; a raise that a promoted standby never got
- * (asynchronous replication) or that a restored backup has not: raise the fences of all live leases anew then.
+ * - {@link postgresFence} keeps one fence per domain in a separate table, and guards any transaction. It needs the
+ *   `fencing` schema, which this package's `fencing.sql` creates.
+ * - {@link postgresRows} keeps the fence in the guarded row. It is cheaper, but guards only single-row updates.
+ *
+ * These guards do not protect:
+ *
+ * - writes that bypass the guard, unless the table is protected with `fencing.protect`;
+ * - reads outside a guarded transaction, and effects outside the database;
+ * - two processes that share one token from each other;
+ * - a fence that moves back after a database restore, or after failover to an asynchronous standby. Every current
+ *   holder must then call `open` again.
  *
  * @packageDocumentation
  */
@@ -39,63 +45,73 @@ export { postgresRows } from './rows.js';
 export type { PostgresRows, Row, RowChange, RowTable, RowTenure } from './rows.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
-/** For {@link postgresFence}. */
+/** Options for {@link postgresFence}. */
 export interface PostgresFenceOptions {
   /**
-   * How long a run may keep its successor out once its fence stands, in milliseconds; 100 to 3 600 000. Default: 3 000,
-   * the least TTL of a lease. Set it as far as your TTL, not further. The server ends a transaction that is older, also when
-   * this process stands still. Before version 17 it can limit parts only, so the work, each statement and each pause
-   * between two get a third of it.
+   * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
+   * 100 to 3 600 000. Default: 3 000, the minimum lease TTL. Do not set it above your lease's TTL.
+   *
+   * The server aborts a transaction that takes longer, even if this process is paused. PostgreSQL before 17 cannot
+   * limit a whole transaction. There the work, each statement and each idle period are limited to a third of this
+   * value.
    */
   readonly limitMs?: number;
   /**
-   * Of the transactions. Default: `read committed`, which is enough for the fence: it is the first statement and locks. Choose
-   * a stricter one for your own statements' sake; more runs are then run again. The raise is then a transaction of its own
-   * before that of the work, or the work would read what was there before its predecessors were done: it stays when the work
-   * throws.
+   * The isolation level of guarded transactions. Default: `read committed`, which is enough for fencing because the
+   * first statement locks the fence. Choose a stricter level only if your own statements need it; it causes more
+   * retries.
+   *
+   * At a stricter level the guard raises the fence in a separate, earlier transaction. Otherwise the work's snapshot
+   * could miss the last commits of the previous holder. That raise persists even if the work throws.
    */
   readonly isolation?: 'read committed' | 'repeatable read' | 'serializable';
 }
 
-/** A tenure that has raised its fence: from here on no lower token is accepted, so what it reads stays true. */
+/** A lease whose fence has been raised. No holder of a lower token can change the data that this tenure reads. */
 export interface PostgresTenure {
-  /** Whose fence it raised. */
+  /** The domain whose fence was raised. */
   readonly domain: string;
-  /** Where the fence stands at least. */
+  /** The lease's token. The fence is at least this high. */
   readonly token: bigint;
-  /** As {@link PostgresFence.run} under the lease that was opened. */
+  /** Calls {@link PostgresFence.run} with the lease that opened this tenure. */
   run<T>(work: PostgresWork<T>): Promise<Outcome<T>>;
 }
 
-/** A guard over one database. */
+/** A guard for one PostgreSQL database, with one fence per domain. Create it with {@link postgresFence}. */
 export interface PostgresFence {
   /**
-   * Begins a tenure: raises the fence to the lease's token before anything is read. Do this first; without it a
-   * predecessor may still write between your first read and your first write.
+   * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
+   * holder can still write between your first read and your first write.
    */
   open(lease: FencedLease): Promise<Outcome<PostgresTenure>>;
   /**
-   * One transaction: checks and raises the fence, runs `work`, commits. When the lease is stale or rejected, `work` is not
-   * called. When `work` throws, everything is rolled back, and `run` throws the same. Serialization failures and deadlocks run
-   * the whole again, `work` included, up to five times; then the outcome is `retry`, as it is when predecessors keep their
-   * locks for longer than `limitMs`. An operation on several domains takes a lease of each: all are checked and raised, or none.
+   * Checks and raises the fence, runs `work` and commits, all in one transaction. If the lease is stale or rejected,
+   * `work` is not called. With several leases, one per domain, either all fences are raised or none.
    *
-   * Throws, with nothing applied, what the database says otherwise, and when `work` takes longer than `limitMs`. When
-   * the connection is lost while it commits, nobody knows: it throws, and you look.
+   * A serialization failure or a deadlock restarts the transaction, including `work`. The outcome is `retry` after five
+   * attempts, or if earlier holders lock the fence for longer than `limitMs`.
+   *
+   * If `work` throws or exceeds its time limit, or the database reports another error, `run` rolls back and throws.
+   * It throws a TypeError for an invalid lease. If the connection is lost during the commit, `run` throws although the
+   * transaction may have committed: check the data before retrying.
    */
   run<T>(lease: FencedLease | readonly FencedLease[], work: PostgresWork<T>): Promise<Outcome<T>>;
-  /** The fence of a domain, undefined when nobody has written under it. For operators. */
+  /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */
   fence(domain: string): Promise<Partial<Fence> | undefined>;
   /**
-   * For operators (it needs the right to call `fencing.allow_issuer`): from now on the fence of this domain takes tokens of
-   * the cluster `cluster`, and no others. It stays where it is, so the new cluster's tokens have to be greater (form it with
-   * a floor). `note` says why. False when there is no fence.
+   * Moves a domain to another cluster: its fence then accepts tokens only from `cluster`. The fence keeps its token, so
+   * the new cluster must issue higher ones; bootstrap it with `--floor`. Returns false if the domain has no fence.
+   *
+   * This is an operator action and needs the privilege to call `fencing.allow_issuer`. `note` must not be empty; it is
+   * recorded in `fencing.history` as the reason.
    */
   allowIssuer(domain: string, cluster: string, note: string): Promise<boolean>;
   /**
-   * For operators (`fencing.reset`): sets the fence to what this lease says, also lower than it stands. For one case: somebody
-   * presented a token that the cluster never granted. It has to be the lease that was granted last; after an older one
-   * stale holders pass. `note` says why.
+   * Sets the fence to this lease, even if that lowers it. Use it only after the fence has accepted a token that the
+   * cluster never granted. Pass the most recently granted lease: an older one would let stale holders write.
+   *
+   * This is an operator action and needs the privilege to call `fencing.reset`. `note` must not be empty; it is
+   * recorded in `fencing.history` as the reason.
    */
   reset(lease: FencedLease, note: string): Promise<void>;
 }
@@ -104,10 +120,13 @@ const DEFAULT_LIMIT_MS = 3_000;
 const MIN_LIMIT_MS = 100;
 const MAX_LIMIT_MS = 3_600_000;
 const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
-/** Lock not available: SQLSTATE of `lock_timeout`. */
+/** The SQLSTATE `lock_not_available`, raised when `lock_timeout` expires. */
 const LOCK_TIMEOUT = '55P03';
 
-/** A guard over the database of this pool (`pg`'s, or one like it), one fence for each domain. */
+/**
+ * Creates a guard for the pool's database, with one fence per domain. `pool` is a `pg` pool or a compatible one. Apply
+ * `fencing.sql` to the database first. Throws a TypeError if an option is invalid.
+ */
 export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions = {}): PostgresFence {
   const { limitMs = DEFAULT_LIMIT_MS, isolation = 'read committed' } = options;
   const faults: string[] = [];
@@ -161,8 +180,9 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
 }
 
 /**
- * One message, so that the client cannot stop between its parts: nobody holds a fence without a limit. The wait for the fence
- * itself may take as long as the predecessors may need.
+ * Builds the queries that begin the transaction. Each locks the fences and sets the time limits in one message, so a
+ * client that pauses cannot hold a fence without a limit. It waits for the fence up to `limitMs`, the time that an
+ * earlier holder may need.
  */
 function beginning(leases: readonly FencedLease[], limitMs: number, isolation: string): readonly string[] {
   const entries = leases.map(({ domain, token, cluster, incarnation }, at) => {
@@ -171,12 +191,12 @@ function beginning(leases: readonly FencedLease[], limitMs: number, isolation: s
   });
   const enter = `select ${entries.join(', ')}`;
   const raise = `begin isolation level read committed; ${enter}`;
-  // A snapshot for the whole transaction is taken before the wait for the fence, and would not have what predecessors
-  // commit meanwhile. So the raise is committed first; behind it no predecessor commits.
+  // At stricter levels the snapshot is taken before the wait for the fence, and would miss commits of earlier holders
+  // during that wait. So the raise is committed first. No earlier holder can commit after it.
   return isolation === 'read committed' ? [raise] : [raise, `commit; begin isolation level ${isolation}; ${enter}`];
 }
 
-/** What `fencing.enter` says, as JSON. */
+/** The JSON that `fencing.enter` returns. */
 interface Entered {
   readonly status: 'applied' | 'stale' | Rejected['reason'];
   readonly fence: string;
@@ -198,14 +218,14 @@ async function attemptOf<T>(
     handle.failure ??= error;
   };
   connection.on('error', lost);
-  // Closing a connection rolls back, whatever it is doing: that is its end unless all is known to be well.
+  // Unless the connection is known to be clean, it is destroyed. That rolls back whatever it is doing.
   let reusable = false;
   let begun = false;
   try {
     const entered: Entered[] = [];
     let earlier: string | undefined;
     for (const statements of begin) {
-      // A driver gives an array for several statements.
+      // The driver returns an array of results for a multi-statement query.
       const results = (await explained(connection.query(statements))) as unknown as readonly PostgresResult[];
       const each = Object.values(results.at(-1)?.rows[0] ?? {}).map((json) => JSON.parse(String(json)) as Entered);
       const refused = each.find(({ status }) => status !== 'applied');
@@ -226,12 +246,12 @@ async function attemptOf<T>(
     const { command } = await connection.query('commit');
     reusable = true;
     if (command === 'ROLLBACK') {
-      const message = 'a statement of the guarded work failed, and the work went on: nothing was written';
+      const message = 'a statement in the guarded work failed, but the work continued: nothing was written';
       throw new Error(message, { cause: handle.failure });
     }
     return { status: 'applied', value, earlierIncarnation: earlier };
   } catch (error) {
-    // Behind a statement that still runs, a rollback would wait for it.
+    // After a timeout a statement may still be running, and a rollback would queue behind it.
     if (!reusable && !(error instanceof OutOfTime)) {
       reusable = await connection.query('rollback').then(
         () => true,
@@ -241,7 +261,8 @@ async function attemptOf<T>(
     if (error instanceof MetNoRow) return { status: 'missing' };
     const cause = [error, handle.failure].find(mayRunAgain);
     if (cause !== undefined) return { status: 'again', cause, last: false };
-    // Whoever waited in vain for the only fence has waited long enough; with several, those that stood do not wait long.
+    // The wait for a single fence used the whole limit, so it is not retried. With several fences the waits are
+    // shorter, because the limit of those already locked is running.
     if (!begun && codeOf(error) === LOCK_TIMEOUT) return { status: 'again', cause: error, last: alone };
     throw error;
   } finally {
@@ -253,12 +274,12 @@ async function attemptOf<T>(
 
 function refusal({ status, fence, message }: Entered): Stale | Rejected {
   if (status === 'stale') return serializable({ status, fence: BigInt(fence) });
-  if (status === 'applied') throw new Error('not refused');
+  if (status === 'applied') throw new Error('internal error: an applied lease was treated as rejected');
   return { status: 'rejected', reason: status, message };
 }
 
 class OutOfTime extends Error {
   constructor(workMs: number, limitMs: number) {
-    super(`the guarded work was not done within ${workMs} ms (limitMs is ${limitMs}): nothing was written`);
+    super(`the guarded work did not finish within ${workMs} ms (limitMs is ${limitMs}): nothing was written`);
   }
 }

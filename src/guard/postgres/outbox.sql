@@ -1,6 +1,6 @@
--- Effects that cannot be taken back, for clients in any language: written down in the transaction that decides on them,
--- carried out behind its commit by a dispatcher with a lease of its own. Apply it behind fencing.sql of the same package,
--- likewise as often as you like.
+-- A transactional outbox for irreversible effects, for clients in any language. The guarded transaction records a
+-- message. After the commit, a dispatcher with its own lease delivers it. Apply this file after fencing.sql from the
+-- same package. It is idempotent.
 --
 --   begin;                                                     -- the producer, under its own lease
 --   select fencing.advance('orders/eu', 1796000000000041);
@@ -8,14 +8,14 @@
 --   select fencing.outbox_put('mail', 'orders/eu', '{"to": "ann"}');
 --   commit;
 --
---   begin;                                                     -- the dispatcher, under the lease of outbox/mail
+--   begin;                                                     -- the dispatcher, under the lease on outbox/mail
 --   select fencing.advance('outbox/mail', 1796000000000077);
 --   select * from fencing.outbox_claim('mail', 16, 10);
 --   commit;
---   -- Now deliver each, with its id as the idempotency key; then, in a transaction that advances likewise:
---   select fencing.outbox_mark('mail', 'ID');                  -- or with what went wrong as a third argument
+--   -- Deliver each message with its id as the idempotency key. Then, in a transaction that also advances:
+--   select fencing.outbox_mark('mail', 'ID');                  -- after a failure, pass the error as a third argument
 --
--- Each of them is FT001 when the lease is stale, and FT002 without advance in the same transaction.
+-- These functions fail with FT001 if the lease is stale, and with FT002 if the transaction has not advanced the fence.
 
 do $$
 begin
@@ -25,20 +25,23 @@ begin
 end
 $$;
 
--- What is delivered leaves the table. `pending`: to be delivered. `parked`: tried as often as allowed; an operator looks at
--- `error`. `cancelled`: its producer was superseded first. Those of other states stay until somebody deletes them.
+-- Delivered messages are deleted. The states of the others:
+--   pending    The message is waiting for delivery.
+--   parked     All attempts were used. An operator should check `error`.
+--   cancelled  The producer was superseded before delivery.
+-- Parked and cancelled messages stay until an operator retries or deletes them.
 create table if not exists fencing.outbox (
   position bigint generated always as identity primary key,
   id uuid not null unique default pg_catalog.gen_random_uuid(),
   queue text collate "C" not null check (pg_catalog.octet_length(queue) between 1 and 200),
-  -- Of the producer: rows of one domain are delivered in their order.
+  -- The producer's domain. Messages of one domain are delivered in order of position.
   domain text collate "C" not null,
   token bigint not null,
   payload jsonb not null,
   cancel_if_superseded boolean not null,
   created_at timestamptz not null default pg_catalog.clock_timestamp(),
   state text not null default 'pending' check (state in ('pending', 'parked', 'cancelled')),
-  -- How often it was claimed, and by which token of the dispatcher last.
+  -- The number of claims, and the dispatcher's token in the latest one.
   attempts integer not null default 0,
   claimed_by bigint,
   retry_at timestamptz not null default pg_catalog.clock_timestamp(),
@@ -46,7 +49,7 @@ create table if not exists fencing.outbox (
 );
 create index if not exists outbox_pending on fencing.outbox (queue, domain, position) where state = 'pending';
 
--- Fails unless this transaction has advanced the domain. Gives the token.
+-- Returns the token with which this transaction advanced the domain. Fails if it has not done so.
 create or replace function fencing.outbox_token(domain text, what text) returns bigint
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
@@ -63,8 +66,8 @@ begin
 end
 $$;
 
--- Writes down an effect, to be carried out once this transaction is committed, whatever becomes of its lease afterwards;
--- with `cancel_if_superseded` unless a greater token was accepted in the domain before a dispatcher claims it. Gives the id.
+-- Adds a message and returns its id. Once the transaction commits, the message is delivered even if the lease ends.
+-- With `cancel_if_superseded`, it is cancelled if the domain accepts a higher token before a dispatcher claims it.
 create or replace function fencing.outbox_put(
   queue text, domain text, payload jsonb, cancel_if_superseded boolean default false
 ) returns uuid language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
@@ -79,8 +82,8 @@ begin
 end
 $$;
 
--- The next ones of a queue that are to be delivered now: of each domain the first, so that none overtakes another. Each counts
--- as an attempt from here on; one that was claimed `max_attempts` times already, and never marked, is parked.
+-- Claims the due messages of a queue. Only the oldest pending message of each domain is eligible, which preserves the
+-- order. A claim counts as an attempt. A message that is still pending after `max_attempts` claims is parked.
 create or replace function fencing.outbox_claim(
   queue text, max_rows integer, max_attempts integer,
   out id uuid, out domain text, out token bigint, out payload jsonb, out attempt integer
@@ -91,7 +94,7 @@ declare
 begin
   update fencing.outbox o set state = 'cancelled', error = concat(
       format('superseded by token %s before it was claimed', f.token),
-      -- Somebody may have it all the same.
+      -- An earlier attempt may have reached the receiver.
       case when o.attempts > 0 then format(' again, after %s attempts', o.attempts) end, ': ' || o.error)
     from fencing.fence f
     where o.queue = outbox_claim.queue and o.state = 'pending' and o.cancel_if_superseded
@@ -113,8 +116,9 @@ begin
 end
 $$;
 
--- What became of one that this token has claimed: delivered, or else why not. Then it is due again after a pause that doubles
--- from one second to five minutes, or is parked when this was the last attempt. False when it is not (or no more) claimed so.
+-- Records the result for a message that this token has claimed. Without `error`, the message is deleted. Otherwise it
+-- is parked if this was the last attempt, or retried after a delay that doubles from one second up to five minutes.
+-- Returns false if the message is not pending under this token's claim.
 create or replace function fencing.outbox_mark(
   queue text, id uuid, error text default null, max_attempts integer default 10
 ) returns boolean language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
@@ -134,12 +138,12 @@ begin
 end
 $$;
 
--- For operators: what waits for them. Delete a row of fencing.outbox to give it up.
+-- For operators: the parked and cancelled messages. To discard one, delete its row from fencing.outbox.
 create or replace view fencing.outbox_set_aside as
   select id, queue, domain, token, payload, created_at, state, attempts, error from fencing.outbox
   where state <> 'pending' order by position;
 
--- For operators: delivers a parked or cancelled one after all, with all its attempts anew. False when there is none.
+-- For operators: requeues a parked or cancelled message and resets its attempts. Returns false if there is none.
 create or replace function fencing.outbox_retry(id uuid) returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
@@ -149,7 +153,7 @@ begin
 end
 $$;
 
--- Nothing of this is anybody's but the owner's. Beside the grants of fencing.sql, give a producer and a dispatcher:
+-- Only the owner has access by default. In addition to the grants in fencing.sql, producers and dispatchers need:
 --   grant execute on function fencing.outbox_put to producer;
 --   grant execute on function fencing.outbox_claim, fencing.outbox_mark to dispatcher;
 revoke all on all tables in schema fencing from public;

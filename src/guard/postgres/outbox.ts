@@ -1,14 +1,15 @@
 /**
- * Effects that cannot be taken back (a mail, a payment, a call of somebody else's service), with PostgreSQL 14 and later. No
- * guard can stop them half way, so the fenced transaction that decides on one only writes it down; what was committed is
- * carried out by a dispatcher. It needs `fencing.sql` and `outbox.sql` of this package in the database.
+ * A transactional outbox for irreversible effects, such as an email, a payment or a call to an external service. A
+ * guard cannot roll such an effect back. So the guarded transaction only records a message with {@link enqueue}, and a
+ * dispatcher delivers it after the commit. The outbox needs PostgreSQL 14 or later, with this package's `fencing.sql`
+ * and `outbox.sql` applied.
  *
- * The dispatcher has a lease of its own, of {@link outboxDomain}: claiming and marking are fenced, sending cannot be. So each
- * message is delivered at least once, and a second time when a dispatcher ends, or stands still past its lease, between
- * sending and marking. **The receiver has to take each id once**; a receiver that cannot gets duplicates.
+ * The dispatcher holds its own lease, on {@link outboxDomain}. Claiming a message and marking it as delivered are
+ * fenced, but sending cannot be. Delivery is therefore at least once. A message is sent again if the dispatcher
+ * crashes, or is paused beyond its lease, between sending and marking. **The receiver must deduplicate by message id.**
  *
- * The producer's token is not looked at again: the message was right when it was committed, and is delivered although the
- * tenure has ended. For the other wish there is {@link OutboxEntry.cancelIfSuperseded}.
+ * The producer's token is not checked again at delivery. The message was valid when it was committed, so it is
+ * delivered even after the producer's tenure has ended. {@link OutboxEntry.cancelIfSuperseded} changes that.
  *
  * @packageDocumentation
  */
@@ -24,75 +25,89 @@ export type { FencedTransaction, PostgresConnection, PostgresPool, PostgresResul
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 export type { WorkTimeOptions } from '../core/timeout.js';
 
-/** An effect to be carried out. */
+/** A message to add to the outbox with {@link enqueue}. */
 export interface OutboxEntry {
-  /** Which dispatcher carries it out, for example `mail`: 1 to 200 letters, digits and `._~:@+=-`, with single `/`. */
+  /**
+   * The queue, which selects the dispatcher, such as `mail`. It has 1 to 200 characters: letters, digits and
+   * `._~:@+=-`, in segments separated by a single `/`.
+   */
   readonly queue: string;
-  /** A domain of the transaction's leases. Messages of one domain are delivered in the order of their transactions. */
+  /** The domain of one of the transaction's leases. Messages of one domain are delivered in transaction order. */
   readonly domain: string;
-  /** Any JSON that PostgreSQL can store (no U+0000 in it). What decides about the effect belongs here: the dispatcher may act much later. */
+  /**
+   * Any JSON value that PostgreSQL can store, which excludes U+0000. Include all data that the effect depends on,
+   * because delivery may happen much later.
+   */
   readonly payload: unknown;
   /**
-   * Not delivered when a greater token was accepted in the domain before a dispatcher claimed it. By default false. Looked
-   * at while claiming: an effect that has begun is not stopped.
+   * Cancels the message if the domain accepts a higher token before a dispatcher claims the message. A delivery that
+   * has already started is not stopped. Default: false.
    */
   readonly cancelIfSuperseded?: boolean;
 }
 
-/** What is delivered. */
+/** A message as the dispatcher passes it to {@link DispatcherOptions.deliver}. */
 export interface OutboxMessage {
-  /** The idempotency key: the receiver takes each once. A UUID. */
+  /** A UUID that stays the same across attempts. The receiver must use it as an idempotency key. */
   readonly id: string;
-  /** Of its producer. */
+  /** The domain of the producer's lease. */
   readonly domain: string;
-  /** Of its producer. For the record: a receiver that compared it would refuse what was right when it was committed. */
+  /** The producer's token, for information. A receiver that fenced on it would reject validly committed messages. */
   readonly token: bigint;
-  /** What was enqueued. */
+  /** The enqueued payload. */
   readonly payload: unknown;
-  /** 1 when nobody has tried before. */
+  /** The number of this delivery attempt, starting at 1. */
   readonly attempt: number;
 }
 
-/** For {@link outboxDispatcher}. */
+/** Options for {@link outboxDispatcher}. */
 export interface DispatcherOptions extends WorkTimeOptions {
-  /** Which messages it carries out. */
+  /** The queue whose messages the dispatcher delivers. */
   readonly queue: string;
   /**
-   * Carries out one and resolves when the receiver has it for good. What it throws is kept with the message, and it is tried
-   * again: after one second, then after twice as long each time, five minutes at most. `signal` aborts when its time is up
-   * (`workTimeoutMs`) or the dispatcher is to stop. Messages of different domains are delivered at the same time, up to 16.
+   * Delivers one message. It must resolve only once the receiver has durably accepted the message.
+   *
+   * If it throws, the error is stored with the message and the delivery is retried. The delay starts at one second and
+   * doubles up to five minutes. `signal` aborts when `workTimeoutMs` expires or the dispatcher is stopped. Up to 16
+   * messages, each from a different domain, are delivered concurrently.
    */
   readonly deliver: (message: OutboxMessage, signal: AbortSignal) => Promise<void>;
   /**
-   * After so many attempts a message is parked: an operator finds it in `fencing.outbox_set_aside`, and those behind it go
-   * on. 1 to 1 000. Default: 10.
+   * The number of attempts after which a message is parked: an integer from 1 to 1 000. Default: 10. A parked message
+   * appears in the view `fencing.outbox_set_aside` and no longer blocks later messages of its domain.
    */
   readonly maxAttempts?: number;
 }
 
-/** Carries out the messages of one queue. */
+/** Delivers the messages of one queue. Its methods need a lease on the queue's {@link outboxDomain}. */
 export interface OutboxDispatcher {
   /**
-   * Delivers what is due, one message of each domain, and says how many it tried; none is due when that is 0. `stale` or
-   * `rejected`: the lease is not good any more, and what was sent last may be sent again by the successor. A failed delivery
-   * is no error here. Throws what the database says.
+   * Delivers one batch of due messages: at most one per domain, and 16 in total. The value of an `applied` outcome is
+   * the number of deliveries attempted, including failed ones; 0 means that no message was due.
+   *
+   * `stale` or `rejected` means that the lease is no longer usable, and the next dispatcher may send the last batch
+   * again. Throws database errors, and a TypeError if the lease has the wrong domain.
    */
   deliverDue(lease: FencedLease, signal?: AbortSignal): Promise<Outcome<number>>;
   /**
-   * Delivers until `signal` aborts (use the lease's) or the lease is refused, looking for more every 500 ms. Gives what refused
-   * it, undefined when it was told to stop. Throws what the database says.
+   * Delivers messages until `signal` aborts or the lease is stale or rejected. Pass the lease's own signal. While idle,
+   * it polls every 500 ms. Returns the `stale` or `rejected` outcome, or undefined after an abort. Throws database
+   * errors.
    */
   run(lease: FencedLease, signal: AbortSignal): Promise<Stale | Rejected | undefined>;
 }
 
-/** How many domains are served at the same time. */
+/** The maximum number of concurrent deliveries, each from a different domain. */
 const BATCH = 16;
 const POLL_MS = 500;
 const DEFAULT_ATTEMPTS = 10;
 const MAX_ATTEMPTS = 1_000;
 const MAX_QUEUE_BYTES = 200;
 
-/** The domain of the lease that the dispatcher of this queue needs. Throws a TypeError when the queue has no such name. */
+/**
+ * Returns the domain on which the dispatcher of a queue must hold a lease: `outbox/` followed by the queue's name.
+ * Throws a TypeError if the name is invalid.
+ */
 export function outboxDomain(queue: string): string {
   const fault = queueFault(queue);
   if (fault !== undefined) throw new TypeError(`queue ${fault}`);
@@ -100,8 +115,9 @@ export function outboxDomain(queue: string): string {
 }
 
 /**
- * Writes down an effect as part of this transaction: with it or not at all. Gives the message's id. Throws a TypeError when
- * it is no entry, and FT002 of the database when the transaction has no lease of the domain.
+ * Adds a message to the outbox as part of a guarded transaction, and returns its id. The message is delivered only if
+ * the transaction commits. Throws a TypeError if the entry is invalid, and the database error FT002 if the transaction
+ * has no lease on the entry's domain.
  */
 export async function enqueue(tx: FencedTransaction, entry: OutboxEntry): Promise<string> {
   const { queue, domain, payload, cancelIfSuperseded = false } = entry;
@@ -116,7 +132,7 @@ export async function enqueue(tx: FencedTransaction, entry: OutboxEntry): Promis
   return String(rows[0]?.['id']);
 }
 
-/** The dispatcher of one queue, with the messages in the database of this pool. */
+/** Creates a dispatcher for one queue in the pool's database. Throws a TypeError if an option is invalid. */
 export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions): OutboxDispatcher {
   const { queue, deliver, maxAttempts = DEFAULT_ATTEMPTS } = options;
   if (!Number.isInteger(maxAttempts) || maxAttempts < 1 || maxAttempts > MAX_ATTEMPTS) {
@@ -134,7 +150,7 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
       return rows.map((row) => messageOf(row as Claimed));
     });
 
-  /** Why it could not be delivered; undefined when it was. */
+  /** Delivers a message. Returns the error text if that failed, and undefined otherwise. */
   const send = async (message: OutboxMessage, stop: AbortSignal): Promise<string | undefined> => {
     const late = new AbortController();
     try {
@@ -158,14 +174,14 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   };
 
   const deliverDue = async (given: FencedLease, stop = new AbortController().signal): Promise<Outcome<number>> => {
-    // A copy: the lease may be an object that changes.
+    // Copy the lease, because the caller's object may change.
     const { token, cluster, incarnation } = given;
-    if (given.domain !== domain) throw new TypeError(`the lease must be of ${domain}, not of ${given.domain}`);
+    if (given.domain !== domain) throw new TypeError(`the lease must be on ${domain}, not on ${given.domain}`);
     const lease = { domain, token, cluster, incarnation };
     const claimed = await claim(lease);
     if (claimed.status !== 'applied') return claimed;
     const { value: messages, earlierIncarnation } = claimed;
-    // All are waited for, also when one fails: nothing is under way when this returns.
+    // Wait for the whole batch even if one message fails, so that no query is in flight when this function returns.
     const ends = await Promise.allSettled(messages.map((message) => sendAndMark(lease, message, stop)));
     for (const end of ends) {
       if (end.status === 'rejected') throw end.reason;
@@ -188,7 +204,7 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   };
 }
 
-/** What was thrown, as PostgreSQL can store it: whatever it is, and without the one character that no text may have. */
+/** Converts any thrown value to a string that PostgreSQL can store. A `text` column cannot contain U+0000. */
 function textOf(thrown: unknown): string {
   try {
     return String(thrown).replaceAll('\0', '\ufffd');
@@ -197,7 +213,7 @@ function textOf(thrown: unknown): string {
   }
 }
 
-/** A row of `fencing.outbox_claim`, as text whatever the driver's settings. */
+/** A row from `fencing.outbox_claim`. The query casts all columns to text, so the driver's parsers do not matter. */
 type Claimed = Readonly<Record<'id' | 'domain' | 'token' | 'payload' | 'attempt', string>>;
 
 function messageOf({ id, domain, token, payload, attempt }: Claimed): OutboxMessage {

@@ -1,10 +1,10 @@
--- Tables that refuse what was not advanced, whoever writes, also by hand. Apply it behind fencing.sql of the same package,
--- likewise as often as you like.
+-- Makes tables reject writes from any transaction that has not advanced the fence, including manual ones. Apply it
+-- after fencing.sql from the same package. It is idempotent.
 --
---   select fencing.protect('orders', domain => 'orders/eu', mode => 'observe');    -- then look at fencing.observed
+--   select fencing.protect('orders', domain => 'orders/eu', mode => 'observe');    -- then check fencing.observed
 --   select fencing.protect('orders', domain => 'orders/eu', mode => 'enforce');
 --
--- FT002 is a write without advance in its transaction; the other codes are those of fencing.sql.
+-- Such a write fails with SQLSTATE FT002. The other codes are listed in fencing.sql.
 
 do $$
 begin
@@ -14,8 +14,8 @@ begin
 end
 $$;
 
--- What enforcing would have refused. One row for each kind and each server process, so that no transaction ever waits
--- for another because it is observed.
+-- The writes that enforce mode would have rejected. Each server process has its own rows, so recording an observation
+-- never makes one transaction wait for another.
 create table if not exists fencing.observation (
   relation text not null,
   operation text not null,
@@ -38,7 +38,7 @@ create or replace view fencing.observed as
   from fencing.observation
   group by relation, operation, code, domain, role, application;
 
--- Refuses, or records in mode `observe`, a write to rows of this domain unless the transaction advanced it.
+-- Rejects a write unless this transaction has advanced its domain. In observe mode it records the write instead.
 create or replace function fencing.judge(mode text, relation text, operation text, domain text) returns void
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
@@ -62,12 +62,12 @@ begin
       on conflict on constraint observation_pkey do update
         set count = o.count + 1, last_at = clock_timestamp(), last_detail = excluded.last_detail;
   exception when others then
-    raise warning 'fencing could not record what it observed: %', sqlerrm;
+    raise warning 'fencing could not record an observation: %', sqlerrm;
   end;
 end
 $$;
 
--- Arguments of the triggers: mode, 'domain' or 'column', and the domain or the name of the column that has it.
+-- Both trigger functions take three arguments: the mode, 'domain' or 'column', and the domain or the column's name.
 create or replace function fencing.check_statement() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
@@ -77,7 +77,7 @@ begin
 end
 $$;
 
--- After the row, so that it sees what other triggers made of it, and generated columns.
+-- Runs as an AFTER trigger, so that it sees generated columns and changes made by other triggers.
 create or replace function fencing.check_row() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
@@ -93,13 +93,13 @@ begin
 end
 $$;
 
--- Every table of a partitioned one, itself first; otherwise the table alone.
+-- Returns the table and all its partitions, if it has any.
 create or replace function fencing.tables_of(relation regclass) returns setof regclass
 language sql stable set search_path = pg_catalog, pg_temp as $$
   select relation union select t.relid from pg_partition_tree(relation) t
 $$;
 
--- Takes the protection off; false when there was none. By the owner of the table.
+-- Removes the protection from a table. Returns false if it had none. The caller must own the table.
 create or replace function fencing.unprotect(relation regclass) returns boolean
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
@@ -118,10 +118,13 @@ begin
 end
 $$;
 
--- From now on every insert, update, delete and truncate of this table needs `advance` in the same transaction, of the
--- domain given, or of that in a column of each row (TRUNCATE is then refused: it names no domain). Mode 'observe' lets
--- everything pass and records in fencing.observed what 'enforce' would refuse. Call it again to change. By the owner of
--- the table; locks it for a moment. Triggers fire always, also where session_replication_role is replica.
+-- Protects a table: every insert, update, delete and truncate then requires `advance` in the same transaction. Pass
+-- either a fixed `domain`, or the `domain_column` that holds each row's domain. With a column, TRUNCATE is always
+-- rejected, because it has no domain.
+--
+-- Mode 'observe' allows all writes, and records in fencing.observed those that 'enforce' would reject. Call the
+-- function again to change the settings. The caller must own the table, which is locked briefly. The triggers fire even
+-- if session_replication_role is replica.
 create or replace function fencing.protect(
   relation regclass, domain text default null, domain_column name default null, mode text default null
 ) returns void language plpgsql set search_path = pg_catalog, pg_temp as $$
@@ -138,13 +141,14 @@ begin
   elsif octet_length(protect.domain) not between 1 and 255 then
     raise exception 'protect: domain must have 1 to 255 bytes' using errcode = '22023';
   elsif not exists (select from pg_class c where c.oid = relation and c.relkind in ('r', 'p')) then
-    raise exception 'protect: % is no table', relation using errcode = '42809';
+    raise exception 'protect: % is not a table', relation using errcode = '42809';
   elsif domain_column is not null and not exists (select from pg_attribute a
     where a.attrelid = relation and a.attname = domain_column and a.attnum > 0 and not a.attisdropped) then
     raise exception 'protect: % has no column %', relation, domain_column using errcode = '42703';
   end if;
   perform fencing.unprotect(relation);
-  -- A statement that names a partitioned table fires no statement trigger of its parts, and the other way round.
+  -- Statement triggers fire only for the table that a statement names, not for its partitions or its parent. Such
+  -- tables therefore need row triggers.
   by_row := protect.domain is null or exists (select from pg_class c where c.oid = relation and c.relkind = 'p')
     or exists (select from pg_inherits i where i.inhrelid = relation);
   if by_row then
@@ -164,7 +168,7 @@ begin
 end
 $$;
 
--- What is protected, and how. `active` is false where somebody disabled the trigger or let replicas skip it.
+-- The protected tables and their settings. `active` is false if the trigger is disabled or does not always fire.
 create or replace view fencing.protected as
   select t.tgrelid::pg_catalog.regclass as relation, t.tgname as trigger, args[1] as mode, args[2] as by,
     args[3] as value, t.tgenabled = 'A' as active
@@ -172,6 +176,6 @@ create or replace view fencing.protected as
     pg_catalog.string_to_array(pg_catalog.encode(t.tgargs, 'escape'), '\000') as args
   where t.tgfoid in ('fencing.check_statement'::pg_catalog.regproc, 'fencing.check_row'::pg_catalog.regproc);
 
--- Nothing of this is anybody's but the owner's; an application whose tables are protected needs no right to it.
+-- Only the owner has access. An application needs no privileges on these objects to write to protected tables.
 revoke all on all tables in schema fencing from public;
 revoke all on all functions in schema fencing from public;

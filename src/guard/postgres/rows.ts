@@ -1,4 +1,4 @@
-/** The guard of PostgreSQL that keeps the fence in the row that it guards. */
+/** The PostgreSQL guard that stores the fence in the guarded row. */
 import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyOf, issuerOf } from '../core/fence.js';
 import { type Attempt, repeated } from '../core/retry.js';
@@ -6,57 +6,68 @@ import { admitToRow, type RowTable } from '../core/row-fence.js';
 import type { FencedLease, Outcome } from '../core/types.js';
 import { mayRunAgain, type PostgresPool } from './transaction.js';
 
-/** A row, by the names of its columns, as the driver gives it. */
+/** A row as the driver returns it, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
 
 export type { RowTable } from '../core/row-fence.js';
 
-/** A change of one row, in SQL. */
+/** An update of one row, as SQL fragments. The fragments are not escaped: pass user input only in `values`. */
 export interface RowChange {
-  /** What comes after `set`, for example `balance = balance - $1`. Written by you, never by a user. */
+  /** The assignments of the `set` clause, such as `balance = balance - $1`. */
   readonly set: string;
-  /** A condition of your own, for example `balance >= $1`. When it does not hold the outcome is `missing`. */
+  /** An extra condition, such as `balance >= $1`. If it is false, the outcome is `missing`. */
   readonly where?: string;
-  /** Columns to be given of the changed row, for example `balance` or `*`. By default none. */
+  /** The columns to return from the updated row, such as `balance` or `*`. Default: none. */
   readonly returning?: string;
   /** The values of `$1`, `$2` and so on. */
   readonly values?: readonly unknown[];
 }
 
-/** A tenure that has raised the fence of its row. */
+/** A lease that has raised the fence of one row. */
 export interface RowTenure {
-  /** The row as it is under the fence: no lower token changes it any more. */
+  /** The row at the time that the fence was raised. No holder of a lower token can change it any more. */
   readonly row: Row;
-  /** Where the fence stands at least. */
+  /** The lease's token. The row's fence is at least this high. */
   readonly token: bigint;
-  /** As {@link PostgresRows.change} under the lease, and of the row, that was opened. */
+  /** Calls {@link PostgresRows.change} with the lease and the key that opened this tenure. */
   change(change: RowChange): Promise<Outcome<Row>>;
 }
 
-/** A guard over the rows of one table. */
+/** A guard for the rows of one table, each with its own fence. Create it with {@link postgresRows}. */
 export interface PostgresRows {
-  /** Begins a tenure: raises the fence of this row and gives the row. Do this first, then decide by what it says. */
+  /**
+   * Starts a tenure by raising the fence of the row with this primary key, and returns the row. Call it first, and base
+   * decisions on the returned row. The outcome is `missing` if the row does not exist.
+   */
   open(lease: FencedLease, key: unknown): Promise<Outcome<RowTenure>>;
   /**
-   * One update of one row, in one statement that compares and raises the fence: right at every isolation level, and there is
-   * no transaction that a holder who stops could leave open. Gives what `returning` names of the row after it. `missing`
-   * when there is no such row, or `where` does not hold. Serialization failures and deadlocks are run again, up to five times; then `retry`. Other errors
-   * of the database are thrown.
+   * Updates the row with this primary key, and returns the columns in `returning`. One statement compares the token,
+   * raises the fence and applies the change. That is safe at every isolation level, and a paused holder cannot leave a
+   * transaction open.
+   *
+   * The outcome is `missing` if the row does not exist or `where` is false. Serialization failures and deadlocks are
+   * retried; after five attempts the outcome is `retry`.
+   *
+   * Throws other database errors, a TypeError for an invalid lease, and an Error if `fence_token` is null or negative.
    */
   change(lease: FencedLease, key: unknown, change: RowChange): Promise<Outcome<Row>>;
 }
 
 /**
- * A guard over single rows of a table with `fence_token bigint not null default 0` and `fence_issuer text`. It needs nothing
- * else in the database, and so has its limits: the fence is lost with the row, so a stale holder may insert it again (mark
- * rows as deleted instead, or use {@link postgresFence}); it stores no incarnation, so the equal token of another history
- * passes; only this guard compares, so all writers have to use it. The lease's domain has to stand for the row, always the same.
+ * Creates a guard for single-row updates of a table. The table needs two extra columns, and no SQL file:
+ * `fence_token bigint not null default 0` and `fence_issuer text`.
+ *
+ * - Always use the same domain for a given row.
+ * - All writers must use this guard, because the database does not check the fence itself.
+ * - Deleting a row deletes its fence, so a stale holder could insert the row again. Mark rows as deleted instead, or
+ *   use {@link postgresFence}.
+ * - The row stores no incarnation, so an equal token from another incarnation is accepted.
  */
 export function postgresRows(pool: PostgresPool, { table, key: keyColumn }: RowTable): PostgresRows {
   const name = table.split('.').map(identifier).join('.');
   const key = identifier(keyColumn);
 
-  /** Why the update met no row. Nothing was changed, and a fence only rises, so asking afterwards is soon enough. */
+  /** Finds out why an update matched no row. A separate read is safe: nothing was changed, and fences only rise. */
   const whyNot = async <T>(lease: FencedLease, id: unknown): Promise<Outcome<T>> => {
     const sql = `select fence_token::text as token, fence_issuer as issuer from ${name} where ${key} = $1`;
     const [row] = (await pool.query(sql, [id])).rows as readonly { token: string | null; issuer: string | null }[];

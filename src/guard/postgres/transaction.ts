@@ -1,83 +1,85 @@
-/** The part of a driver that the guards of PostgreSQL use, the handle that their work gets, and what errors mean. */
-/** What a statement gave. `pg` fits. */
+/** The driver interface of the PostgreSQL guards, the transaction handle passed to work, and error classification. */
+
+/** The result of a statement. The `QueryResult` of `pg` fits. */
 export interface PostgresResult {
-  /** The rows, each by its column's names. */
+  /** The returned rows, keyed by column name. */
   readonly rows: readonly Readonly<Record<string, unknown>>[];
-  /** Rows returned or changed. */
+  /** The number of rows returned or changed. Null for commands that report no count. */
   readonly rowCount: number | null;
-  /** The first word of what the server says it did: `COMMIT`, or `ROLLBACK` where it could not. */
+  /** The first word of the server's command tag. A `commit` of a failed transaction reports `ROLLBACK`. */
   readonly command: string;
 }
 
-/** A connection out of a pool. The `PoolClient` of `pg` fits. */
+/** A connection taken from a pool. The `PoolClient` of `pg` fits. */
 export interface PostgresConnection {
-  /** Runs a statement; several without values, separated by semicolons, give an array of results. */
+  /** Runs a statement. Without `values`, `text` may hold several statements; the result is then an array. */
   query(text: string, values?: unknown[]): Promise<PostgresResult>;
-  /** Back to the pool; `true` closes it instead. */
+  /** Returns the connection to the pool, or closes it if `destroy` is true. */
   release(destroy?: boolean): void;
-  /** The server ended the connection. Without a listener that would end the process. */
+  /** Listens for the loss of the connection. Without a listener, that event would crash the process. */
   on(event: 'error', listener: (error: Error) => void): unknown;
-  /** Takes the listener off. */
+  /** Removes a listener that was added with `on`. */
   removeListener(event: 'error', listener: (error: Error) => void): unknown;
 }
 
-/** Where the guard gets its connections. The `Pool` of `pg` fits. */
+/** The guard's source of connections. The `Pool` of `pg` fits. */
 export interface PostgresPool {
-  /** A connection that nobody else uses until it is released. */
+  /** Takes a connection for exclusive use until it is released. */
   connect(): Promise<PostgresConnection>;
-  /** One statement on whatever connection is free. */
+  /** Runs one statement on any free connection. */
   query(text: string, values?: unknown[]): Promise<PostgresResult>;
 }
 
 declare const FENCED: unique symbol;
 
 /**
- * A transaction whose fence stands: whatever goes through it is applied under the lease, or not at all. Only a guard makes
- * one, so code that takes a `FencedTransaction` cannot be called with a pool or a connection. Unusable when the run is over.
+ * A transaction that has passed and locked its fence. Its statements take effect under the lease or not at all. Only a
+ * guard can create one, so a function that takes a `FencedTransaction` cannot be called with a pool or a connection.
+ * Its methods throw once the work has ended.
  */
 export interface FencedTransaction {
-  /** Only in the types. */
+  /** A compile-time brand. It does not exist at run time. */
   readonly [FENCED]: true;
   /**
-   * Runs one statement inside the transaction. Throws what the database says, and a TypeError for statements that would end
-   * the transaction: the guard does that. Savepoints are allowed.
+   * Runs one statement in the transaction, and throws any database error. Throws a TypeError for statements that would
+   * begin or end a transaction, because only the guard may do that. Savepoints are allowed.
    */
   query(text: string, values?: readonly unknown[]): Promise<PostgresResult>;
   /**
-   * As `query`, for an insert, update or delete that has to meet a row: when it meets none, the whole run is rolled back and
-   * its outcome is `missing`. Do not catch what it throws then.
+   * Like `query`, for an insert, update or delete that must match a row. If it matches none, this method throws, the
+   * transaction is rolled back and the outcome is `missing`. Do not catch that error.
    */
   change(text: string, values?: readonly unknown[]): Promise<PostgresResult>;
 }
 
-/** Work inside a fenced transaction. It may be called again, so it must have no effect outside of the transaction. */
+/** The work of a guarded transaction. It may be retried, so it must have no effects outside the transaction. */
 export type PostgresWork<T> = (tx: FencedTransaction) => Promise<T> | T;
 
-/** Would end the transaction, after which statements would be unguarded; `rollback to` a savepoint does not. */
+/** Matches transaction control, after which statements would be unguarded. `rollback to` a savepoint is allowed. */
 const ENDS =
   /^\s*(?:begin|start|commit|end|abort|prepare\s+transaction|rollback(?!\s+(?:work\s+|transaction\s+)?to\b))\b/i;
 
-/** What a text of several statements may have ended the transaction with. */
+/** The command tags that reveal transaction control inside a multi-statement query. */
 const CONTROL = ['BEGIN', 'START', 'COMMIT', 'ROLLBACK', 'PREPARE'];
 
-/** Thrown through the work by {@link FencedTransaction.change}. */
+/** Thrown by {@link FencedTransaction.change} to abort the work when a statement matches no row. */
 export class MetNoRow extends Error {}
 
-/** Thrown by {@link FencedTransaction.query}, after which nothing more goes through it. */
+/** Thrown by {@link FencedTransaction.query} when a multi-statement query contained transaction control. */
 export class SeveralStatements extends TypeError {}
 
-/** A handle on `connection`, and what has become of it. */
+/** Provides the {@link FencedTransaction} for a connection and tracks its first failure. */
 export class TransactionHandle {
-  /** The first thing that went wrong, whether the work noticed or not. */
+  /** The first error in the transaction, even if the work caught it. */
   failure: unknown;
   readonly tx: FencedTransaction;
   #open = true;
 
   constructor(connection: PostgresConnection) {
     const query = async (text: string, values?: readonly unknown[]): Promise<PostgresResult> => {
-      if (!this.#open) throw new Error('the run of this transaction is over: nothing goes through it any more');
+      if (!this.#open) throw new Error('this guarded transaction has ended and accepts no more statements');
       if (ENDS.test(statementOf(text))) {
-        throw new TypeError(`the guard begins and ends this transaction: not ${text.trim()}`);
+        throw new TypeError(`only the guard may begin or end this transaction; rejected statement: ${text.trim()}`);
       }
       if (this.failure instanceof SeveralStatements) throw this.failure;
       try {
@@ -92,21 +94,21 @@ export class TransactionHandle {
     const change = async (text: string, values?: readonly unknown[]): Promise<PostgresResult> => {
       const result = await query(text, values);
       if (result.rowCount !== 0) return result;
-      const cause = new MetNoRow(`met no row: ${text.trim()}`);
+      const cause = new MetNoRow(`the statement matched no row: ${text.trim()}`);
       this.failure ??= cause;
       throw cause;
     };
-    // The mark is only in the types.
+    // The brand exists only at compile time.
     this.tx = { query, change } as unknown as FencedTransaction;
   }
 
-  /** From here on nothing goes through it. */
+  /** Makes all later statements throw. */
   close(): void {
     this.#open = false;
   }
 }
 
-/** Without the comments, which nest, and the empty statements before it. */
+/** Strips leading comments and empty statements. Block comments nest in PostgreSQL. */
 function statementOf(text: string): string {
   let rest = text;
   for (;;) {
@@ -126,29 +128,29 @@ function behindComment(text: string): string {
   return '';
 }
 
-/** A driver gives an array for several statements. */
+/** Throws if the results of a multi-statement query include transaction control. */
 function checkControl(results: readonly PostgresResult[]): void {
   const control = results.find(({ command }) => CONTROL.includes(command));
   if (control === undefined) return;
   throw new SeveralStatements(
-    `${control.command} among several statements: the guard begins and ends this transaction. What came before an end of it ` +
-      'may be kept, and what came after it in the same text',
+    `${control.command} in a multi-statement query: only the guard may begin or end this transaction. Earlier writes, and ` +
+      'later writes in the same query, may have been committed',
   );
 }
 
-/** The SQLSTATE of an error, undefined when it has none. */
+/** Returns the SQLSTATE of `error`, or undefined if it has none. */
 export function codeOf(error: unknown): string | undefined {
   if (typeof error !== 'object' || error === null || !('code' in error)) return undefined;
   return typeof error.code === 'string' ? error.code : undefined;
 }
 
-/** May the whole transaction be run again? Serialization failure, deadlock. */
+/** Whether the error is a serialization failure or a deadlock, so that the whole transaction may be retried. */
 export function mayRunAgain(error: unknown): boolean {
   const code = codeOf(error);
   return code === '40001' || code === '40P01';
 }
 
-/** What a driver throws where the schema, or the right to use it, is missing: with what to do about it. */
+/** Awaits a query. Wraps errors about a missing schema, function or privilege in an error that gives the remedy. */
 export async function explained<T>(answer: Promise<T>): Promise<T> {
   try {
     return await answer;
@@ -156,12 +158,12 @@ export async function explained<T>(answer: Promise<T>): Promise<T> {
     const code = codeOf(error);
     if (code === '3F000' || code === '42883') {
       throw new Error(
-        'this database lacks a function of the schema fencing: apply fencing.sql, and outbox.sql for an outbox',
+        'a function of the fencing schema is missing from this database: apply fencing.sql, and outbox.sql for an outbox',
         { cause: error },
       );
     }
     if (code === '42501') {
-      throw new Error('this role may not use the schema fencing: see the grants at the end of fencing.sql', {
+      throw new Error('this role may not use the fencing schema: see the grants at the end of fencing.sql', {
         cause: error,
       });
     }
@@ -169,7 +171,7 @@ export async function explained<T>(answer: Promise<T>): Promise<T> {
   }
 }
 
-/** As a literal of SQL, whatever the server's settings. */
+/** Quotes a string as an SQL literal that is safe with either value of `standard_conforming_strings`. */
 export function literal(text: string): string {
   const quoted = `'${text.replaceAll("'", "''").replaceAll('\\', '\\\\')}'`;
   return text.includes('\\') ? ` E${quoted}` : quoted;

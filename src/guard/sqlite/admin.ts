@@ -1,4 +1,4 @@
-/** `fencepost fence` for the fences of a SQLite file, through the user's own `better-sqlite3`. */
+/** Implements `fencepost fence` for a SQLite file. */
 import { existsSync } from 'node:fs';
 import { loadDriver, unusable } from '../admin/driver.js';
 import { fault, note } from '../admin/findings.js';
@@ -15,9 +15,9 @@ import type {
 import { FENCE_TABLE } from './file.js';
 
 const DRIVER = 'better-sqlite3';
-/** There is one shape of the table so far; the guard makes it too. */
+/** The file stores no version: the fence table has had only one layout, which the guard also creates. */
 const VERSION = 1;
-/** Why an operator changed a fence by hand. The guard does not look at it. */
+/** Records each `fence reset` with the operator's note. The guard does not use this table. */
 const HISTORY_TABLE = `create table if not exists fencepost_fence_history (
   at text not null default (strftime('%Y-%m-%dT%H:%M:%fZ')),
   domain text not null,
@@ -26,7 +26,7 @@ const HISTORY_TABLE = `create table if not exists fencepost_fence_history (
   note text not null
 ) strict`;
 const COLUMNS = ['domain TEXT', 'token INTEGER', 'issuer TEXT', 'incarnation TEXT'];
-// As text: the driver would make a double of it.
+// The token is read as text, because the driver would convert an integer to a double.
 const SELECT = 'select domain, cast(token as text) as token, issuer, incarnation from fencepost_fence';
 
 interface Statement {
@@ -44,14 +44,16 @@ interface Database {
 
 type Constructor = new (file: string, options: { readonly fileMustExist: true; readonly timeout: number }) => Database;
 
-/** See the file's head. */
+/** SQLite as a resource for `fencepost fence`. It uses the `better-sqlite3` package of the user's project. */
 export const sqlite: SchemaKind = {
   schemes: ['sqlite'],
   form: 'sqlite:FILE',
   migration: () => ({ version: VERSION, sql: `${FENCE_TABLE};\n${HISTORY_TABLE};\n` }),
   addressFault: (address) => {
     if (fileOf(address) === '') return 'names no file: sqlite:orders.db, or sqlite:/var/lib/orders.db';
-    return /^sqlite:\/\/[^/]/.test(address) ? 'names a host: a path begins with one slash or with three' : undefined;
+    return /^sqlite:\/\/[^/]/.test(address)
+      ? 'names a host: start an absolute path with one slash or three'
+      : undefined;
   },
   open: (address, surroundings) => Promise.resolve().then(() => open(fileOf(address), surroundings)),
 };
@@ -63,20 +65,20 @@ function fileOf(address: string): string {
 function open(file: string, { folder, timeoutMs }: Surroundings): FenceStore {
   const Database = loadDriver(DRIVER, folder) as Constructor;
   if (!existsSync(file)) {
-    const next = 'correct the path, or have the program that writes there make the file first';
+    const next = 'correct the path, or let the application create the file first';
     throw new ResourceError('NO_CONNECTION', `${file} cannot be opened: there is no such file; ${next}`);
   }
   let db: Database;
   try {
     db = new Database(file, { fileMustExist: true, timeout: timeoutMs });
   } catch (error) {
-    // What is not SQLite's own is the native part, built for another version of Node.
+    // Any error other than these two comes from the native addon, usually one built for another Node version.
     if (codeOf(error).startsWith('SQLITE_')) throw failure('NO_CONNECTION', file, error);
     if (error instanceof TypeError && error.message.includes('directory')) throw failure('NO_CONNECTION', file, error);
     throw unusable(DRIVER, error);
   }
   try {
-    // A reset must survive a power failure, as a raise does.
+    // A reset must survive a power failure, like a raise.
     db.exec('pragma synchronous = full');
     const { version } = db.prepare('select sqlite_version() as version').get() as { readonly version: string };
     return new SqliteStore(db, file, `SQLite ${version}, ${file}`);
@@ -128,7 +130,7 @@ class SqliteStore implements FenceStore {
   }
 
   observed() {
-    // The guard alone compares here: what goes past it is seen by nobody.
+    // SQLite has no observe mode. Writes that bypass the guard are not recorded.
     return Promise.resolve([]);
   }
 
@@ -160,15 +162,15 @@ class SqliteStore implements FenceStore {
       const findings: Finding[] = [NO_LIMIT];
       const [damage] = this.#integrity();
       if (damage !== undefined) {
-        const next = 'restore the file from a copy, and have every holder acquire and open anew';
-        findings.push(fault('damaged', 'fencepost_fence', `SQLite finds it damaged (${damage}): ${next}`));
+        const next = 'restore the file from a backup, then have every holder acquire a new lease and call open';
+        findings.push(fault('damaged', 'fencepost_fence', `fails the integrity check (${damage}): ${next}`));
       }
       const triggers = this.#db
         .prepare("select name from sqlite_schema where type = 'trigger' and tbl_name = 'fencepost_fence'")
         .all() as { readonly name: string }[];
       for (const { name } of triggers)
         findings.push(
-          fault('fence-trigger', name, 'this trigger acts when a fence is raised, and may lower or remove it: drop it'),
+          fault('fence-trigger', name, 'is a trigger on the fence table and could lower or delete a fence: drop it'),
         );
       return { findings, readable: damage === undefined };
     });
@@ -184,7 +186,7 @@ class SqliteStore implements FenceStore {
     return row === undefined ? undefined : fenceOf(row);
   }
 
-  /** What stands under the name of the guard's table. */
+  /** Whether `fencepost_fence` is absent, is the guard's table, or is some other object with that name. */
   #shape(): 'none' | 'ours' | 'strange' {
     const found = this.#db.prepare("select type, strict from pragma_table_list('fencepost_fence')").get();
     if (found === undefined) return 'none';
@@ -197,7 +199,7 @@ class SqliteStore implements FenceStore {
     return same && type === 'table' && strict === 1 ? 'ours' : 'strange';
   }
 
-  /** The first thing that SQLite finds wrong in the table. */
+  /** Returns the problems that SQLite's integrity check finds in the fence table. */
   #integrity(): readonly string[] {
     try {
       const rows = this.#db.prepare("pragma integrity_check('fencepost_fence')").all();
@@ -214,7 +216,7 @@ class SqliteStore implements FenceStore {
     if (shape === 'strange') throw new ResourceError('REFUSED', `${this.#file}: ${STRANGE.message}`);
   }
 
-  /** With the file's only write lock; whole, or not at all. */
+  /** Runs `change` in a transaction that holds the file's write lock from the start. */
   #changed<T>(change: () => T): T {
     this.#db.exec('begin immediate');
     try {
@@ -222,17 +224,17 @@ class SqliteStore implements FenceStore {
       this.#db.exec('commit');
       return value;
     } catch (error) {
-      // Best effort: SQLite may have rolled back by itself, and closing does it anyway.
+      // Best effort: SQLite may already have rolled back, and closing the connection also does.
       try {
         this.#db.exec('rollback');
       } catch {
-        // The first error says more.
+        // The original error is more useful.
       }
       throw error;
     }
   }
 
-  /** The driver is synchronous and throws its own errors; the port is not, and does not. */
+  /** Adapts a synchronous driver call to `FenceStore`, whose methods are asynchronous and throw `ResourceError`. */
   async #asked<T>(ask: () => T): Promise<T> {
     try {
       return await Promise.resolve(ask());
@@ -246,19 +248,19 @@ class SqliteStore implements FenceStore {
 const NOT_MIGRATED = fault(
   'not-migrated',
   'fencepost_fence',
-  'this file has no table of fences: run fencepost fence migrate, or open it once with the guard',
+  'this file has no fence table: run fencepost fence migrate, or open the file once with the guard',
 );
 
 const STRANGE = fault(
   'fence-table',
   'fencepost_fence',
-  'a table of this name is there and is not that of the guard: rename it, then run fencepost fence migrate',
+  'a table with this name exists but is not the fence table: rename it, then run fencepost fence migrate',
 );
 
 const NO_LIMIT = note(
   'no-limit',
   'write lock',
-  'SQLite has no time-out for it: a process that is stopped within a transaction keeps all writers out',
+  'SQLite cannot limit how long it is held: a process that is paused inside a transaction blocks all writers',
 );
 
 function fenceOf(row: unknown): StoredFence {

@@ -1,16 +1,16 @@
-/** What the SQLite guard asks of a driver, and of how its file is kept; and its fences as rows. */
+/** The SQLite guard's driver interface, fence table and durability check. */
 import { serializable } from '../../base/json.js';
 import { type Fence, isToken } from '../core/fence.js';
 
-/** A prepared statement. */
+/** The part of a driver's prepared statement that the guard uses. */
 export interface SqliteStatement {
-  /** The first row, undefined when there is none. */
+  /** Runs the statement and returns the first row, or undefined if there is none. */
   get(...parameters: string[]): unknown;
-  /** Runs it. */
+  /** Runs the statement and returns the number of changed rows. */
   run(...parameters: string[]): { readonly changes: number | bigint };
 }
 
-/** What the guard needs of a connection: a `Database` of `better-sqlite3` or a `DatabaseSync` of `node:sqlite` fits. */
+/** A SQLite connection. The `Database` of `better-sqlite3` and the `DatabaseSync` of `node:sqlite` both fit. */
 export interface SqliteDatabase {
   /** Runs statements without parameters. */
   exec(sql: string): unknown;
@@ -18,7 +18,7 @@ export interface SqliteDatabase {
   prepare(sql: string): SqliteStatement;
 }
 
-/** Outlives the data, because it is a table of its own; `strict` keeps a token from becoming a double. */
+/** Fences have their own table so that they outlive the data. `strict` keeps a token from being stored as a double. */
 export const FENCE_TABLE = `create table if not exists fencepost_fence (
   domain text primary key,
   token integer not null check (token > 0),
@@ -26,12 +26,12 @@ export const FENCE_TABLE = `create table if not exists fencepost_fence (
   incarnation text not null
 ) strict, without rowid`;
 
-/** `PRAGMA synchronous`: what is committed is on the disk from here on. */
+/** The lowest value of `PRAGMA synchronous` at which a commit survives a power failure. */
 const FULL = 2;
 
 /**
- * Throws when a commit, and with it a raise, can be lost or torn, and says what to set; keeps `synchronous` where it is from
- * here on. A database in memory may be as it likes.
+ * Throws if the connection's settings could lose or tear a commit, and with it a raise of the fence. Otherwise pins
+ * `synchronous` at its current value. In-memory databases are exempt.
  */
 export function keepDurable(db: SqliteDatabase): void {
   if (pragma(db, 'database_list', 'file') === '') return;
@@ -39,24 +39,26 @@ export function keepDurable(db: SqliteDatabase): void {
   const synchronous = Number(pragma(db, 'synchronous', 'synchronous'));
   if (!(synchronous >= FULL))
     faults.push(
-      'a power failure would undo the last commits, and let a stale holder pass: set PRAGMA synchronous = FULL',
+      'a power failure could undo the latest commits and let a stale holder write: set PRAGMA synchronous = FULL',
     );
   const journal = String(pragma(db, 'journal_mode', 'journal_mode'));
   if (journal === 'off' || journal === 'memory')
-    faults.push(`a crash would tear a transaction (journal_mode is ${journal}): set PRAGMA journal_mode = WAL`);
-  if (faults.length > 0) throw new Error(`this SQLite connection cannot keep a fence: ${faults.join('; ')}`);
-  // A default goes down by itself, in builds that have it so, when anybody switches the file to a write-ahead log; what was set stays.
+    faults.push(
+      `a crash could leave a transaction half written (journal_mode is ${journal}): set PRAGMA journal_mode = WAL`,
+    );
+  if (faults.length > 0) throw new Error(`this SQLite connection cannot store fences durably: ${faults.join('; ')}`);
+  // Some builds lower the default when any connection switches the file to WAL mode. An explicit value is kept.
   db.exec(`pragma synchronous = ${synchronous}`);
 }
 
-/** Reads a row of the table back. Throws, with every fault, when it is no fence: nothing is guessed. */
+/** Parses a row of the fence table. Throws an Error that lists every problem if the row is invalid. */
 export function fenceIn(domain: string, row: unknown): Fence | undefined {
   if (row === undefined || row === null) return undefined;
   const { token, issuer, incarnation } = row as Readonly<Record<keyof Fence, unknown>>;
   const faults: string[] = [];
-  if (!isToken(token)) faults.push('token is no integer from 1 to 2^63 - 1');
-  if (typeof issuer !== 'string' || issuer === '') faults.push('issuer is no text');
-  if (typeof incarnation !== 'string') faults.push('incarnation is no text');
+  if (!isToken(token)) faults.push('token is not an integer from 1 to 2^63 - 1');
+  if (typeof issuer !== 'string' || issuer === '') faults.push('issuer is not a non-empty string');
+  if (typeof incarnation !== 'string') faults.push('incarnation is not a string');
   if (faults.length === 0) {
     return serializable({
       token: BigInt(token as string),
@@ -65,8 +67,8 @@ export function fenceIn(domain: string, row: unknown): Fence | undefined {
     });
   }
   throw new Error(
-    `the row ${domain} of fencepost_fence is no fence: ${faults.join('; ')}. Nothing was changed. Set it right with reset, and ` +
-      'the lease that was granted last',
+    `the row ${domain} of fencepost_fence is not a valid fence: ${faults.join('; ')}. Nothing was changed. To repair it, ` +
+      'call reset with the most recently granted lease',
   );
 }
 
@@ -75,11 +77,11 @@ function pragma(db: SqliteDatabase, name: string, column: string): unknown {
   return typeof row === 'object' && row !== null ? (row as Record<string, unknown>)[column] : undefined;
 }
 
-/** SQLITE_BUSY, in the words of either driver. */
+/** Whether the error is SQLITE_BUSY, as reported by either driver. */
 export function isBusy(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   const { code, errcode } = error as { readonly code?: unknown; readonly errcode?: unknown };
   if (typeof code === 'string' && code.startsWith('SQLITE_BUSY')) return true;
-  // An extended code has the kind of error in its lowest byte.
+  // The lowest byte of an extended result code is the primary code.
   return typeof errcode === 'number' && (errcode & 0xff) === 5;
 }

@@ -1,11 +1,13 @@
 /**
- * A guard for a SQLite file: the fences lie in a table of the same file, and each guarded operation is one immediate
- * transaction, so that fence and data change together, also where several processes of one host write to the file. Works
- * with `better-sqlite3` 12 and `node:sqlite`, whose calls are synchronous; so is the guard.
+ * A guard for a SQLite file, through `better-sqlite3` 12 or `node:sqlite`. Like those drivers, the guard is
+ * synchronous.
  *
- * An immediate transaction takes the file's only write lock before it reads the fence. What SQLite does not have is a limit
- * to that lock: a process that is stopped within its transaction keeps every other writer out until it wakes or is killed.
- * Nothing stale is written then, but nothing else either. Files on network file systems have no such lock at all.
+ * The fences are stored in a table in the same file. Each guarded operation is one immediate transaction, which takes
+ * the file's write lock before it reads the fence. Fence and data therefore change atomically, even if several
+ * processes on one host write to the file.
+ *
+ * SQLite cannot limit how long the write lock is held. A process that is paused inside its transaction blocks all other
+ * writers until it resumes or is killed. Do not use a network file system, where the lock is not reliable.
  *
  * @packageDocumentation
  */
@@ -19,74 +21,79 @@ export type { SqliteDatabase, SqliteStatement } from './file.js';
 export type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
 
 /**
- * How a guarded operation ends on SQLite. `retry`: another connection had the write lock for longer than the connection's
- * busy time-out. `missing` does not occur: what your own statements found is for your work to return.
+ * The result of a guarded SQLite operation. `retry` means that another connection held a lock for longer than this
+ * connection's busy timeout. There is no `missing` outcome: the work can return that information itself.
  */
 export type SqliteOutcome<T> = Applied<T> | Stale | Rejected | Retry;
 
 declare const fenced: unique symbol;
 
 /**
- * The connection within a guarded operation. It is the same object; the type lets your own functions ask for it, so that a
- * call with the plain connection does not compile.
+ * The connection inside a guarded operation. It is the same object with a compile-time brand, so a function that takes
+ * a `Fenced` connection cannot be called with the plain one.
  */
 export type Fenced<D> = D & { readonly [fenced]: true };
 
-/** Reads and writes through the connection, at once: no promise. What it throws rolls everything back. */
+/** The work of a guarded operation. It must be synchronous. If it throws, the transaction is rolled back. */
 export type SqliteWork<D, T> = (db: Fenced<D>) => T;
 
-/** A tenure that has raised its fence: from here on no lower token is accepted, so what it reads stays true. */
+/** A lease whose fence has been raised. No holder of a lower token can change the data that this tenure reads. */
 export interface SqliteTenure<D> {
-  /** Whose fence it raised. */
+  /** The domain whose fence was raised. */
   readonly domain: string;
-  /** Where the fence stands at least. */
+  /** The lease's token. The fence is at least this high. */
   readonly token: bigint;
-  /** As {@link SqliteFence.run} under the lease that was opened. */
+  /** Calls {@link SqliteFence.run} with the lease that opened this tenure. */
   run<T>(work: SqliteWork<D, T>): SqliteOutcome<T>;
 }
 
-/** A guard over one connection. */
+/** A guard for one SQLite connection, with one fence per domain. Create it with {@link sqliteFence}. */
 export interface SqliteFence<D> {
   /**
-   * Begins a tenure: raises the fence to the lease's token before anything is read. Do this first; without it a
-   * predecessor may still write between your first read and your first write.
+   * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
+   * holder can still write between your first read and your first write.
    */
   open(lease: FencedLease): SqliteOutcome<SqliteTenure<D>>;
   /**
-   * Begins an immediate transaction, checks and raises the fence, runs `work`, commits. When the lease is stale or rejected
-   * `work` is not called. When `work` throws, or returns a promise, everything is rolled back, and `run` throws. Throws
-   * also when the connection is within a transaction already. An operation on several domains takes a lease of each: all
-   * fences are checked and raised, or none.
+   * Checks and raises the fence, runs `work` and commits, all in one immediate transaction. If the lease is stale or
+   * rejected, `work` is not called. With several leases, one per domain, either all fences are raised or none.
    *
-   * Some failures end the transaction themselves: a full disk, `insert or rollback`. Work that catches one and goes on is
-   * not guarded any more, and what it writes then stays: `run` throws, too late. Let them pass.
+   * If `work` throws or returns a promise, `run` rolls back and throws. It also throws if a lease is invalid or the
+   * connection is already in a transaction.
+   *
+   * Do not catch errors in `work` that end the transaction, such as a full disk or a conflict in `insert or rollback`.
+   * Writes after such an error are unguarded and persist, even though `run` then throws.
    */
   run<T>(lease: FencedLease | readonly FencedLease[], work: SqliteWork<D, T>): SqliteOutcome<T>;
-  /** The fence of a domain, undefined when nobody has written under it. For operators. */
+  /** Returns the domain's fence, or undefined if it has none. Throws if the stored row is invalid. */
   fence(domain: string): Fence | undefined;
   /**
-   * For operators: from now on the fence of this domain takes tokens of the cluster `cluster`, and no others. It
-   * stays where it is, so the new cluster's tokens have to be greater (form it with a floor). False when there is no fence.
+   * An operator action that moves a domain to another cluster: its fence then accepts tokens only from `cluster`. The
+   * fence keeps its token, so the new cluster must issue higher ones; bootstrap it with `--floor`. Returns false if the
+   * domain has no fence.
    */
   allowIssuer(domain: string, cluster: string): boolean;
   /**
-   * For operators: sets the fence to what this lease says, also lower than it stands. For one case: somebody presented a
-   * token that the cluster never granted, and shut the domain for all to come. It has to be the lease that was granted
-   * last; after an older one stale holders pass.
+   * An operator action that sets the fence to this lease, even if that lowers it. Use it only if the stored fence is
+   * invalid, or has accepted a token that the cluster never granted. Pass the most recently granted lease: an older one
+   * would let stale holders write.
    */
   reset(lease: FencedLease): void;
 }
 
 /**
- * A guard over an opened connection. Creates the table `fencepost_fence` when it is not there: do not write to it, and do
- * not drop it with the data. Covers the file that was opened, and none that is `ATTACH`ed to it: with a write-ahead log
- * SQLite commits each file by itself, and a power failure between two would keep a write and lose the raise. Throws when the connection would forget commits at a power failure, and says which pragma to
- * set.
+ * Creates a guard for an open connection. It creates the table `fencepost_fence` if necessary. Do not write to that
+ * table, and do not drop it along with your data.
+ *
+ * The guard covers only the main database file, not files added with `ATTACH`. In WAL mode SQLite commits each file
+ * separately, so a power failure could keep a write to an attached file and lose the raise of the fence.
+ *
+ * Throws if the connection could lose commits in a crash or power failure. The message names the pragma to set.
  */
 export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
   keepDurable(db);
   db.exec(FENCE_TABLE);
-  // As text both ways: drivers make a double of an integer unless they are told otherwise.
+  // Tokens are passed as text in both directions, because the drivers convert integers to doubles by default.
   const select = db.prepare(
     'select cast(token as text) as token, issuer, incarnation from fencepost_fence where domain = ?',
   );
@@ -106,7 +113,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
     try {
       db.exec('rollback');
     } catch {
-      // SQLite has done so itself, after a full disk for example; the error of the work says more.
+      // SQLite has already rolled back, for example because the disk is full. The original error is more useful.
     }
   };
 
@@ -130,11 +137,11 @@ export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
       for (const { domain, fence } of verdict.raised) store(domain, fence);
       value = work(db as Fenced<D>);
       if (isThenable(value)) {
-        // That it fails too, as it has to, is not news to anybody.
+        // Suppress an unhandled rejection. The TypeError below already reports the mistake.
         value.then(undefined, () => undefined);
         throw new TypeError(
-          'the work of a guarded SQLite transaction must be synchronous: what it does after its first await would be ' +
-            'outside. Await first, then call run.',
+          'the work of a guarded SQLite transaction must be synchronous, because code after an await would run outside ' +
+            'the transaction. Await first, then call run.',
         );
       }
     } catch (error) {
@@ -145,7 +152,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
       db.exec('commit');
     } catch (error) {
       rollBack();
-      // Without a write-ahead log readers can keep a commit from its end.
+      // Without WAL mode, readers can block a commit.
       if (isBusy(error)) return { status: 'retry', attempts: 1, cause: error };
       throw error;
     }

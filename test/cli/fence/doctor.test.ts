@@ -137,7 +137,7 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
       expect.stringContaining(`token ${NOW + 1n} (2026-11-30T00:53:20.000Z) is above the revision of cluster local`),
       '',
       'note: no-limit: write lock',
-      expect.stringContaining('SQLite has no time-out'),
+      expect.stringContaining('SQLite cannot limit how long it is held'),
     ]);
   });
 

@@ -18,7 +18,7 @@ describe('statementsOf', () => {
   });
 
   it('refuses a string that does not end', () => {
-    expect(() => statementsOf("a; select 'x; b")).toThrow("does not end: 'x; b");
+    expect(() => statementsOf("a; select 'x; b")).toThrow("unterminated string or identifier in the script: 'x; b");
   });
 
   it('finds every procedure, table and view of the files whole', () => {

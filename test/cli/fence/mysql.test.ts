@@ -70,7 +70,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       const newer = await fence(`migrate --at ${bare}`);
       expect(newer).toMatchObject({ code: 3, out: '' });
       expect(newer.err).toContain('the schema has version 99');
-      await expect(bareGuard.fence(D)).rejects.toThrow(/no procedures of fencing/);
+      await expect(bareGuard.fence(D)).rejects.toThrow(/fencing procedures in this database are missing/);
     });
 
     it('the procedures that it makes are those that the client mariadb makes', async () => {
@@ -191,7 +191,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       connection.release();
       expect(code).toBe(3);
       expect(JSON.parse(out)).toMatchObject({ error: { code: 'REFUSED', outcome: 'not-done' } });
-      expect(out).toMatch(/max_statement_time exceeded.*; what holds its lock is in information_schema\.innodb_trx/);
+      expect(out).toMatch(/max_statement_time exceeded.*; find the lock holder in information_schema\.innodb_trx/);
       expect((await guard.fence(D))?.token).toBe(7n);
     });
 
@@ -216,7 +216,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       for (const line of ['show', 'show orders/eu', 'reset orders/eu 5 --note x']) {
         const { code, err } = await fence(`${line} --at ${empty}`);
         expect(code).toBe(3);
-        expect(err).toContain('/empty: this database has no table fencing_settings that this account may see: run');
+        expect(err).toContain('/empty: this database has no fencing_settings table visible to this account: run');
       }
       expect(await doctor(empty)).toMatchObject({
         code: 1,
@@ -230,7 +230,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       for (const line of ['doctor', 'migrate', 'reset orders/eu 5 --note x']) {
         const { code, err } = await fence(`${line} --at ${app}`);
         expect(code).toBe(3);
-        expect(err).toMatch(/^REFUSED: fence: .*denied.*; connect as the owner of the procedures of fencing/);
+        expect(err).toMatch(/^REFUSED: fence: .*denied.*; connect as the owner of the fencing procedures/);
       }
       expect((await fence(`show --at ${at.replace('root@', 'nobody:secret@')}`)).err).toMatch(
         /cannot be reached: Access denied/,

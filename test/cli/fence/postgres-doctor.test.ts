@@ -217,7 +217,7 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
       await all([OBSERVE, 'update stock set qty = 1', 'update stock set qty = 2']);
       const { report } = await doctor(at);
       const seen = report.findings.find(({ code }) => code === 'observed');
-      expect(seen?.message).toMatch(/refused 2 × UPDATE by postgres with FT002, domain orders\/eu, last at 20/);
+      expect(seen?.message).toMatch(/rejected 2 × UPDATE by postgres with FT002, domain orders\/eu, last at 20/);
     });
 
     it('the whole transaction may be limited instead, where the server can', async () => {

@@ -22,7 +22,7 @@ describe('without a server', () => {
     expect(code).toBe(0);
     const first = readFileSync('src/guard/postgres/fencing.sql', 'utf8').trimEnd();
     expect(out.slice(0, first.length)).toBe(first);
-    for (const name of readdirSync('src/guard/postgres'))
+    for (const name of readdirSync('src/guard/postgres').filter((file) => file.endsWith('.sql')))
       expect(out).toContain(readFileSync(`src/guard/postgres/${name}`, 'utf8').trimEnd());
     const json: unknown = JSON.parse((await fence('migrate --print --json --at postgres:')).out);
     expect(json).toEqual({ version: VERSION, sql: expect.stringContaining(out) as string });
@@ -211,7 +211,7 @@ note         poisoned`,
       await client.query('rollback');
       client.release();
       expect(code).toBe(3);
-      expect(err).toMatch(/^REFUSED: fence: .*statement timeout; what holds its lock is in pg_stat_activity/);
+      expect(err).toMatch(/^REFUSED: fence: .*statement timeout; find the lock holder in pg_stat_activity/);
       expect(await db.one("select fencing.highest('orders/eu')::int")).toBe(7);
     });
 
@@ -225,7 +225,7 @@ note         poisoned`,
       while ((await db.one(waiting)) !== 1) continue;
       await client.query('commit');
       client.release();
-      expect((await reset).err).toContain('the fence of orders/eu was raised at this very moment');
+      expect((await reset).err).toContain('the fence of orders/eu was raised during the reset');
       expect(await db.one("select fencing.highest('orders/eu')::int")).toBe(8);
       expect(await db.one('select count(*)::int from fencing.history')).toBe(0);
     });
@@ -235,13 +235,13 @@ note         poisoned`,
       for (const line of ['show', 'show orders/eu', 'reset orders/eu 5 --note x']) {
         const { code, err } = await fence(`${line} --at ${bare}`);
         expect(code).toBe(3);
-        expect(err).toContain('/template1: this database has no schema fencing: run fencepost fence migrate');
+        expect(err).toContain('/template1: this database has no fencing schema: run fencepost fence migrate');
       }
       const app = at.replace('postgres@', 'app@');
       for (const line of ['show', 'doctor', 'migrate', 'reset orders/eu 5 --note x']) {
         const { code, err } = await fence(`${line} --at ${app}`);
         expect(code).toBe(3);
-        expect(err).toMatch(/^REFUSED: fence: .*permission denied.*; connect as the owner of the schema fencing/);
+        expect(err).toMatch(/^REFUSED: fence: .*permission denied.*; connect as the owner of the fencing schema/);
       }
     });
 

@@ -124,7 +124,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     for (const line of ['show', 'show orders/eu', 'reset orders/eu 5 --note x']) {
       const { code, err } = await fence(`${line} --at ${at}`);
       expect(code).toBe(3);
-      expect(err).toContain('this file has no table of fences: run fencepost fence migrate');
+      expect(err).toContain('this file has no fence table: run fencepost fence migrate');
     }
     expect(await doctor(at)).toMatchObject({
       code: 1,
@@ -136,7 +136,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
   it('leaves a table of that name that is not the guard’s alone', async () => {
     open().exec('create table fencepost_fence (domain text primary key, token real, issuer text, incarnation text)');
     for (const line of ['show', 'migrate', 'reset orders/eu 5 --note x'])
-      expect((await fence(`${line} --at ${at}`)).err).toContain('is not that of the guard: rename it');
+      expect((await fence(`${line} --at ${at}`)).err).toContain('is not the fence table: rename it');
     expect(await doctor(at)).toMatchObject({
       code: 1,
       faults: ['fence-table fencepost_fence'],

@@ -1,10 +1,10 @@
-/** `fencepost fence` with the drivers of the test servers. */
+/** Runs `fencepost fence` with the database drivers installed in `test/servers`. */
 import { resolve } from 'node:path';
 import type { Finding } from '../../../src/guard/admin/store.js';
 import type { PostgresServer } from '../../servers/postgres.js';
 import { type Replies, run, type Run } from '../kit.js';
 
-/** A project that has the drivers. */
+/** The project folder from which the command loads its drivers. */
 export const FOLDER = resolve('test/servers');
 
 /** Runs `fencepost fence …`. */
@@ -24,7 +24,7 @@ interface Report {
   readonly findings: readonly Finding[];
 }
 
-/** Runs doctor, and gives what it found as `code subject`, sorted. */
+/** Runs `fence doctor`. Returns its report, and its findings as sorted `code subject` strings. */
 export async function doctor(at: string, more = '', replies?: Replies, folder = FOLDER) {
   const { code, out, err } = await fence(`doctor --json --at ${at} ${more}`, replies, folder);
   const report = JSON.parse(out === '' ? JSON.stringify({ findings: [], err }) : out) as Report;

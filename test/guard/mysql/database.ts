@@ -1,13 +1,13 @@
-/** A server of MariaDB with the procedures of fencing and a small table, as a client in any language would use it. */
+/** A MariaDB server with the fencing procedures and a small table, for tests that use plain SQL. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FencedLease } from '../../../src/guard/core/types.js';
 import { type MariadbKind, MariadbServer, type Pool } from '../../servers/mariadb.js';
 
-/** The files of the package, as the client `mariadb` applies them one behind the other. */
+/** The package's SQL files, in the order in which they are applied. */
 export const MIGRATIONS = [read('fencing.sql'), read('protect.sql')] as const;
 export const MIGRATION = MIGRATIONS.join('');
-/** The domain of most tests. */
+/** The domain that most tests use. */
 export const D = 'orders/eu';
 
 export const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({
@@ -33,7 +33,7 @@ export class FencedDatabase implements AsyncDisposable {
     return new FencedDatabase(server);
   }
 
-  /** No fence, and `stock` as new. */
+  /** Deletes all fences and recreates `stock`. */
   async clear(): Promise<void> {
     for (const sql of [
       'delete from fencing_fence',
@@ -45,13 +45,13 @@ export class FencedDatabase implements AsyncDisposable {
       await this.pool.query(sql);
   }
 
-  /** The first column of the first row. */
+  /** Returns the first column of the first row. */
   async one(sql: string, values: unknown[] = []): Promise<unknown> {
     const [rows] = await this.pool.query(sql, values);
     return Object.values((rows as object[])[0] ?? {})[0];
   }
 
-  /** How many transactions wait for a lock. */
+  /** Returns the number of transactions that are waiting for a row lock. */
   async waiting(): Promise<number> {
     const sql = 'select variable_value from information_schema.global_status where variable_name = ?';
     return Number(await this.one(sql, ['INNODB_ROW_LOCK_CURRENT_WAITS']));

@@ -28,7 +28,7 @@ describe('options', () => {
     await expect(fence.run({ ...lease(1), token: 0n, cluster: '' }, () => 1)).rejects.toThrow(
       /token must .* cluster must/,
     );
-    await expect(fence.run([lease(1), lease(2)], () => 1)).rejects.toThrow(/one of each domain/);
+    await expect(fence.run([lease(1), lease(2)], () => 1)).rejects.toThrow(/only one lease per domain/);
   });
 });
 
@@ -157,7 +157,7 @@ describe.each(MARIADB)('$name', (kind) => {
           await tx.query('set @mine = 1');
           await tx.query(set(5));
           for (const word of words.split(';'))
-            await expect(tx.query(word), word).rejects.toThrow(/begins and ends this transaction/);
+            await expect(tx.query(word), word).rejects.toThrow(/only the guard may begin or end this transaction/);
         });
         expect([done.status, await qty()]).toEqual(['applied', 5]);
       });
@@ -169,7 +169,7 @@ describe.each(MARIADB)('$name', (kind) => {
           await tx.query('call sly()');
           await tx.query(set(55));
         });
-        await expect(done).rejects.toThrow(/ended its transaction: what came before it is committed, under the fence/);
+        await expect(done).rejects.toThrow(/ended the transaction: earlier writes were committed under the fence/);
         expect([await qty(), (await fence.fence(D))?.token]).toEqual([5, 5n]);
       });
 
@@ -188,7 +188,7 @@ describe.each(MARIADB)('$name', (kind) => {
         await fence.run(lease(5), (tx) => {
           kept = tx;
         });
-        await expect(kept?.query(set(1))).rejects.toThrow(/is over/);
+        await expect(kept?.query(set(1))).rejects.toThrow(/has ended/);
         const deduct = (tx: FencedTransaction) => tx.query(set(1));
         // @ts-expect-error a pool is not fenced
         expect(() => deduct(undefined as unknown as Pool)).toThrow();
@@ -243,7 +243,7 @@ describe.each(MARIADB)('$name', (kind) => {
           await new Promise<void>((done) => (release = done));
           await tx.query(set(55));
         });
-        await expect(slow).rejects.toThrow(/not done within 500 ms \(limitMs is 2000\)/);
+        await expect(slow).rejects.toThrow(/did not finish within 500 ms \(limitMs is 2000\)/);
         release?.();
         expect((await fence.run(lease(6), put(6))).status).toBe('applied');
         expect(await qty()).toBe(6);
@@ -270,7 +270,7 @@ describe.each(MARIADB)('$name', (kind) => {
           proxy.block('toClient');
           await tx.query(set(55));
         });
-        await expect(cut).rejects.toThrow(/not done within/);
+        await expect(cut).rejects.toThrow(/did not finish within/);
         expect((await fence.run(lease(6), put(6))).status).toBe('applied');
         expect(await qty()).toBe(6);
         await proxy.close();

@@ -72,7 +72,7 @@ describe.each(MARIADB)('$name', (kind) => {
 
     it('refuses a stored token that is none, with nothing changed', async () => {
       await pool.query('update `Account ``x``` set fence_token = -5 where Id = 1');
-      await expect(add(5, 1)).rejects.toThrow(/fence_token of row 1 in .* is -5: no fence/);
+      await expect(add(5, 1)).rejects.toThrow(/fence_token of row 1 in .* is -5, which is not a valid fence/);
       expect(await balance()).toBe(100);
     });
 
@@ -80,7 +80,7 @@ describe.each(MARIADB)('$name', (kind) => {
       await add(5, 1);
       expect(await rows.change(lease(9, 'staging'), 1, { set: 'balance = 0' })).toMatchObject({
         reason: 'issuer',
-        message: expect.stringMatching(/row 1 in app\..*: set its fence_token and fence_issuer by hand/) as string,
+        message: expect.stringMatching(/row 1 in app\..*: set its fence_token and fence_issuer manually/) as string,
       });
       expect(await add(2n ** 62n, 1)).toMatchObject({ status: 'rejected', reason: 'jump' });
       expect(await balance()).toBe(101);

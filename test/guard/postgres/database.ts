@@ -1,13 +1,13 @@
-/** A server of PostgreSQL with the functions of fencing and a small table, as a client in any language would use it. */
+/** A PostgreSQL server with the fencing schema and a small table, for tests that use plain SQL. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { type Pool, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
 
-/** The files of the package, as `psql` applies them one behind the other. */
+/** The package's SQL files, in the order in which they are applied. */
 export const MIGRATIONS = [read('fencing.sql'), read('protect.sql')] as const;
 export const MIGRATION = MIGRATIONS.join('');
-/** The domain of most tests. */
+/** The domain that most tests use. */
 export const D = 'orders/eu';
 
 export class FencedDatabase implements AsyncDisposable {
@@ -25,7 +25,7 @@ export class FencedDatabase implements AsyncDisposable {
     return database;
   }
 
-  /** No fence, nothing observed, and `stock` as new. */
+  /** Deletes all fences and observations, and recreates `stock`. */
   async clear(): Promise<void> {
     await this.pool.query(`
       truncate fencing.fence, fencing.history, fencing.observation;
@@ -34,7 +34,7 @@ export class FencedDatabase implements AsyncDisposable {
       insert into stock values (1, 'orders/eu', 10), (2, 'orders/us', 20)`);
   }
 
-  /** The first column of the first row. */
+  /** Returns the first column of the first row. */
   async one(sql: string, values: unknown[] = []): Promise<unknown> {
     const { rows } = await this.pool.query<Record<string, unknown>>(sql, values);
     return Object.values(rows[0] ?? {})[0];
@@ -49,7 +49,7 @@ export class FencedDatabase implements AsyncDisposable {
     return (await this.pool.query(sql, [D, token.toString(), issuer, incarnation])).rows[0];
   }
 
-  /** One statement in a transaction of its own, advanced to this token if one is given. */
+  /** Runs one statement in its own transaction, after advancing the fence to `token` if one is given. */
   async write(sql: string, token?: number, domain = D): Promise<number | null> {
     const client = await this.pool.connect();
     try {
@@ -71,7 +71,7 @@ export class FencedDatabase implements AsyncDisposable {
   }
 }
 
-/** Expects this failure, and gives what its DETAIL says. */
+/** Expects `work` to fail with this SQLSTATE, and returns the error's DETAIL as parsed JSON. */
 export async function refused(work: Promise<unknown>, code: string): Promise<unknown> {
   const error: unknown = await work.then(
     () => undefined,

@@ -33,8 +33,8 @@ describe('options', () => {
     await expect(fence.run({ ...lease(1), token: 0n, cluster: '' }, () => 1)).rejects.toThrow(
       /token must .* cluster must/,
     );
-    await expect(fence.run([], () => 1)).rejects.toThrow(/needs one at least/);
-    await expect(fence.run([lease(1), lease(2)], () => 1)).rejects.toThrow(/takes one of each domain/);
+    await expect(fence.run([], () => 1)).rejects.toThrow(/needs at least one lease/);
+    await expect(fence.run([lease(1), lease(2)], () => 1)).rejects.toThrow(/takes only one lease per domain/);
   });
 });
 
@@ -91,7 +91,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await fence.open(lease(5))).toEqual({ status: 'stale', fence: 6n });
     });
 
-    it('keeps issuer and incarnation apart (S8); strange names of clusters are only text', async () => {
+    it('keeps issuer and incarnation apart, and quotes unusual cluster names safely', async () => {
       const strange = { cluster: `o'ne \\ "two"`, incarnation: `'; drop table stock; --` };
       await fence.run(lease(5, strange), put(5));
       expect(await fence.fence(D)).toEqual({
@@ -180,7 +180,7 @@ describe.each(POSTGRES)('$name', (kind) => {
           await tx.query(set(6));
           await tx.query('select 1/0').catch(() => undefined);
         });
-        await expect(swallowed).rejects.toThrow(/the work went on: nothing was written/);
+        await expect(swallowed).rejects.toThrow(/the work continued: nothing was written/);
         expect([await qty(), (await fence.fence(D))?.token]).toEqual([5, 5n]);
       });
 
@@ -214,7 +214,8 @@ describe.each(POSTGRES)('$name', (kind) => {
             '-- done\ncommit',
             ' ; commit',
           ];
-          for (const word of words) await expect(tx.query(word)).rejects.toThrow(/begins and ends this transaction/);
+          for (const word of words)
+            await expect(tx.query(word)).rejects.toThrow(/only the guard may begin or end this transaction/);
         });
         expect([done.status, await qty()]).toEqual(['applied', 5]);
       });
@@ -225,7 +226,7 @@ describe.each(POSTGRES)('$name', (kind) => {
             await tx.query(`select 1; ${words}`).catch(() => undefined);
             await tx.query(set(99)).catch(() => undefined);
           });
-          await expect(done).rejects.toThrow(/among several statements/);
+          await expect(done).rejects.toThrow(/in a multi-statement query/);
         }
         expect(await qty()).toBe(10);
       });
@@ -235,7 +236,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         await fence.run(lease(5), (tx) => {
           kept = tx;
         });
-        await expect(kept?.query(set(1))).rejects.toThrow(/is over/);
+        await expect(kept?.query(set(1))).rejects.toThrow(/has ended/);
         const deduct = (tx: FencedTransaction) => tx.query(set(1));
         // @ts-expect-error a pool is not fenced
         expect(() => deduct(undefined as unknown as Pool)).toThrow();

@@ -44,7 +44,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         await new Promise<void>((done) => (release = done));
         await tx.query(set(55));
       });
-      await expect(slow).rejects.toThrow(/not done within .*limitMs is 300/);
+      await expect(slow).rejects.toThrow(/did not finish within .*limitMs is 300/);
       release?.();
       expect((await fence.run(lease(6), put(6))).status).toBe('applied');
       expect(await qty()).toBe(6);
@@ -69,7 +69,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         proxy.block('toClient');
         await tx.query(set(55));
       });
-      await expect(cut).rejects.toThrow(/not done within/);
+      await expect(cut).rejects.toThrow(/did not finish within/);
       expect((await fence.run(lease(6), put(6))).status).toBe('applied');
       expect(await qty()).toBe(6);
       await proxy.close();

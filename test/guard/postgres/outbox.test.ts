@@ -58,7 +58,7 @@ describe('what is refused before the database is asked', () => {
   });
   it('a lease of another domain', async () => {
     const mail = outboxDispatcher(pool, { queue: 'mail', deliver });
-    await expect(mail.deliverDue(lease(5, D))).rejects.toThrow(/must be of outbox\/mail, not of orders\/eu/);
+    await expect(mail.deliverDue(lease(5, D))).rejects.toThrow(/must be on outbox\/mail, not on orders\/eu/);
   });
   it('an entry, with every fault', async () => {
     const wrong = enqueue(undefined as unknown as FencedTransaction, { queue: '', domain: D, payload: undefined });

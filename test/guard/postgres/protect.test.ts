@@ -187,7 +187,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       ["'stock', domain => 'a', domain_column => 'domain', mode => 'enforce'", /either domain or domain_column/],
       ["'stock', domain => '', mode => 'enforce'", /1 to 255 bytes/],
       ["'stock', domain_column => 'nothing', mode => 'enforce'", /no column nothing/],
-      ["'fencing.protected', domain => 'a', mode => 'enforce'", /is no table/],
+      ["'fencing.protected', domain => 'a', mode => 'enforce'", /is not a table/],
     ])('says what is wrong with protect(%s)', async (args, message) => {
       await expect(db.pool.query(`select fencing.protect(${args})`)).rejects.toThrow(message);
     });

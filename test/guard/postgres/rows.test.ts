@@ -72,7 +72,7 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     it('refuses a stored token that is none, with nothing changed', async () => {
       await pool.query('update public."Account ""x""" set fence_token = -5 where "Id" = 1');
-      await expect(add(5, 1)).rejects.toThrow(/fence_token of row 1 in .* is -5: no fence/);
+      await expect(add(5, 1)).rejects.toThrow(/fence_token of row 1 in .* is -5, which is not a valid fence/);
       expect(await balance()).toBe(100);
     });
 

@@ -191,12 +191,12 @@ describe.each(SQLITE)('$name', ({ open }) => {
     });
 
     it.each([
-      ['an empty token', "''", 'token is no integer from 1 to 2^63 - 1'],
-      ['a token of 0', '0', 'token is no integer'],
-      ['a token that was a double', '1.7e15', 'token is no integer'],
-      ['a token that is missing', 'null', 'token is no integer'],
-      ['no issuer', "5, ''", 'issuer is no text'],
-      ['no incarnation', "5, 'fencepost:prod', null", 'incarnation is no text'],
+      ['an empty token', "''", 'token is not an integer from 1 to 2^63 - 1'],
+      ['a token of 0', '0', 'token is not an integer'],
+      ['a token that was a double', '1.7e15', 'token is not an integer'],
+      ['a token that is missing', 'null', 'token is not an integer'],
+      ['no issuer', "5, ''", 'issuer is not a non-empty string'],
+      ['no incarnation', "5, 'fencepost:prod', null", 'incarnation is not a string'],
     ])('refuses a row that is no fence, and leaves it alone: %s', (_, values, message) => {
       // A table that a person made, without the types.
       db.exec('drop table fencepost_fence');
@@ -207,7 +207,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       const before = row();
       const guard = sqliteFence(db);
       expect(() => guard.run(lease(5), () => undefined)).toThrow(message);
-      expect(() => guard.fence('orders/eu')).toThrow('the row orders/eu of fencepost_fence is no fence');
+      expect(() => guard.fence('orders/eu')).toThrow('the row orders/eu of fencepost_fence is not a valid fence');
       expect(row()).toEqual(before);
     });
 

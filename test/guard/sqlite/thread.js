@@ -1,4 +1,4 @@
-/** One connection to a SQLite file in a thread of its own, because its calls stand still until they are through. */
+/** A worker thread with one SQLite connection. The driver is synchronous, so concurrent writers each need a thread. */
 import { createRequire } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
 
@@ -9,7 +9,7 @@ const db = new (loaded.DatabaseSync ?? loaded)(file);
 db.exec('pragma busy_timeout = 60000');
 db.exec('pragma synchronous = full');
 const fence = sqliteFence(db);
-// From here on it says `retry` at once, and the kit tries again: SQLite's own waiting sleeps up to 100 ms at a time.
+// Return `retry` at once and let the conformance kit retry. SQLite's own busy handler sleeps up to 100 ms at a time.
 db.exec('pragma busy_timeout = 0');
 const tenures = new Map();
 

@@ -1,12 +1,13 @@
-/** Accounts and roles of a MariaDB server that can pass the protection. */
+/** The `fence doctor` checks for MariaDB accounts and roles that can bypass the protection. */
 import { fault, note } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import { PROTECTED } from './check-tables.js';
 import type { MysqlConnection, Row } from './connection.js';
 
 /**
- * Rights of whoever may log in, and of roles: everywhere, in this database (its name may be a pattern), on a protected table or
- * on the fences. Accounts that are locked own procedures, and nobody comes in by them.
+ * Collects the privileges of accounts and roles: global ones, those on this database (a grant may name it by pattern),
+ * and those on a protected table or the fence table. Locked accounts are skipped: they may own procedures, but cannot
+ * log in.
  */
 const ACCOUNTS = `
   with protected as (select distinct p.relation from (${PROTECTED}) p),
@@ -32,7 +33,7 @@ const ACCOUNTS = `
       as writes
   from rights r join open o on o.grantee = r.grantee group by 1 order by 1`;
 
-/** Superusers, whoever may drop a trigger or truncate, and whoever may write the fences themselves. */
+/** Reports superusers, and accounts that can drop a trigger, truncate a protected table or write fences directly. */
 export async function diagnoseAccounts(connection: MysqlConnection): Promise<readonly Finding[]> {
   return (await connection.query(ACCOUNTS)).flatMap(findingsOf);
 }
@@ -41,10 +42,10 @@ function findingsOf({ account, ...may }: Row): readonly Finding[] {
   const can = (what: string): boolean => Number(may[what]) === 1;
   if (can('superuser'))
     return [
-      // Those that every installation has.
+      // Every installation has these accounts.
       /^'(?:root|mysql)'@/.test(String(account))
-        ? note('account-superuser', account, 'nothing stops a superuser: no application may connect as it')
-        : fault('account-superuser', account, 'has the right SUPER or SET USER, and nothing stops those: revoke it'),
+        ? note('account-superuser', account, 'is a superuser and can bypass fencing: applications must not use it')
+        : fault('account-superuser', account, 'has the SUPER or SET USER privilege and can bypass fencing: revoke it'),
     ];
   const findings: Finding[] = [];
   if (can('triggers'))
@@ -52,7 +53,7 @@ function findingsOf({ account, ...may }: Row): readonly Finding[] {
       fault(
         'account-trigger',
         account,
-        'has the right TRIGGER, and can drop what judges its writes: revoke it, or lock the account',
+        'has the TRIGGER privilege and can drop the triggers that check its writes: revoke it, or lock the account',
       ),
     );
   if (can('truncates'))
@@ -60,7 +61,7 @@ function findingsOf({ account, ...may }: Row): readonly Finding[] {
       fault(
         'account-truncate',
         account,
-        'has the right DROP on a protected table, and TRUNCATE is not judged: revoke it, or lock the account',
+        'has the DROP privilege on a protected table, which allows an unchecked TRUNCATE: revoke it, or lock the account',
       ),
     );
   if (can('writes'))
@@ -68,7 +69,7 @@ function findingsOf({ account, ...may }: Row): readonly Finding[] {
       fault(
         'account-writes-fences',
         account,
-        'may write fencing_fence, past its procedures: give rights on the tables it needs, not on the whole database; or lock the account',
+        'can write to fencing_fence directly, bypassing the procedures: grant privileges per table instead of on the whole database, or lock the account',
       ),
     );
   return findings;

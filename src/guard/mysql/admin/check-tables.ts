@@ -1,9 +1,9 @@
-/** What `doctor` finds in a MariaDB database: tables whose protection has a hole. */
+/** The `fence doctor` checks for MariaDB tables whose protection is incomplete. */
 import { fault, note } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import type { MysqlConnection } from './connection.js';
 
-/** As the view fencing_protected, which may be missing. */
+/** Lists the fencing triggers. It duplicates the view `fencing_protected`, which may not be installed. */
 export const PROTECTED = `select t.event_object_table as relation, t.event_manipulation as operation
   from information_schema.triggers t where t.trigger_schema = database() and left(t.trigger_name, 8) = 'fencing_'`;
 
@@ -16,14 +16,14 @@ const ENGINES = `
   from information_schema.tables t
   where t.table_schema = database() and t.table_type = 'BASE TABLE' and t.engine <> 'InnoDB' order by 1`;
 
-/** What the server itself does to rows, past all triggers. */
+/** Finds foreign key actions that change protected tables. MariaDB fires no triggers for them. */
 const CASCADES = `
   select r.table_name as relation, r.constraint_name as name from information_schema.referential_constraints r
   where r.constraint_schema = database() and r.table_name in (select p.relation from (${PROTECTED}) p)
     and ('CASCADE' in (r.delete_rule, r.update_rule) or 'SET NULL' in (r.delete_rule, r.update_rule))
   order by 1, 2`;
 
-/** Protected tables that lack a trigger, other engines, and what no trigger judges. */
+/** Reports missing triggers, tables that do not use InnoDB, and writes that fire no trigger. */
 export async function diagnoseTables(connection: MysqlConnection): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   const tables = await connection.query(TRIGGERS);
@@ -34,16 +34,16 @@ export async function diagnoseTables(connection: MysqlConnection): Promise<reado
         fault(
           'trigger-missing',
           relation,
-          `has lost the trigger that judges ${lost.join(' and ')}: call fencing_protect again`,
+          `has no trigger that checks ${lost.join(' and ')}: call fencing_protect again`,
         ),
       );
   }
   for (const { relation, engine, guarded } of await connection.query(ENGINES)) {
-    const undone = `is of the engine ${String(engine)}, which undoes nothing`;
+    const undone = `uses the ${String(engine)} engine, which cannot roll back`;
     findings.push(
       Number(guarded) === 1
-        ? fault('other-engine', relation, `${undone}: a refused write may stay. alter table … engine = InnoDB`)
-        : note('other-engine', relation, `${undone}: no guarded transaction should write to it`),
+        ? fault('other-engine', relation, `${undone}: a rejected write may persist. Run alter table … engine = InnoDB`)
+        : note('other-engine', relation, `${undone}: guarded transactions should not write to it`),
     );
   }
   for (const { relation, name } of await connection.query(CASCADES))
@@ -51,12 +51,16 @@ export async function diagnoseTables(connection: MysqlConnection): Promise<reado
       fault(
         'cascade-unprotected',
         relation,
-        `what the foreign key ${String(name)} does to its rows fires no trigger: let it restrict, and write them yourself`,
+        `the foreign key ${String(name)} changes its rows without firing a trigger: use RESTRICT, and change the rows explicitly`,
       ),
     );
   if (tables.length > 0)
     findings.push(
-      note('truncate-unprotected', 'TRUNCATE', 'fires no trigger in MariaDB: only the right DROP keeps it out'),
+      note(
+        'truncate-unprotected',
+        'TRUNCATE',
+        'fires no trigger in MariaDB: withhold the DROP privilege to prevent it',
+      ),
     );
   return findings;
 }

@@ -5,25 +5,25 @@ import { errnoOf } from '../transaction.js';
 
 const DRIVER = 'mysql2';
 
-/** A row, by the names of its columns. */
+/** A row, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
 
-/** The part of `mysql2`'s promise connection that is used. */
+/** The subset of `mysql2`'s promise connection that this module uses. */
 interface Client {
   connect(): Promise<unknown>;
   query(sql: string): Promise<readonly [unknown, unknown]>;
   end(): Promise<void>;
 }
 
-/** What `createConnection` makes; its errors come as events where nobody asks. */
+/** The result of `createConnection`. It emits errors as events when no query is pending. */
 interface CallbackClient {
   on(event: 'error', listener: (error: Error) => void): unknown;
   promise(): Client;
 }
 
-/** Connects and asks; whatever goes wrong is a `ResourceError` that says what to do. */
+/** An admin connection to MariaDB. It wraps every failure in a `ResourceError`, with advice where possible. */
 export class MysqlConnection {
-  /** The address without what is secret. */
+  /** The address without credentials, for messages. */
   readonly place: string;
   readonly #client: Client;
   readonly #timeoutMs: number;
@@ -37,7 +37,7 @@ export class MysqlConnection {
     };
     if (createConnection === undefined) throw unusable(DRIVER, 'it has no createConnection');
     const client = createConnection({
-      // An address of IPv6 has brackets in a URL only.
+      // A URL has brackets around an IPv6 address, but the driver expects none.
       host: address.hostname.replace(/^\[(.*)\]$/, '$1'),
       port: address.port === '' ? 3306 : Number(address.port),
       user: decodeURIComponent(address.username),
@@ -46,12 +46,12 @@ export class MysqlConnection {
       connectTimeout: timeoutMs,
       charset: 'utf8mb4',
     });
-    // A connection that the server ends is told to whoever asks next.
+    // An unhandled event would crash the process. The next query reports the lost connection.
     client.on('error', () => undefined);
     this.#client = client.promise();
   }
 
-  /** Gives the version of the server. */
+  /** Connects and returns the server's version. */
   async open(): Promise<string> {
     try {
       await this.#client.connect();
@@ -73,7 +73,7 @@ export class MysqlConnection {
     }
   }
 
-  /** The rows of one statement; of a procedure those of its first result. */
+  /** Runs one statement and returns its rows. For a procedure, returns the first result set. */
   async query(sql: string): Promise<readonly Row[]> {
     try {
       const [given] = await this.#client.query(sql);
@@ -83,7 +83,7 @@ export class MysqlConnection {
     } catch (error) {
       const advice = ADVICE[errnoOf(error) ?? 0] ?? '';
       throw new ResourceError('REFUSED', `${this.place} refused: ${textOf(error)}${advice}`, {
-        // What the server says was not done; where it says nothing nobody knows.
+        // An error from the server means that the statement failed. Without a response, the outcome is unknown.
         outcome: error instanceof Error && 'sqlState' in error ? 'not-done' : 'unknown',
         cause: error,
       });
@@ -91,21 +91,21 @@ export class MysqlConnection {
   }
 
   async close(): Promise<void> {
-    // Whatever was asked has been answered: a connection that cannot be closed well is closed all the same.
+    // All queries have completed, so a failure to close cleanly loses nothing.
     await this.#client.end().catch(() => undefined);
   }
 }
 
-const RIGHTS = '; connect as the owner of the procedures of fencing, with the right to read the database mysql';
-const WAITED = '; what holds its lock is in information_schema.innodb_trx, or allow more with --timeout-ms';
+const RIGHTS = '; connect as the owner of the fencing procedures, with read access to the mysql database';
+const WAITED = '; find the lock holder in information_schema.innodb_trx, or raise --timeout-ms';
 
-/** By the server's numbers. */
+/** Advice to append to an error, by MariaDB error number. */
 const ADVICE: Readonly<Record<number, string>> = {
   1044: RIGHTS,
   1142: RIGHTS,
   1205: WAITED,
   1227: RIGHTS,
-  1290: '; this is a replica, or read-only: connect to the primary',
+  1290: '; this server is a replica or is read-only: connect to the primary',
   1370: RIGHTS,
   1969: WAITED,
 };

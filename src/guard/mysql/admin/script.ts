@@ -1,11 +1,11 @@
-/** Scripts for the client `mariadb`, as statements that a driver can send. */
+/** Splits a script written for the `mariadb` client into statements that a driver can send. */
 
-/** A string, a name, or a comment: what is in them ends no statement. */
+/** Matches a string, a quoted identifier or a comment. A delimiter inside one does not end the statement. */
 const WHOLE = /'(?:[^'\\]|\\[^]|'')*'|"(?:[^"\\]|\\[^]|"")*"|`[^`]*`|(?:--(?=\s)|#)[^\n]*|\/\*[^]*?\*\//y;
-/** A command of the client, on a line of its own. */
+/** Matches the client's `delimiter` command, which takes up its own line. */
 const DELIMITER = /delimiter[ \t]+(\S+)[ \t]*(?:\n|$)/iy;
 
-/** The statements of a script, each without its delimiter and without comments before it. Throws when a string does not end. */
+/** Returns a script's statements without delimiters or leading comments. Throws on an unterminated quote. */
 export function statementsOf(script: string): readonly string[] {
   const statements: string[] = [];
   let delimiter = ';';
@@ -30,7 +30,7 @@ export function statementsOf(script: string): readonly string[] {
     } else {
       const next = script.charAt(at++);
       if (/['"`]/.test(next))
-        throw new Error(`a string or a name in the script does not end: ${script.slice(at - 1, at + 20)}`);
+        throw new Error(`unterminated string or identifier in the script: ${script.slice(at - 1, at + 20)}`);
       statement += next;
     }
   }

@@ -1,4 +1,4 @@
-/** `fencepost fence` for the fences of a MariaDB database, through the user's own `mysql2`. */
+/** Implements `fencepost fence` for MariaDB. */
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
 import { fenceOf, migrationOf, sqlFilesOf, wrongVersion } from '../../admin/schema.js';
@@ -10,18 +10,18 @@ import { diagnoseTables } from './check-tables.js';
 import { MysqlConnection } from './connection.js';
 import { statementsOf } from './script.js';
 
-/** So many fences are read at once. */
+/** The number of fences read per query. */
 const PAGE = 1_000;
 const SELECT = `select domain, cast(token as char) as token, issuer, incarnation,
   concat(left(date_format(raised_at, '%Y-%m-%dT%H:%i:%s.%f'), 23), 'Z') as raised_at from fencing_fences`;
 
-/** See the file's head. */
+/** MariaDB as a resource for `fencepost fence`. It connects through the `mysql2` package of the user's project. */
 export const mysql: SchemaKind = {
   schemes: ['mysql', 'mariadb'],
   form: 'mysql://USER@HOST:PORT/DATABASE',
   migration: () => migrationOf(sqlFilesOf('mysql')),
   addressFault: (address) => {
-    if (!URL.canParse(address)) return 'is no URL; special characters are written as %XX';
+    if (!URL.canParse(address)) return 'is not a URL; write special characters as %XX';
     const { hostname, pathname } = new URL(address);
     if (hostname === '') return 'names no host: mysql://USER@HOST:PORT/DATABASE';
     return /^\/[^/]+$/.test(pathname) ? undefined : 'names no database: mysql://USER@HOST:PORT/DATABASE';
@@ -41,11 +41,11 @@ class MysqlStore implements FenceStore {
     this.name = `MariaDB ${version}, ${connection.place}`;
   }
 
-  /** Not whole or not at all: what defines something commits. What is missing then, doctor says, and a second run makes. */
+  /** Not atomic, because DDL commits implicitly. After a failure, `doctor` lists the gaps and a rerun fills them. */
   async migrate() {
     const { version, sql } = mysql.migration();
     const before = await this.#version();
-    // Before anything of the newer one is replaced.
+    // Check first, so that no part of a newer schema is overwritten.
     if (before !== undefined && before > version)
       throw new ResourceError(
         'REFUSED',
@@ -74,7 +74,7 @@ class MysqlStore implements FenceStore {
   }
 
   observed() {
-    // The triggers refuse, or are not there: nothing only observes.
+    // MariaDB has no observe mode.
     return Promise.resolve([]);
   }
 
@@ -90,7 +90,7 @@ class MysqlStore implements FenceStore {
       'null',
       history === undefined ? 'null' : literal(history),
     ];
-    // What it found may have been raised since it was read here.
+    // The fence may have been raised since the read above, so report the token that the procedure found.
     const [row] = await this.#connection.query(`call fencing_reset(${values.join(', ')})`);
     return { ...before, token: BigInt(String(row?.['token_before'])) };
   }
@@ -126,7 +126,7 @@ class MysqlStore implements FenceStore {
     return row === undefined ? undefined : Number(row['version']);
   }
 
-  /** What the files make and this database has not. Protecting tables is optional: then all of its file is missing. */
+  /** Lists missing procedures and views. Only `fencing.sql` is required: a wholly absent later file is not reported. */
   async #missing(): Promise<readonly string[]> {
     const rows = await this.#connection.query(
       `select routine_name as name from information_schema.routines where routine_schema = database()
@@ -149,9 +149,9 @@ class MysqlStore implements FenceStore {
 const NOT_MIGRATED = fault(
   'not-migrated',
   'fencing_settings',
-  'this database has no table fencing_settings that this account may see: run fencepost fence migrate',
+  'this database has no fencing_settings table visible to this account: run fencepost fence migrate',
 );
 
 function missingPart(name: string): Finding {
-  return fault('procedure-missing', name, 'is not there, or this account may not see it: run fencepost fence migrate');
+  return fault('procedure-missing', name, 'is missing or not visible to this account: run fencepost fence migrate');
 }

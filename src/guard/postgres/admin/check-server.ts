@@ -1,9 +1,9 @@
-/** What `doctor` finds in the settings of a PostgreSQL server: how a committed raise could be lost, and who could hold a fence for ever. */
+/** The `fence doctor` checks for PostgreSQL settings that can lose a committed raise or leave a fence locked. */
 import { fault } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import type { PostgresConnection } from './connection.js';
 
-/** Standbys that are connected, or have a slot; no logical ones, which nobody promotes, and no backups. */
+/** Counts standbys that are connected or have a slot. Backups and logical replicas are never promoted: not counted. */
 const DURABILITY = `
   select pg_is_in_recovery() as standby, current_setting('fsync') as fsync,
     current_setting('full_page_writes') as full_page_writes, current_setting('synchronous_standby_names') as names,
@@ -11,7 +11,10 @@ const DURABILITY = `
       and not exists (select from pg_replication_slots s where s.active_pid = r.pid))
     + (select count(*)::int from pg_replication_slots s where s.slot_type = 'physical' and not s.temporary) as standbys`;
 
-/** Of the whole server, unless it is that of this session's own role or database, which the second part tells. */
+/**
+ * Lists `synchronous_commit` for the server and for each role or database that overrides it. The server's value is
+ * omitted if an override hides it from this session.
+ */
 const COMMITS = `
   select 'server' as subject, s.setting as value from pg_settings s
     where s.name = 'synchronous_commit' and s.source not in ('database', 'user', 'database user')
@@ -23,8 +26,8 @@ const COMMITS = `
   order by 1`;
 
 /**
- * Roles that may advance, and the limits that their sessions begin with: the narrower setting goes before the wider.
- * `reset_val` is what the server has for everybody, unless this session's own role or database has something else.
+ * Lists roles that can advance a fence and whose sessions start without a transaction timeout. The most specific
+ * setting wins. `reset_val` is the server-wide value, unless this session's role or database overrides it.
  */
 const LIMITS = `
   with limits as (
@@ -47,38 +50,43 @@ const LIMITS = `
         l.server) !~ '^ *0+ *[a-z]*$')
   order by 1`;
 
-/** As people may write it behind `alter role … set`. */
+/** The spellings of "off" that `alter role … set` stores verbatim. */
 const OFF = /^(?:off|false|no|0)$/i;
 
-/** Asynchronous replication, commits that a crash undoes, and time-outs that nobody has set. */
+/** Reports asynchronous replication, settings that lose commits in a crash, and missing timeouts. */
 export async function diagnoseServer(connection: PostgresConnection): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   const [server] = await connection.query(DURABILITY);
   const { standby, fsync, full_page_writes: pages, names, standbys } = server ?? {};
-  if (standby === true) findings.push(fault('standby', 'server', 'is a standby, and may lag behind: ask the primary'));
-  if (fsync !== 'on') findings.push(fault('not-durable', 'fsync', 'is off: a crash can lower every fence; set it on'));
+  if (standby === true)
+    findings.push(fault('standby', 'server', 'is a standby and may lag behind: connect to the primary'));
+  if (fsync !== 'on') findings.push(fault('not-durable', 'fsync', 'is off: a crash can lower any fence; turn it on'));
   if (pages !== 'on')
-    findings.push(fault('not-durable', 'full_page_writes', 'is off: a crash can damage the fences; set it on'));
+    findings.push(fault('not-durable', 'full_page_writes', 'is off: a crash can corrupt the fences; turn it on'));
   const replicated = typeof standbys === 'number' && standbys > 0;
   if (replicated && names === '')
     findings.push(
       fault(
         'asynchronous-replication',
         'synchronous_standby_names',
-        `is empty, and there are standbys (${standbys}): a standby that is promoted may lack the last raises, and then takes stale tokens. Name them, for example ANY 1 (*); or have every holder open anew after a failover`,
+        `is empty, and the server has standbys (${standbys}): a promoted standby may lack the latest fence raises and accept stale tokens. List the standbys, for example ANY 1 (*), or have every holder call open again after a failover`,
       ),
     );
   for (const { subject, value } of await connection.query(COMMITS)) {
     if (OFF.test(String(value)))
       findings.push(
-        fault('asynchronous-commit', subject, 'synchronous_commit is off: a crash undoes the last raises; set it on'),
+        fault(
+          'asynchronous-commit',
+          subject,
+          'synchronous_commit is off: a crash can undo the latest fence raises; set it to on',
+        ),
       );
     else if (value === 'local' && replicated)
       findings.push(
         fault(
           'asynchronous-commit',
           subject,
-          'synchronous_commit is local: commits do not wait for a standby; set it on',
+          'synchronous_commit is local: commits do not wait for a standby; set it to on',
         ),
       );
   }
@@ -87,7 +95,7 @@ export async function diagnoseServer(connection: PostgresConnection): Promise<re
       fault(
         'no-timeout',
         role,
-        "may advance, and the server does not end its transactions when it stands still: alter role … set idle_in_transaction_session_timeout = '10s' (the guard of this package sets limits by itself, other clients do not)",
+        "can advance fences but has no transaction timeout, so a paused client can keep a fence locked: run alter role … set idle_in_transaction_session_timeout = '10s' (this package's guard sets its own limits; other clients do not)",
       ),
     );
   return findings;

@@ -1,15 +1,15 @@
-/** What `doctor` finds in a PostgreSQL database: tables whose protection has a hole, and roles that can pass it. */
+/** The `fence doctor` checks for PostgreSQL tables with incomplete protection, and for roles that can bypass it. */
 import { fault, note } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import type { PostgresConnection, Row } from './connection.js';
 
-/** The triggers of `fencing.protect`; none where protecting is not installed. Bits of `tgtype`: 1 for each row, 32 truncate. */
+/** Lists the triggers of `fencing.protect`; empty without `protect.sql`. `tgtype` bits: 1 row-level, 32 TRUNCATE. */
 const TRIGGERS = `
   select t.tgrelid as relation, t.tgname as name, t.tgenabled as enabled, (t.tgtype & 32) <> 0 as truncates,
     (t.tgtype & 33) = 0 as by_statement, (string_to_array(encode(t.tgargs, 'escape'), '\\000'))[1] as mode
   from pg_trigger t where t.tgfoid in (to_regproc('fencing.check_statement'), to_regproc('fencing.check_row'))`;
 
-/** Tables with such a trigger, and those that inherit from one. */
+/** Lists the tables that have a fencing trigger, and the tables that inherit from them. */
 const TABLES = `
   with recursive triggers as (${TRIGGERS}),
   family(relation, heir) as (
@@ -24,7 +24,7 @@ const TABLES = `
 const SILENT = `
   select t.relation::regclass::text as table, t.name, t.enabled from (${TRIGGERS}) t where t.enabled <> 'A' order by 1, 2`;
 
-/** Observed once, so protected once, and there still. */
+/** Lists existing tables that have no trigger now, but have observations and so were once protected. */
 const BARE = `
   select o.relation as table, to_char(max(o.last_at) at time zone 'utc', 'YYYY-MM-DD') as last
   from fencing.observation o
@@ -37,14 +37,14 @@ const OBSERVED = `
     to_char(max(last_at) at time zone 'utc', 'YYYY-MM-DD"T"HH24:MI:SS"Z"') as last
   from fencing.observed group by 1, 2, 3, 4, 5 order by 1, 2, 3, 4, 5`;
 
-/** Writes that do not pass through any trigger on statements. */
+/** Lists logical replication subscriptions, whose writes do not fire statement-level triggers. */
 const SUBSCRIPTIONS = `
   select s.subname as name from pg_subscription s
   where s.subdbid = (select d.oid from pg_database d where d.datname = current_database())
     and exists (select from (${TRIGGERS}) t where t.by_statement)
   order by 1`;
 
-/** Protected tables without trigger, triggers that do not always fire, and what mode `observe` saw. */
+/** Reports missing triggers, triggers that do not always fire, and the writes that `observe` mode recorded. */
 export async function diagnoseTables(connection: PostgresConnection): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   for (const { table, heir, written, truncated } of await connection.query(TABLES)) {
@@ -55,23 +55,31 @@ export async function diagnoseTables(connection: PostgresConnection): Promise<re
           'trigger-missing',
           table,
           heir === true
-            ? `inherits from a protected table and has no trigger of its own: ${again}, for this one`
-            : `has lost the trigger that judges its writes: ${again}`,
+            ? `inherits from a protected table but has no trigger of its own: ${again}, for this table`
+            : `is missing the trigger that checks its writes: ${again}`,
         ),
       );
     if (truncated === false)
       findings.push(
-        fault('truncate-unprotected', table, `TRUNCATE is not judged here: ${again}, for its parent if it has one`),
+        fault(
+          'truncate-unprotected',
+          table,
+          `TRUNCATE is not checked on this table: ${again}, for its parent if it has one`,
+        ),
       );
   }
   for (const { table, name, enabled } of await connection.query(SILENT))
     findings.push(
       enabled === 'D' || enabled === 'R'
-        ? fault('trigger-disabled', table, `trigger ${String(name)} does not fire: alter table … enable always trigger`)
+        ? fault(
+            'trigger-disabled',
+            table,
+            `trigger ${String(name)} does not fire: run alter table … enable always trigger`,
+          )
         : fault(
             'trigger-not-always',
             table,
-            `trigger ${String(name)} does not fire where session_replication_role is replica: alter table … enable always trigger`,
+            `trigger ${String(name)} does not fire when session_replication_role is replica: run alter table … enable always trigger`,
           ),
     );
   for (const { name } of await connection.query(SUBSCRIPTIONS))
@@ -79,7 +87,7 @@ export async function diagnoseTables(connection: PostgresConnection): Promise<re
       fault(
         'subscription',
         name,
-        'what logical replication applies fires no trigger on statements: protect by column, or do not write here',
+        'writes from logical replication do not fire statement-level triggers: protect the table by column, or do not replicate into it',
       ),
     );
   if (!(await connection.has('fencing.observation'))) return findings;
@@ -88,7 +96,7 @@ export async function diagnoseTables(connection: PostgresConnection): Promise<re
       fault(
         'trigger-missing',
         table,
-        `was protected when it was last observed, on ${String(last)}, and has no trigger now: protect it, or delete its rows from fencing.observation`,
+        `was protected when it was last observed, on ${String(last)}, but has no trigger now: protect it, or delete its rows from fencing.observation`,
       ),
     );
   for (const { table, operation, code, domain, role, count, last } of await connection.query(OBSERVED))
@@ -96,15 +104,15 @@ export async function diagnoseTables(connection: PostgresConnection): Promise<re
       fault(
         'observed',
         table,
-        `enforce would have refused ${String(count)} × ${String(operation)} by ${String(role)} with ${String(code)}${
+        `enforce mode would have rejected ${String(count)} × ${String(operation)} by ${String(role)} with ${String(code)}${
           domain === '' ? '' : `, domain ${String(domain)}`
-        }, last at ${String(last)}: guard this writer; truncate fencing.observation to count anew`,
+        }, last at ${String(last)}: make this writer use the guard, then truncate fencing.observation to reset the counts`,
       ),
     );
   return findings;
 }
 
-/** Roles with a login that a trigger does not stop. The superuser of `initdb` is in every database. */
+/** Lists login roles and their means to bypass the triggers. OID 10 is the superuser that `initdb` always creates. */
 const ROLES = `
   with triggers as (${TRIGGERS}),
   owned as (
@@ -118,13 +126,13 @@ const ROLES = `
       and has_table_privilege(r.oid, 'fencing.fence', 'insert, update, delete, truncate') as writes
   from pg_roles r where r.rolcanlogin order by 1`;
 
-/** `grant set on parameter`, from version 15 on. */
+/** Lists roles that were granted `set on parameter session_replication_role` (PostgreSQL 15 and later). */
 const REPLICA_GRANTS = `
   select r.rolname as role, exists (select from (${TRIGGERS}) t where t.enabled <> 'A') as skips
   from pg_roles r
   where r.rolcanlogin and not r.rolsuper and has_parameter_privilege(r.oid, 'session_replication_role', 'set') order by 1`;
 
-/** Superusers, owners, and whoever may write the fences themselves or choose not to fire triggers. */
+/** Reports superusers, table owners, and roles that can write fences directly or skip triggers. */
 export async function diagnoseRoles(connection: PostgresConnection): Promise<readonly Finding[]> {
   const findings = (await connection.query(ROLES)).flatMap(roleFindings);
   const [version] = await connection.query("select current_setting('server_version_num')::int >= 150000 as grants");
@@ -135,22 +143,22 @@ export async function diagnoseRoles(connection: PostgresConnection): Promise<rea
         ? fault(
             'role-replica',
             role,
-            'may set session_replication_role, and so skip the triggers that do not fire always: revoke set on parameter session_replication_role',
+            'can set session_replication_role and so skip triggers that are not enabled always: run revoke set on parameter session_replication_role',
           )
-        : note('role-replica', role, 'may set session_replication_role; all triggers of fencing fire all the same'),
+        : note('role-replica', role, 'can set session_replication_role, but all fencing triggers fire regardless'),
     );
   return findings;
 }
 
 function roleFindings({ role, first, superuser, owns, writes }: Row): readonly Finding[] {
   if (superuser === true && first === true)
-    return [note('role-superuser', role, 'nothing stops a superuser: no application may connect as it')];
+    return [note('role-superuser', role, 'is a superuser and can bypass fencing: applications must not use it')];
   if (superuser === true)
     return [
       fault(
         'role-superuser',
         role,
-        'is a superuser or can become one, and nothing stops those: alter role … nosuperuser, or revoke the role',
+        'is a superuser or can become one, and so can bypass fencing: run alter role … nosuperuser, or revoke its membership in the superuser role',
       ),
     ];
   if (typeof owns === 'string')
@@ -158,10 +166,16 @@ function roleFindings({ role, first, superuser, owns, writes }: Row): readonly F
       fault(
         'role-owner',
         role,
-        `owns ${owns}, or is a member of the owner, and can switch triggers off: alter table … owner to a role without login`,
+        `owns ${owns}, directly or through a role, and can disable triggers: use alter table … owner to move ownership to a role without login`,
       ),
     ];
   return writes === true
-    ? [fault('role-writes-fences', role, 'may write fencing.fence, past its functions: revoke that')]
+    ? [
+        fault(
+          'role-writes-fences',
+          role,
+          'can write to fencing.fence directly, bypassing the functions: revoke that privilege',
+        ),
+      ]
     : [];
 }

@@ -1,9 +1,9 @@
 import { codeOf, ResourceError, textOf } from '../../admin/resource-error.js';
 
-/** A row, by the names of its columns. */
+/** A row, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
 
-/** The part of `pg`'s `Client` that is used. */
+/** The subset of `pg`'s `Client` that this module uses. */
 export interface Client {
   connect(): Promise<unknown>;
   query(text: string, values?: unknown[]): Promise<{ readonly rows: readonly Row[] }>;
@@ -11,20 +11,20 @@ export interface Client {
   on(event: 'error', listener: (error: Error) => void): unknown;
 }
 
-/** Connects and asks; whatever goes wrong is a `ResourceError` that says what to do. */
+/** An admin connection to PostgreSQL. It wraps every failure in a `ResourceError`, with advice where possible. */
 export class PostgresConnection {
-  /** The address without what is secret. */
+  /** The address without credentials, for messages. */
   readonly place: string;
   readonly #client: Client;
 
   constructor(client: Client, place: string) {
     this.#client = client;
     this.place = place;
-    // A connection that the server ends is told to whoever asks next.
+    // An unhandled event would crash the process. The next query reports the lost connection.
     client.on('error', () => undefined);
   }
 
-  /** Gives the version of the server. */
+  /** Connects and returns the server's version. */
   async open(): Promise<string> {
     try {
       await this.#client.connect();
@@ -33,7 +33,7 @@ export class PostgresConnection {
       throw new ResourceError('NO_CONNECTION', message, { cause: error });
     }
     try {
-      // So that names are those of the catalogue, and tables are shown with their schema.
+      // Unqualified names then resolve only to the system catalog, and table names are printed with their schema.
       await this.query('set search_path to pg_catalog');
       const [row] = await this.query("select current_setting('server_version') as version");
       return String(row?.['version']).split(' ')[0] ?? '';
@@ -43,10 +43,10 @@ export class PostgresConnection {
     }
   }
 
-  /** The rows of one statement. */
+  /** Runs a statement and returns its rows. */
   async query(sql: string, values: unknown[] = []): Promise<readonly Row[]> {
     try {
-      // Without values several statements may stand in one text.
+      // Only a query without parameters may contain several statements, as a migration does.
       const { rows } = await (values.length === 0 ? this.#client.query(sql) : this.#client.query(sql, values));
       return rows;
     } catch (error) {
@@ -56,27 +56,27 @@ export class PostgresConnection {
     }
   }
 
-  /** Is there such a table or view? */
+  /** Whether a table or view with this name exists. */
   async has(relation: string): Promise<boolean> {
     const [row] = await this.query('select to_regclass($1) is not null as there', [relation]);
     return row?.['there'] === true;
   }
 
-  /** All of `work`, or nothing. */
+  /** Runs `work` in a transaction. If the commit fails, the error's outcome is `unknown`. */
   async transaction<T>(work: () => Promise<T>): Promise<T> {
     await this.query('begin');
     let value: T;
     try {
       value = await work();
     } catch (error) {
-      // Fails where the connection is gone, and then the server has done so by itself.
+      // The rollback fails if the connection is lost, but then the server has already rolled back.
       await this.query('rollback').catch(() => undefined);
       throw error;
     }
     try {
       await this.query('commit');
     } catch (error) {
-      throw new ResourceError('REFUSED', `${textOf(error)}; look whether it was done`, {
+      throw new ResourceError('REFUSED', `${textOf(error)}; check whether the change was committed`, {
         outcome: 'unknown',
         cause: error,
       });
@@ -85,14 +85,14 @@ export class PostgresConnection {
   }
 
   async close(): Promise<void> {
-    // Whatever was asked has been answered: a connection that cannot be closed well is closed all the same.
+    // All queries have completed, so a failure to close cleanly loses nothing.
     await this.#client.end().catch(() => undefined);
   }
 }
 
-/** By SQLSTATE. */
+/** Advice to append to an error, by SQLSTATE. */
 const ADVICE: Readonly<Record<string, string>> = {
-  '25006': '; this is a standby, or read-only: connect to the primary',
-  '42501': '; connect as the owner of the schema fencing, or as a superuser',
-  '57014': '; what holds its lock is in pg_stat_activity, or allow more with --timeout-ms',
+  '25006': '; this server is a standby or is read-only: connect to the primary',
+  '42501': '; connect as the owner of the fencing schema, or as a superuser',
+  '57014': '; find the lock holder in pg_stat_activity, or raise --timeout-ms',
 };

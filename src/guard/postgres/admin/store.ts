@@ -1,4 +1,4 @@
-/** `fencepost fence` for the schema `fencing` of a PostgreSQL database, through the user's own `pg`. */
+/** Implements `fencepost fence` for the `fencing` schema of a PostgreSQL database. */
 import { loadDriver, unusable } from '../../admin/driver.js';
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
@@ -18,16 +18,16 @@ import { diagnoseRoles, diagnoseTables } from './check-tables.js';
 import { type Client, PostgresConnection } from './connection.js';
 
 const DRIVER = 'pg';
-/** So many fences are read at once. */
+/** The number of fences read per query. */
 const PAGE = 1_000;
 const SELECT = `select f.domain, f.token::text as token, f.issuer, f.incarnation, ${iso('f.raised_at')} as raised_at from fencing.fence f`;
 
-/** See the file's head. */
+/** PostgreSQL as a resource for `fencepost fence`. It connects through the `pg` package of the user's project. */
 export const postgres: SchemaKind = {
   schemes: ['postgres', 'postgresql'],
   form: 'postgres://USER@HOST:PORT/DATABASE',
   migration: () => migrationOf(sqlFilesOf('postgres')),
-  addressFault: (address) => (URL.canParse(address) ? undefined : 'is no URL; special characters are written as %XX'),
+  addressFault: (address) => (URL.canParse(address) ? undefined : 'is not a URL; write special characters as %XX'),
   async open(address, surroundings) {
     const connection = new PostgresConnection(clientFor(address, surroundings), placeOf(address));
     return new PostgresStore(connection, await connection.open());
@@ -45,13 +45,13 @@ function clientFor(address: string, { folder, timeoutMs }: Surroundings): Client
   });
 }
 
-/** Without user, password and parameters. */
+/** Returns the address without user, password and query parameters. */
 function placeOf(address: string): string {
   const { protocol, host, pathname } = new URL(address);
   return `${protocol}//${host}${pathname}`;
 }
 
-/** Of a column with a time. */
+/** Returns an SQL expression that formats a timestamp column as ISO 8601 in UTC. */
 function iso(column: string): string {
   return `to_char(${column} at time zone 'utc', 'YYYY-MM-DD"T"HH24:MI:SS.MS"Z"')`;
 }
@@ -92,7 +92,7 @@ class PostgresStore implements FenceStore {
   }
 
   async observed(domain: string | undefined): Promise<readonly Observation[]> {
-    // Protecting tables is optional.
+    // `protect.sql` is optional.
     if (!(await this.#connection.has('fencing.observed'))) return [];
     const rows = await this.#connection.query(
       `select relation, operation, code, domain, role, application, count::text as count, ${iso('first_at')} as first_at,
@@ -118,11 +118,11 @@ class PostgresStore implements FenceStore {
         note,
         incarnation ?? before.incarnation ?? null,
       ]);
-      // What was read before the function locked it: no more than a moment, but it may have been raised in it.
+      // `before` was read without a lock. If the fence has been raised since, throwing rolls the reset back.
       if (row?.['token'] !== String(before.token))
         throw new ResourceError(
           'REFUSED',
-          `the fence of ${domain} was raised at this very moment: look at it, then repeat`,
+          `the fence of ${domain} was raised during the reset: check its new value, then try again`,
         );
       return before;
     });
@@ -163,5 +163,5 @@ class PostgresStore implements FenceStore {
 const NOT_MIGRATED = fault(
   'not-migrated',
   'fencing',
-  'this database has no schema fencing: run fencepost fence migrate',
+  'this database has no fencing schema: run fencepost fence migrate',
 );
