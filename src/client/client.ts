@@ -1,4 +1,4 @@
-/** The client's public methods, over all endpoints of one cluster. `holdings.ts` keeps its leases. */
+/** The client's public methods. `lease/holdings.ts` manages its leases. */
 import type { Call, Freshness } from '../base/api.js';
 import { MAX_PAGE_SIZE } from '../base/limits.js';
 import { Timeline } from './clock.js';
@@ -37,10 +37,10 @@ import {
 import type { OpenWatch } from './watch/channel.js';
 import { type Observation, observe, type ObservePorts } from './watch/observe.js';
 
-/** How long one endpoint gets to tell its status, in milliseconds. */
+/** The timeout of a status request to one endpoint, in milliseconds. */
 const STATUS_MS = 2_000;
 
-/** Makes a client on these surroundings: for `connect`, for tests, and for the simulator. */
+/** Creates a client with the given runtime and channels. `connect`, the tests and the simulator use it. */
 export let createClient: (
   options: ConnectOptions,
   surroundings: Surroundings,
@@ -48,7 +48,7 @@ export let createClient: (
   openWatch: OpenWatch,
 ) => Client;
 
-/** A client of one cluster, made by `connect`. It keeps the process alive while it holds leases. */
+/** A client of one cluster, created by {@link connect}. It keeps the process alive while it holds leases. */
 export class Client implements AsyncDisposable {
   readonly #settings: ClientSettings;
   readonly #surroundings: Surroundings;
@@ -90,16 +90,19 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Acquires the lease of a domain. Throws `NotGrantedError` when another holds it and `waitMs` is over, and
-   * {@link FencepostError} when the cluster cannot be asked; then nothing stays granted.
+   * Acquires a lease on `domain` and renews it in the background until it is released or lost. Leases are not
+   * re-entrant.
+   *
+   * Throws {@link NotGrantedError} if the domain is still unavailable after `options.waitMs`, and another
+   * {@link FencepostError} if the call fails. A failed call withdraws any grant that it may have received.
    */
   acquire(domain: string, options: AcquireOptions = {}): Promise<Lease> {
     return this.#holdings.acquireOrThrow(domain, options);
   }
 
   /**
-   * As {@link acquire}, but undefined when it was not granted. Throws `NotGrantedError` only where no repetition can
-   * help: the name is in use with another number of slots.
+   * Works like {@link acquire}, but returns undefined if the lease is not granted. Throws {@link NotGrantedError} only
+   * if the name is in use with a different number of slots, because no retry can fix that.
    */
   async tryAcquire(domain: string, options: AcquireOptions = {}): Promise<Lease | undefined> {
     const outcome = await this.#holdings.acquire(domain, options);
@@ -108,7 +111,10 @@ export class Client implements AsyncDisposable {
     return outcome.type === 'held' ? outcome.lease : undefined;
   }
 
-  /** Acquires, runs `work`, and releases whatever becomes of it. `work` watches `lease.signal` itself. */
+  /**
+   * Acquires a lease like {@link acquire}, runs `work`, and releases the lease when `work` returns or throws. Returns
+   * the result of `work`. Losing the lease does not interrupt `work`, which must watch `lease.signal` itself.
+   */
   async withLease<T>(domain: string, options: AcquireOptions, work: (lease: Lease) => Promise<T> | T): Promise<T> {
     checkWork('withLease', work);
     const lease = await this.acquire(domain, options);
@@ -120,18 +126,19 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * For work of which one process at a time is in charge: schedulers, failover controllers. Waits in the domain's queue
-   * for as long as it takes, then calls `lead`; when the lease is lost, campaigns anew, with a new token, once `lead` has
-   * returned. So `lead` never runs twice at once in this process; whether a predecessor elsewhere has stopped, only a
-   * guard can tell.
+   * Runs `lead` in one process at a time, for example a scheduler or a failover controller. Waits in the domain's queue
+   * without a time limit, then calls `lead`. If the lease is lost, it waits for `lead` to return and campaigns again
+   * for a new token. So `lead` never runs concurrently in this process. A previous leader in another process may still
+   * be running, and only a guard stops its writes.
    *
-   * `stop`, the second argument of `lead`, aborts when the lease is lost, when `options.signal` aborts or when the client
-   * is closed: `lead` then stops its work and returns, or throws what an aborted operation throws.
+   * `stop`, the second argument of `lead`, aborts when the lease is lost, `options.signal` aborts or the client is
+   * closed. `lead` must then stop its work, and either return or throw the abort error.
    *
-   * Resolves with what `lead` returns while the lease is held, or after `options.signal` aborted; with undefined when that
-   * signal ended the campaign. Rejects with what `lead` throws for another reason than `stop`, and with a
-   * {@link FencepostError} that no repetition cures; others are told to `options.onRetry` and the campaign goes on. Nothing
-   * is held once it has settled.
+   * Resolves with the result of `lead` if it returns while the lease is held, or after `options.signal` has aborted.
+   * Resolves with undefined if that signal ends the campaign, or if `lead` throws that signal's abort error.
+   *
+   * Rejects if `lead` throws an error that `stop` did not cause, and on a {@link FencepostError} that is not retryable.
+   * Retryable errors go to `options.onRetry`, and the campaign continues. No lease is held once the promise settles.
    */
   async elect<T>(
     domain: string,
@@ -157,32 +164,35 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * A name with `count` slots (1 to 1 000), each of which one lease can be of: at most `count` holders at once. The first
-   * acquire of the name fixes the number for good. Asks no node.
+   * Returns a semaphore with `count` slots (1 to 1 000). Each slot has at most one lease at a time. The first acquire
+   * of `name` fixes the count permanently. This method sends no request.
    */
   slots(name: string, count: number): Slots {
     return slotsOf(this, checkedSlots(name, count), count);
   }
 
   /**
-   * Renews a lease that this client does not keep itself: for tools that were given a token. A worker needs no such
-   * call; the leases that it acquired are renewed by themselves.
+   * Renews a lease once, by its token, and returns the token's state. This is for tools that were given a token. Leases
+   * that this client acquired are renewed automatically.
    */
   async renew(domain: string, token: bigint): Promise<TokenState> {
     const answer = await this.#request({ type: 'renew', leases: [checkedLease(domain, token)] });
     const [state] = answer.results;
-    if (state === undefined) throw new UnexpectedAnswerError('A renewal of one lease came back without a result.');
+    if (state === undefined) throw new UnexpectedAnswerError('The response to a renewal of one lease has no result.');
     return tokenState(state);
   }
 
-  /** Ends a lease by its token: for tools. True when this call, or an earlier copy of it, ended it. */
+  /**
+   * Releases a lease by its token. This is for tools; a holder calls {@link Lease.release}. Returns true if this call,
+   * or an earlier copy of it, ended the lease.
+   */
   async release(domain: string, token: bigint): Promise<boolean> {
     return (await this.#request({ type: 'release', lease: checkedLease(domain, token) })).released;
   }
 
   /**
-   * Is this token the current one of its domain? No guard: the answer can be old when you act on it. Let the resource
-   * compare tokens.
+   * Checks whether `token` is the current token of `domain`. This is not a guard: the result may be out of date by the
+   * time you act on it. The resource must compare tokens itself.
    */
   async verify(domain: string, token: bigint, freshness: Freshness = 'linearizable'): Promise<TokenState> {
     const answer = await this.#request({ type: 'verify', lease: checkedLease(domain, token), freshness });
@@ -190,8 +200,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * What is held, closed or waited for, by prefix and in byte order. Pages are fetched as they are needed, so the whole is
-   * no snapshot of one moment.
+   * Lists the domains that start with `prefix` and are held, in cool-down or have waiters, in byte order. Pages are
+   * fetched on demand, so the result is not a snapshot of one moment.
    */
   async *list(prefix = '', freshness: Freshness = 'linearizable'): AsyncGenerator<DomainSummary> {
     let after = '';
@@ -202,22 +212,29 @@ export class Client implements AsyncDisposable {
     } while (after !== '');
   }
 
-  /** Who holds a domain, and who waits for it. */
+  /** Returns the lease and the waiters of a domain. An unused domain has neither, which is not an error. */
   async get(domain: string, freshness: Freshness = 'linearizable'): Promise<DomainInfo> {
     return domainInfo(await this.#request({ type: 'get', domain: checkedDomain(domain), freshness }));
   }
 
   /**
-   * What happens to domains whose names begin with `prefix` (as bytes; '' for all), each change once and in order, whatever
-   * becomes of single nodes. To mirror a state: begin to observe, take the first observation, then `list`; from there on go
-   * by the tokens. Throws `CompactedError` when changes were missed for good (an observer that is too slow, or a `from` too
-   * long ago), and {@link FencepostError} when no node has served for `callTimeoutMs`. Has a connection of its own.
+   * Streams the changes to domains that start with `prefix` (compared as bytes; '' matches all). Each change arrives
+   * once and in order, even if nodes fail. The stream uses its own connection.
+   *
+   * To mirror the state, start observing, wait for the first observation, and then call {@link list}. From then on,
+   * compare tokens to decide which information is newer.
+   *
+   * Throws {@link CompactedError} if missed changes are no longer retained, because the observer was too slow or
+   * `options.from` is too old. Throws another {@link FencepostError} if no node serves the stream for `callTimeoutMs`.
    */
   observe(prefix = '', options: ObserveOptions = {}): AsyncGenerator<Observation, void, undefined> {
     return observe(this.#observePorts, observeSettings(prefix, options));
   }
 
-  /** Asks every endpoint about itself, all at once; one that does not answer within two seconds comes with its error. */
+  /**
+   * Requests the status of all endpoints in parallel. An endpoint that fails, or does not respond within two seconds,
+   * gets a `failed` entry with the error.
+   */
   async status(): Promise<NodeStatus[]> {
     return Promise.all(
       this.endpoints.map(async (endpoint): Promise<NodeStatus> => {
@@ -230,37 +247,40 @@ export class Client implements AsyncDisposable {
     );
   }
 
-  /** Hands leadership to a node, or to the voter that is furthest ahead; gives the new leader's name. */
+  /** Transfers leadership to the node `to`, or by default to the most up-to-date voter. Returns the new leader's id. */
   async transferLeadership(to?: string): Promise<string> {
     const node = to === undefined ? undefined : checkedNode(to);
     return (await this.#request({ type: 'transferLeadership', to: node })).leader;
   }
 
   /**
-   * Ends a lease whoever holds it; `note` (1–500 bytes) is for the audit log and for the holder. The old holder may
-   * believe in its lease until its own deadline; only a guard stops it. Gives true when it ended the lease, false when
-   * the token is not the live one.
+   * Ends another holder's lease. `note` (1 to 500 bytes) goes to the audit log and to the holder. The holder may keep
+   * working until its safe deadline, and only a guard stops it. Returns true if the call ended the lease, and false if
+   * `token` is not the current token.
    */
   async forceRelease(domain: string, token: bigint, note: string): Promise<boolean> {
     return (await this.#request({ type: 'forceRelease', ...checkedLease(domain, token), note })).released;
   }
 
   /**
-   * Changes the members by the steps that can be taken now, and says how far it is: `done` false means that the same call
-   * goes on. Safe to repeat. `force` also takes what may make the cluster stand still.
+   * Performs the steps of a membership change that are possible now, and returns the progress. If `done` is false,
+   * repeat the call to continue. Repeating is safe. `force` applies the change even if the cluster may lose quorum.
    */
   async changeMembers(change: MembersChange, force = false): Promise<MembersProgress> {
     const answer = await this.#request({ type: 'changeMembers', change: checkedChange(change), force });
     return membersProgress(answer);
   }
 
-  /** Releases what is held, waits up to two seconds for that, and closes the connections. Open calls end with CLOSED. */
+  /**
+   * Releases all leases, waits up to two seconds for the releases, and closes the connections. Pending calls reject
+   * with {@link ClosedError}.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
-  /** As {@link close}. */
+  /** Calls {@link close}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

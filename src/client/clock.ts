@@ -1,47 +1,50 @@
 /**
- * The client's clocks, read and combined (design 9, S11). No single clock of Node can be trusted to measure a lease:
- * the monotonic one stops while the machine is suspended, the uptime has coarse steps, the wall clock jumps. So the
- * time that has passed is the greatest of what the three say. What freezes all three at once (a paused virtual machine)
- * no client can see; there only the token protects.
+ * Reads and combines the client's clocks. No single clock in Node can measure a lease: the monotonic clock stops while
+ * the machine is suspended, the uptime is coarse, and the wall clock can jump. The elapsed time is therefore the
+ * maximum over all three. A client cannot detect a pause that freezes all three clocks, such as a paused virtual
+ * machine. In that case only the token protects the resource.
  */
 import { performance } from 'node:perf_hooks';
 import { uptime } from 'node:os';
 
 /** The three clocks at one moment, in milliseconds. */
 export interface Reading {
-  /** Never goes back; stops while the machine is suspended. */
+  /** The monotonic clock. It never goes back, but stops while the machine is suspended. */
   readonly monotonicMs: number;
-  /** Time since the machine started; runs on while it is suspended. */
+  /** The time since boot. It keeps running while the machine is suspended. */
   readonly uptimeMs: number;
-  /** Milliseconds since 1970; runs on while the machine is suspended, but may jump either way. */
+  /** Unix time. It keeps running while the machine is suspended, but may jump in either direction. */
   readonly wallMs: number;
 }
 
-/** Where readings come from. */
+/** The source of clock readings. */
 export interface Clocks {
   read(): Reading;
-  /** The coarseness of `uptimeMs`, in milliseconds: it may be behind the truth by this much. */
+  /** The resolution of `uptimeMs`, in milliseconds. A reading may be this much too low. */
   uptimeStepMs(): number;
 }
 
-/** A moment on the client's own line of time; made by {@link Timeline.now}, compared by {@link elapsedMs}. */
+/** A point in the client's time. {@link Timeline.now} creates it, and {@link elapsedMs} compares two of them. */
 export interface Moment {
   readonly monotonicMs: number;
   readonly uptimeMs: number;
-  /** The wall clock, without its backward steps: where it went back, it is carried on from where it stood. */
+  /** The wall clock with its backward steps removed. */
   readonly wallMs: number;
-  /** The sum of the backward steps that were taken out of `wallMs`. */
+  /** The sum of the backward steps that were removed from `wallMs`. */
   readonly wallBackMs: number;
   readonly uptimeStepMs: number;
 }
 
 /**
- * Backward steps of the wall clock against the monotonic one below this are the coarseness of the readings and the
- * correction of the rate by a time service, not steps.
+ * The wall clock may fall behind the monotonic clock by this much between two readings without counting as a backward
+ * step. Such differences come from clock resolution and from rate correction by a time service.
  */
 const WALL_NOISE_MS = 5;
 
-/** Samples the clocks. One for each client: the more often it is asked, the less a backward step of the wall clock hides. */
+/**
+ * Samples the clocks. A client shares one timeline, because frequent samples reduce the time that a backward step of
+ * the wall clock can hide.
+ */
 export class Timeline {
   readonly #clocks: Clocks;
   #last: Reading | undefined;
@@ -57,7 +60,7 @@ export class Timeline {
     if (this.#last !== undefined) {
       const wall = reading.wallMs - this.#last.wallMs;
       const monotonic = reading.monotonicMs - this.#last.monotonicMs;
-      // Re-base: otherwise a later forward step that only undoes this one would hide the time it stands for.
+      // Remove the backward step. Otherwise it would cancel out a later forward step, such as a suspend.
       if (wall < monotonic - WALL_NOISE_MS) this.#wallBackMs += monotonic - wall;
     }
     this.#last = reading;
@@ -71,24 +74,24 @@ export class Timeline {
   }
 }
 
-/** Milliseconds from one moment to a later one: the greatest of what the three clocks say. */
+/** Returns the milliseconds between two moments, as the maximum over the three clocks. */
 export function elapsedMs(from: Moment, to: Moment): number {
   const monotonic = to.monotonicMs - from.monotonicMs;
   const uptimeDelta = to.uptimeMs - from.uptimeMs;
-  // After a suspend the uptime alone is right, and it may be short by one of its steps.
+  // After a suspend only the uptime is reliable, and it may be one step too low.
   const uptimeMs = uptimeDelta > monotonic + to.uptimeStepMs ? uptimeDelta + to.uptimeStepMs : uptimeDelta;
   return Math.max(monotonic, uptimeMs, to.wallMs - from.wallMs);
 }
 
-/** By how many milliseconds the clocks disagree about the time from one moment to a later one. */
+/** Returns by how many milliseconds the clocks disagree about the time between two moments. */
 export function disagreementMs(from: Moment, to: Moment): number {
   const ahead = elapsedMs(from, to) - (to.monotonicMs - from.monotonicMs);
   return Math.max(ahead, to.wallBackMs - from.wallBackMs);
 }
 
-/** Whole seconds: what `os.uptime()` has where the system has no finer counter. */
+/** `os.uptime()` counts whole seconds on systems that have no finer counter. */
 const COARSE_UPTIME_STEP_MS = 1_000;
-/** `/proc/uptime` has steps of 10 ms, the tick counter of Windows 16 ms. */
+/** `/proc/uptime` has a resolution of 10 ms, and the Windows tick counter 16 ms. */
 const FINE_UPTIME_STEP_MS = 16;
 
 /** The clocks of this process. */
@@ -97,7 +100,7 @@ export function systemClocks(): Clocks {
   return {
     read() {
       const uptimeMs = Math.round(uptime() * 1_000);
-      // One fraction of a second shows that the counter is a fine one.
+      // A single fractional reading proves that the counter has the fine resolution.
       if (uptimeMs % 1_000 !== 0) stepMs = FINE_UPTIME_STEP_MS;
       return { monotonicMs: performance.now(), uptimeMs, wallMs: Date.now() };
     },

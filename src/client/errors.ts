@@ -6,26 +6,26 @@ import { withTextTokens } from '../base/json.js';
 import { CLIENT_ERRORS, type ErrorCode } from './error-codes.js';
 import type { EndInfo, LeaseInfo } from './views.js';
 
-/** What an error may say beside its text. */
+/** Optional properties for the constructor of an error. */
 export interface ErrorDetails {
-  /** Default: that of its code. */
+  /** Whether the call may have taken effect. Default: the outcome of the error's code. */
   readonly outcome?: Outcome;
-  /** Default: that of its code. */
+  /** Whether a retry may succeed. Default: the value for the error's code. */
   readonly retryable?: boolean;
-  /** What led to it. */
+  /** The underlying error. */
   readonly cause?: unknown;
 }
 
 /**
- * Every error that this package throws on purpose is of one of its subclasses. `instanceof` tells them apart, and so
- * does `code`, which alone is the same in two copies of the package in one process.
+ * The base class of the errors that the client throws. Distinguish them with `instanceof` or by `code`. Only `code`
+ * works if a process has loaded two copies of the package.
  */
 export abstract class FencepostError extends Error {
-  /** What happened. Never renamed or reused. */
+  /** The kind of error. Codes are never renamed or reused. */
   readonly code: ErrorCode;
-  /** `not-done`: the call had no effect. `unknown`: it may have had one. */
+  /** `not-done` if the call had no effect, and `unknown` if it may have taken effect. */
   readonly outcome: Outcome;
-  /** May the same thing be tried again with a chance of success? */
+  /** Whether a retry of the same call may succeed. */
   readonly retryable: boolean;
 
   protected constructor(
@@ -41,18 +41,18 @@ export abstract class FencepostError extends Error {
     this.retryable = details.retryable ?? facts.retryable;
   }
 
-  /** For `JSON.stringify`: the message and all fields, with tokens and revisions as decimal strings. */
+  /** Returns the message and all fields for `JSON.stringify`, with tokens and revisions as decimal strings. */
   toJSON(): Record<string, unknown> {
     return { ...withTextTokens(this), message: this.message };
   }
 }
 
 /**
- * The cluster could not, or would not, do what was asked: `code` is a reason from the table of errors that clients in
- * every language meet, and the message ends with what to do about it.
+ * The cluster rejected the call or could not complete it. `code` is a key of {@link ERRORS}, which are the same for
+ * clients in every language. The message of an error that a node reported ends with the next step.
  */
 export class ClusterError extends FencepostError {
-  /** A key of `ERRORS`. */
+  /** A key of {@link ERRORS}. */
   declare readonly code: Reason;
 
   constructor(code: Reason, message: string, details?: ErrorDetails) {
@@ -60,9 +60,12 @@ export class ClusterError extends FencepostError {
   }
 }
 
-/** Every node that answered is of an older history of the cluster than one that this client has seen; nothing they said was used. */
+/**
+ * The nodes that responded belong to an older incarnation of the cluster than this client has seen. The client ignored
+ * their responses. Stop those nodes, or remove them from `endpoints`.
+ */
 export class OldClusterError extends FencepostError {
-  /** Always this. */
+  /** The code of this class. */
   declare readonly code: 'OLD_CLUSTER';
 
   constructor(message: string, details?: ErrorDetails) {
@@ -70,9 +73,9 @@ export class OldClusterError extends FencepostError {
   }
 }
 
-/** The caller's own `signal` ended the call; `cause` is its reason. What the call may have been granted is given back. */
+/** The caller's `signal` aborted the call, and `cause` is the signal's reason. Any grant is withdrawn. */
 export class AbortedError extends FencepostError {
-  /** Always this. */
+  /** The code of this class. */
   declare readonly code: 'ABORTED';
 
   constructor(message: string, details?: ErrorDetails) {
@@ -80,9 +83,9 @@ export class AbortedError extends FencepostError {
   }
 }
 
-/** The client was closed, before the call or while it was under way. */
+/** The client was closed before or during the call. */
 export class ClosedError extends FencepostError {
-  /** Always this. */
+  /** The code of this class. */
   declare readonly code: 'CLOSED';
 
   constructor(message: string, details?: ErrorDetails) {
@@ -90,9 +93,9 @@ export class ClosedError extends FencepostError {
   }
 }
 
-/** No node answered in time. `outcome` is `not-done` when none could even be sent the call. */
+/** No node responded in time. `outcome` is `not-done` if the call was never sent. */
 export class UnreachableError extends FencepostError {
-  /** Always this. */
+  /** The code of this class. */
   declare readonly code: 'UNREACHABLE';
 
   constructor(message: string, details?: ErrorDetails) {
@@ -100,9 +103,9 @@ export class UnreachableError extends FencepostError {
   }
 }
 
-/** What answered is no Fencepost node, or one of a version that this client does not understand. */
+/** The endpoint is not a Fencepost node, or runs a version that this client does not understand. */
 export class UnexpectedAnswerError extends FencepostError {
-  /** Always this. */
+  /** The code of this class. */
   declare readonly code: 'UNEXPECTED_ANSWER';
 
   constructor(message: string, details?: ErrorDetails) {
@@ -110,9 +113,9 @@ export class UnexpectedAnswerError extends FencepostError {
   }
 }
 
-/** An option or an argument is wrong. The message lists every fault; nothing was sent. */
+/** An option or argument is invalid. The message lists every problem. No request was sent. */
 export class InvalidOptionsError extends FencepostError {
-  /** Always this. */
+  /** The code of this class. */
   declare readonly code: 'INVALID_OPTIONS';
 
   constructor(message: string, details?: ErrorDetails) {
@@ -129,7 +132,7 @@ const CLASSES = {
   INVALID_OPTIONS: InvalidOptionsError,
 } as const;
 
-/** The error with this code, in its class. Those that carry more than a text are made by their own constructors. */
+/** Creates an error of the class that belongs to `code`. Errors with extra fields need their own constructors. */
 export function errorWith(
   code: Exclude<ErrorCode, 'NOT_GRANTED' | 'LEASE_LOST' | 'COMPACTED'>,
   message: string,
@@ -142,37 +145,43 @@ function isOwn(code: ErrorCode): code is keyof typeof CLASSES {
   return code in CLASSES;
 }
 
-/** An error of a call again, with another text or outcome. */
+/** Copies the error of a call, with a different message or outcome. */
 export function retold({ code }: FencepostError, message: string, details: ErrorDetails): FencepostError {
   assert(
     code !== 'NOT_GRANTED' && code !== 'LEASE_LOST' && code !== 'COMPACTED',
-    () => `${code} is no error of a call`,
+    () => `${code} is not the error of a call and cannot be copied`,
   );
   return errorWith(code, message, details);
 }
 
-/** The error for a failure that a node reported; `node` names the endpoint that did. */
+/** Creates the error for a failure that the node at `endpoint` reported. */
 export function errorOf(failure: Failure, endpoint: string): ClusterError {
   return new ClusterError(failure.reason, `${failure.message} (from ${endpoint}). ${ERRORS[failure.reason].remedy}`, {
     outcome: failure.outcome,
   });
 }
 
-/** The lease was not granted, and `waitMs` is over or waiting does not help. Code `NOT_GRANTED`. */
+/** The lease was not granted within `waitMs`, or waiting cannot help. */
 export class NotGrantedError extends FencepostError {
-  /** Always this. */
+  /** The code of this class. */
   declare readonly code: 'NOT_GRANTED';
-  /** What was asked for. */
+  /** The requested domain. */
   readonly domain: string;
   /**
-   * `held`, `wait_over`: by the lease in `current`. `queue_full`: as many wait as may. `cool_down`: closed for a while after
-   * an expiry. `slots_differ`: the name has another number of slots. `recovering`: grants are held back after a restore.
+   * Why the lease was not granted.
+   *
+   * - `held`: the lease in `current` holds the domain.
+   * - `wait_over`: the domain was still unavailable after `waitMs`.
+   * - `queue_full`: the domain's queue has reached its limit.
+   * - `cool_down`: the previous lease expired, and its cool-down has not ended.
+   * - `slots_differ`: the name is in use with a different number of slots.
+   * - `recovering`: the cluster was bootstrapped with a grant freeze (`--hold-ms`) that has not ended.
    */
   readonly reason: NotGrantedReason;
-  /** The lease in the way, if there is one. */
+  /** The lease that holds the domain, if any. */
   readonly current: LeaseInfo | undefined;
 
-  /** `own`: the client that asked holds `current` itself. */
+  /** `own` is true if the requesting client itself holds `current`. */
   constructor(domain: string, reason: NotGrantedReason, current: LeaseInfo | undefined, waitMs: number, own = false) {
     super(
       'NOT_GRANTED',
@@ -189,51 +198,52 @@ export class NotGrantedError extends FencepostError {
 }
 
 const HELD_BY_ITSELF =
-  'this client holds it itself, and leases are not re-entrant. Pass the lease to nested code, or wait for its release';
+  'this client already holds it, and leases are not re-entrant. Pass the lease to nested code, or wait for its release';
 
 function waited(reason: NotGrantedReason, waitMs: number): string {
   return reason === 'wait_over' ? ` within waitMs = ${waitMs}` : '';
 }
 
-/** What is in the way, and what to do about it. */
+/** Describes the obstacle and the next step. */
 function why(reason: NotGrantedReason, current: LeaseInfo | undefined): string {
-  const holder = current === undefined ? 'another' : `${JSON.stringify(current.holder)} under token ${current.token}`;
+  const holder =
+    current === undefined ? 'another client' : `${JSON.stringify(current.holder)} under token ${current.token}`;
   switch (reason) {
     case 'held':
-      return `it is held by ${holder}. Try again later, or let acquire wait (waitMs)`;
+      return `it is held by ${holder}. Try again later, or set waitMs to wait for it`;
     case 'wait_over':
-      return `it was held all the time, now by ${holder}. Wait longer, or try again later`;
+      return `it is still held by ${holder}. Increase waitMs, or try again later`;
     case 'queue_full':
-      return 'as many as may wait for it do so already. Try again later';
+      return 'its queue is full. Try again later';
     case 'cool_down':
-      return 'it is closed for a while because its last lease expired. Try again later, or let acquire wait (waitMs)';
+      return 'it is in cool-down because its last lease expired. Try again later, or set waitMs to wait for it';
     case 'slots_differ':
-      return 'the name is in use with another number of slots, which never changes. Take another name';
+      return 'the name is in use with a different number of slots, which cannot be changed. Use another name';
     case 'recovering':
-      return 'the cluster holds grants back for a while after a restore. Try again later, or let acquire wait (waitMs)';
+      return 'the cluster grants no leases until the freeze after its bootstrap ends. Try again later, or set waitMs to wait for it';
   }
 }
 
-/** The lease is over; stop working. The reason of an aborted `lease.signal`. Code `LEASE_LOST`. */
+/** The lease is lost, and its work must stop. This error is the `reason` of an aborted {@link Lease.signal}. */
 export class LeaseLostError extends FencepostError {
-  /** Always this. */
+  /** The code of this class. */
   declare readonly code: 'LEASE_LOST';
-  /** What the lease was of. */
+  /** The domain of the lost lease. */
   readonly domain: string;
-  /** Its fencing token. */
+  /** The fencing token of the lost lease. */
   readonly token: bigint;
-  /** How it ended, when the server said so; undefined when the safe deadline passed without word from the server. */
+  /** How the lease ended, if the cluster reported it. Undefined if the safe deadline passed without a renewal. */
   readonly ended: EndInfo | undefined;
 
   constructor(domain: string, token: bigint, ended: EndInfo | undefined) {
     const why =
       ended === undefined
         ? 'no renewal was confirmed before its safe deadline'
-        : `the cluster says: ${ended.reason}${ended.note === '' ? '' : ` (${ended.note})`}`;
+        : `the cluster ended it with reason ${ended.reason}${ended.note === '' ? '' : ` (${ended.note})`}`;
     super(
       'LEASE_LOST',
       CLIENT_ERRORS.LEASE_LOST,
-      `The lease of ${domain} under token ${token} is lost: ${why}. Stop its work; acquire anew to go on.`,
+      `The lease of ${domain} under token ${token} is lost: ${why}. Stop its work, and acquire a new lease to continue.`,
     );
     this.domain = domain;
     this.token = token;
@@ -241,9 +251,9 @@ export class LeaseLostError extends FencepostError {
   }
 }
 
-/** Changes were missed that no node keeps any more. Nobody can say what they were. Code `COMPACTED`. */
+/** An observer missed changes that no node retains any longer. List the current state and observe from there. */
 export class CompactedError extends FencepostError {
-  /** Always this. */
+  /** The code of this class. */
   declare readonly code: 'COMPACTED';
   /** The oldest revision from which changes can be observed. */
   readonly oldestRevision: bigint;
@@ -252,8 +262,8 @@ export class CompactedError extends FencepostError {
     super(
       'COMPACTED',
       CLIENT_ERRORS.COMPACTED,
-      `The changes from revision ${from} on are not kept any more (${why}); the oldest that are begin at ${oldestRevision}. ` +
-        'List what there is, and observe from then on.',
+      `The changes from revision ${from} are no longer retained (${why}); the oldest available revision is ${oldestRevision}. ` +
+        'List the current state and observe from there.',
     );
     this.oldestRevision = oldestRevision;
   }

@@ -1,5 +1,5 @@
 /**
- * The main export of the package: the client.
+ * The Fencepost client. Start with {@link connect}.
  *
  * @packageDocumentation
  */
@@ -13,11 +13,11 @@ import { systemSurroundings } from './runtime.js';
 import { grpcWatches } from './watch/grpc.js';
 
 /**
- * Makes a client of the cluster behind `endpoints`. Connects when the first call needs it, so it returns at once and
- * does not fail when no node is there. Throws `INVALID_OPTIONS`, with every fault, when an option is wrong.
+ * Creates a client for the cluster at `options.endpoints`. The client connects on its first call, so this function
+ * returns at once and succeeds even if no node is running. Throws {@link InvalidOptionsError} if an option is invalid.
  */
 export function connect(options: ConnectOptions): Client {
-  // Plain JavaScript may give none; the client says so.
+  // A JavaScript caller may omit the options. `createClient` reports that.
   const { transport, tls } = (options as ConnectOptions | undefined) ?? {};
   const security = securityOf(tls);
   const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;

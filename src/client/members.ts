@@ -1,37 +1,38 @@
-/** Changes of the members as the package shows them. */
+/** The public types of membership changes. */
 import type { ChangeMembersAnswer, MemberChange } from '../base/api.js';
 import { memberInfo, type MemberInfo } from './node-status.js';
 import { checkedNode } from './options.js';
 
-/** What shall become of the members. `peerAddress`: `host:port`, where the others find it. */
+/** A change for {@link Client.changeMembers}. `peerAddress` is the node's `host:port` for peer traffic. */
 export type MembersChange =
-  /** A new member that learns; its node runs there with an empty data directory, without `form`. */
+  /** Adds a learner. The node must be running at `peerAddress` with an empty data directory and without `form`. */
   | { readonly type: 'add'; readonly node: string; readonly peerAddress: string }
-  /** One that learns shall vote, once it has caught up. */
+  /** Promotes a learner to a voter once it has caught up. */
   | { readonly type: 'promote'; readonly node: string }
+  /** Removes a member. */
   | { readonly type: 'remove'; readonly node: string }
-  /** Its data directory is lost: it goes on with a new, empty one, where it was unless an address is given. */
+  /** Replaces a member's lost data directory with an empty one. `peerAddress` defaults to the current address. */
   | { readonly type: 'replace'; readonly node: string; readonly peerAddress?: string }
-  /** It runs elsewhere now, with its data directory. */
+  /** Changes the address of a member that has moved with its data directory. */
   | { readonly type: 'setAddress'; readonly node: string; readonly peerAddress: string };
 
-/** How far a change is. */
+/** The progress of a membership change. */
 export interface MembersProgress {
-  /** False: make the same call again to go on. */
+  /** Whether the change is complete. If it is false, repeat the call to continue. */
   readonly done: boolean;
-  /** One line for people: what was done, or what is waited for. */
+  /** One human-readable line on the last completed step, or on the condition that the change waits for. */
   readonly progress: string;
-  /** Everybody, as the leader sees them. */
+  /** All members, as the leader sees them. */
   readonly members: readonly MemberInfo[];
 }
 
-/** Checks the name; the rest is checked by the node that takes the call. */
+/** Validates the node id. The node that receives the call validates the other fields. */
 export function checkedChange(change: MembersChange): MemberChange {
   const node = checkedNode(change.node);
   return change.type === 'replace' ? { ...change, node, peerAddress: change.peerAddress } : { ...change, node };
 }
 
-/** The public form of an answer. */
+/** Converts a response to its public type. */
 export function membersProgress({ done, progress, members }: ChangeMembersAnswer): MembersProgress {
   return { done, progress, members: members.map(memberInfo) };
 }

@@ -1,64 +1,64 @@
-/** What the package shows of nodes, with revisions as `bigint`. */
+/** The public types of a node's status. Revisions are `bigint`. */
 import type { GetStatusAnswer, MemberView, RoleView } from '../base/api.js';
 import { serializable } from '../base/json.js';
 import type { FencepostError } from './errors.js';
 
-/** What one endpoint says of itself and of the cluster, or why it says nothing. */
+/** One endpoint's result in {@link Client.status}: the node's status, or the error if the request failed. */
 export type NodeStatus =
   | {
       readonly type: 'answered';
       readonly endpoint: string;
       readonly cluster: string;
-      /** 32 hex digits; empty while the node has not formed or joined. */
+      /** 32 hex digits. Empty until the node has bootstrapped or joined a cluster. */
       readonly incarnation: string;
       readonly version: string;
       readonly status: NodeInfo;
     }
   | { readonly type: 'failed'; readonly endpoint: string; readonly error: FencepostError };
 
-/** One node's view of itself and of the cluster. Revisions are 0 before it has formed or joined. */
+/** One node's view of itself and of the cluster. Revisions are 0 until it has bootstrapped or joined a cluster. */
 export interface NodeInfo {
-  /** Its name. */
+  /** The node's id. */
   readonly node: string;
-  /** Who leads, as far as it knows. */
+  /** The leader's id, or undefined if this node knows no leader. */
   readonly leader: string | undefined;
-  /** Its part in the cluster. */
+  /** The node's Raft role. */
   readonly role: RoleView;
   /** The Raft term. */
   readonly term: number;
-  /** Every token of this history is greater. */
+  /** The revision at which this incarnation starts. All its tokens are higher. */
   readonly base: bigint;
-  /** Of the newest entry of its log, durable or not. */
+  /** The revision of the node's last log entry, which may not be on disk yet. */
   readonly lastRevision: bigint;
-  /** Up to here its log is on its disk. */
+  /** The revision up to which the node's log is on disk. */
   readonly durableRevision: bigint;
-  /** Up to here a majority has the log, as far as it knows. */
+  /** The highest revision that the node knows to be committed. */
   readonly committedRevision: bigint;
-  /** Up to here its state is applied. */
+  /** The highest revision that the node has applied to its state. */
   readonly appliedRevision: bigint;
-  /** The members, as it sees them. */
+  /** The members, as this node sees them. */
   readonly members: readonly MemberInfo[];
-  /** What is wrong, one line each, with the next step. */
+  /** The node's current problems, one line each, with the next step. Empty if the node is healthy. */
   readonly alarms: readonly string[];
 }
 
-/** A member as the answering node sees it. */
+/** A cluster member, as the responding node sees it. */
 export interface MemberInfo {
-  /** Its name. */
+  /** The member's node id. */
   readonly node: string;
-  /** The id of its data directory; undefined while that is not known. */
+  /** The id of the member's data directory, or undefined if it is not known yet. */
   readonly directory: string | undefined;
-  /** Where the other nodes find it. */
+  /** The `host:port` at which the other members reach this one. */
   readonly peerAddress: string;
-  /** False for one that only learns. */
+  /** True for a voter, false for a learner. */
   readonly voter: boolean;
-  /** From the leader only. */
+  /** Whether the leader hears from this member. It is meaningful only in the leader's response. */
   readonly reachable: boolean;
-  /** Entries of the log that it lacks; from the leader only. */
+  /** The number of log entries that the member lacks. It is meaningful only in the leader's response. */
   readonly lag: number;
 }
 
-/** The public form of a status. */
+/** Converts a status response to its public type. */
 export function nodeInfo(answer: GetStatusAnswer): NodeInfo {
   const { node, leader, role, term, members, alarms } = answer;
   return serializable({
@@ -76,7 +76,7 @@ export function nodeInfo(answer: GetStatusAnswer): NodeInfo {
   });
 }
 
-/** The public form of a member. */
+/** Converts a member to its public type. */
 export function memberInfo({ node, directory, peerAddress, voter, reachable, lag }: MemberView): MemberInfo {
   return { node, directory, peerAddress, voter, reachable, lag };
 }

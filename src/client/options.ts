@@ -1,4 +1,4 @@
-/** What callers may ask for, with units, ranges and defaults; and the checks, which report every fault at once. */
+/** The client's options and their validation. One error reports all problems. */
 import { hostname } from 'node:os';
 import type { Metadata } from '../base/api.js';
 import {
@@ -24,83 +24,82 @@ import { utf8Length } from '../base/utf8.js';
 import { type FencepostError, InvalidOptionsError } from './errors.js';
 import { tlsFaults, type TlsOptions } from './rpc/tls-files.js';
 
-/** For {@link connect}. */
+/** The options of {@link connect}. */
 export interface ConnectOptions {
-  /** The client addresses of the nodes, `host:port` each (IPv6 in brackets); 1 to 100, best all of them. */
+  /** The client addresses of 1 to 100 nodes, each as `host:port` with IPv6 in brackets. List all nodes if you can. */
   readonly endpoints: readonly string[];
-  /**
-   * The name shown to operators as the holder of this client's leases; 1–255 bytes. Default: `<host name>/pid-<pid>`.
-   */
+  /** The holder name that operators see on this client's leases, 1 to 255 bytes. Default: `<host name>/pid-<pid>`. */
   readonly holder?: string;
   /**
-   * How long one call may take with all its repetitions, in milliseconds; 100 to 3 600 000. Default: 30 000.
-   * Renewals have deadlines of their own, from the TTL.
+   * The time limit of one call including its retries, in milliseconds, from 100 to 3 600 000. Default: 30 000.
+   * Background renewals derive their own timeouts from the TTL.
    */
   readonly callTimeoutMs?: number;
   /**
-   * How calls travel. `pipelined`: acquires, renewals, releases and withdrawals share streams to a node, many in a
-   * message; by far the cheaper way for a program that does many at a time, and not dearer for others. `unary`: each is a
-   * call of its own, for a proxy that takes no long streams. Default: `pipelined`.
+   * How calls are sent. `pipelined` batches acquires, renewals, releases and withdrawals on shared streams. It is much
+   * cheaper for many concurrent calls and no more expensive for a few. `unary` makes one gRPC call for each, for
+   * proxies that do not support long-lived streams. Default: `pipelined`.
    */
   readonly transport?: 'pipelined' | 'unary';
   /**
-   * Connects by TLS 1.2 or later; the host of each endpoint must be a name in its node's certificate. `{}` trusts the public
-   * authorities and shows no certificate. Default: no TLS.
+   * Connects with TLS 1.2 or later. Each endpoint's host must be a name in that node's certificate. `{}` trusts the
+   * public CAs and presents no client certificate. Default: no TLS.
    */
   readonly tls?: TlsOptions | undefined;
 }
 
-/** For `acquire`, `tryAcquire` and `withLease`. */
+/** The options of {@link Client.acquire}, {@link Client.tryAcquire} and {@link Client.withLease}. */
 export interface AcquireOptions {
   /**
-   * For how long the lease outlives its last renewal, in milliseconds: from the cluster's minimum (3 000) to
-   * 86 400 000. Default: 15 000. Shorter means a sooner takeover after a crash, and less time to survive a failover.
+   * How long the lease lasts after its last renewal, in milliseconds, from the cluster's minimum (3 000 by default) to
+   * 86 400 000. Default: 15 000. A shorter TTL gives a faster takeover after a crash, but leaves less time to survive a
+   * failover.
    */
   readonly ttlMs?: number;
   /**
-   * How long to wait in the domain's queue while another holds it, in milliseconds; 0 to 86 400 000. Default: 0, do not
-   * wait. First come, first served.
+   * How long to wait in the domain's FIFO queue, in milliseconds, from 0 to 86 400 000. Default: 0 (no wait).
    *
-   * While nobody answers, the place in the queue is kept for five seconds. An acquire never takes longer than `waitMs` and
-   * one `callTimeoutMs` together.
+   * A client that cannot reach the cluster keeps its queue position for five seconds. An acquire never takes longer
+   * than `waitMs` plus `callTimeoutMs`.
    */
   readonly waitMs?: number;
   /**
-   * How long the domain stays closed if this lease expires (not when it is released), in milliseconds; 0 to 600 000.
-   * Default: 0. For resources that cannot compare tokens. A lease with it that is lost is left to expire.
+   * How long the domain stays unavailable after this lease expires, in milliseconds, from 0 to 600 000. Default: 0. Use
+   * it for resources that cannot check tokens. A release starts no cool-down, so the client lets a lost lease with a
+   * cool-down expire instead of releasing it.
    */
   readonly coolDownMs?: number;
   /**
-   * 1: the domain has one holder. n > 1, up to 1 000: any one of n slots of this name; the lease's domain is then
-   * `<name>#0` to `<name>#<n-1>`, each with an order of tokens of its own. The first acquire of a name fixes n for good.
-   * Default: 1.
+   * The number of concurrent holders, from 1 to 1 000. Default: 1. With n > 1 the name is a semaphore, and the lease's
+   * domain is one of the slots `<name>#0` to `<name>#<n-1>`. Tokens are ordered per slot. The first acquire of a
+   * semaphore fixes n permanently.
    */
   readonly slots?: number;
-  /** Shown to operators with the lease; keys and values together at most 4 096 bytes. Default: none. */
+  /** Labels that operators see with the lease. Keys and values may total 4 096 bytes. Default: none. */
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Gives the attempt up when it aborts; what may have been granted is withdrawn. Default: none. */
+  /** Aborts the acquire, and withdraws any grant. It has no effect once the lease is returned. Default: none. */
   readonly signal?: AbortSignal;
 }
 
-/** For `observe`. */
+/** The options of {@link Client.observe}. */
 export interface ObserveOptions {
   /**
-   * The first revision of interest, e.g. that of the last observation plus 1. Default: from now on, which begins with the
-   * first observation.
+   * The first revision to report, from 1 to 2^53 − 1. To resume, pass the last observation's revision plus 1. Default:
+   * report the changes after the first observation.
    */
   readonly from?: bigint;
-  /** Ends the observation when it aborts; the loop over it then ends without an error. Default: none. */
+  /** Ends the stream without an error when it aborts. Default: none. */
   readonly signal?: AbortSignal;
 }
 
-/** {@link ConnectOptions}, checked and complete. */
+/** Validated {@link ConnectOptions} with defaults applied. */
 export interface ClientSettings {
   readonly endpoints: readonly string[];
   readonly holder: string;
   readonly callTimeoutMs: number;
 }
 
-/** {@link AcquireOptions}, checked and complete. */
+/** Validated {@link AcquireOptions} with defaults applied. */
 export interface AcquireSettings {
   readonly domain: Domain;
   readonly ttlMs: number;
@@ -109,14 +108,14 @@ export interface AcquireSettings {
   readonly slots: number;
   readonly metadata: Metadata;
   readonly signal: AbortSignal | undefined;
-  /** Told of each failure after which a waiting acquire asks again by itself. */
+  /** Called with each error after which a waiting acquire retries. */
   readonly retrying?: ((error: FencepostError) => void) | undefined;
 }
 
-/** What is observed, and from when on, checked. */
+/** The validated arguments of `observe`. */
 export interface ObserveSettings {
   readonly prefix: string;
-  /** 0: from now on. */
+  /** The first revision to report. 0 means the node's current revision plus 1. */
   readonly from: Revision;
   readonly signal: AbortSignal | undefined;
 }
@@ -126,7 +125,7 @@ const MAX_ENDPOINTS = 100;
 const MIN_CALL_MS = 100;
 const ENDPOINT = /^(?:\[[0-9A-Fa-f:.%]+\]|[^\s:/[\]]+):(\d{1,5})$/;
 
-/** Checks the options of a client. */
+/** Validates the options of `connect`. */
 export function clientSettings(options: ConnectOptions): ClientSettings {
   refuseNoObject('connect', options);
   const {
@@ -145,14 +144,14 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
     for (const endpoint of endpoints as readonly unknown[]) {
       const port = typeof endpoint === 'string' ? ENDPOINT.exec(endpoint)?.[1] : undefined;
       if (port === undefined || Number(port) < 1 || Number(port) > 65_535) {
-        faults.push(`endpoints: ${show(endpoint)} is no host:port (IPv6 in brackets, port 1 to 65535)`);
+        faults.push(`endpoints: ${show(endpoint)} must be host:port (IPv6 in brackets, port 1 to 65535)`);
       }
-      if (seen.has(endpoint)) faults.push(`endpoints: ${show(endpoint)} is there twice`);
+      if (seen.has(endpoint)) faults.push(`endpoints: ${show(endpoint)} is listed twice`);
       seen.add(endpoint);
     }
   }
   if (typeof holder !== 'string' || !holder.isWellFormed() || !within(utf8Length(holder), 1, MAX_HOLDER_BYTES)) {
-    faults.push(`holder must be well-formed text of 1 to ${MAX_HOLDER_BYTES} bytes`);
+    faults.push(`holder must be a well-formed string of 1 to ${MAX_HOLDER_BYTES} bytes`);
   }
   if (!isInteger(callTimeoutMs, MIN_CALL_MS, MAX_CALL_MS)) {
     faults.push(`callTimeoutMs must be an integer from ${MIN_CALL_MS} to ${MAX_CALL_MS}, not ${show(callTimeoutMs)}`);
@@ -164,7 +163,7 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
   return { endpoints: [...endpoints], holder, callTimeoutMs };
 }
 
-/** Checks what an acquire asks for. */
+/** Validates the arguments of an acquire. */
 export function acquireSettings(domain: string, options: AcquireOptions): AcquireSettings {
   refuseNoObject('acquire', options);
   const { ttlMs = DEFAULT_TTL_MS, waitMs = 0, coolDownMs = 0, slots = 1, metadata = {}, signal, ...others } = options;
@@ -178,13 +177,13 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
   if (!isInteger(slots, 1, MAX_SLOTS))
     faults.push(`slots must be an integer from 1 to ${MAX_SLOTS}, not ${show(slots)}`);
   if (slots > 1 && typeof domain === 'string' && domain.length > MAX_COUNTING_NAME_BYTES)
-    faults.push(`domain ${show(domain)} has more than the ${MAX_COUNTING_NAME_BYTES} bytes of a name with slots`);
+    faults.push(`domain ${show(domain)} exceeds the limit of ${MAX_COUNTING_NAME_BYTES} bytes for a name with slots`);
   if (!isSignal(signal)) faults.push('signal must be an AbortSignal');
   const pairs = isObject(metadata) ? Object.entries(metadata).sort(([a], [b]) => (a < b ? -1 : 1)) : [];
   if (!isObject(metadata)) {
-    faults.push(`metadata must be an object with text as values, not ${show(metadata)}`);
+    faults.push(`metadata must be an object with string values, not ${show(metadata)}`);
   } else if (pairs.some((pair) => pair.some((text: unknown) => typeof text !== 'string' || !text.isWellFormed()))) {
-    faults.push('metadata must have well-formed text as keys and values');
+    faults.push('metadata keys and values must be well-formed strings');
   } else if (pairs.reduce((sum, [key, value]) => sum + utf8Length(key) + utf8Length(value), 0) > MAX_METADATA_BYTES) {
     faults.push(`metadata has more than ${MAX_METADATA_BYTES} bytes, keys and values together`);
   }
@@ -192,7 +191,7 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
   return { domain: domain as Domain, ttlMs, waitMs, coolDownMs, slots, metadata: pairs, signal };
 }
 
-/** Checks what an election asks for: its campaigns are acquires, and somebody may be told of those that fail. */
+/** Validates the arguments of `elect`, which are those of an acquire plus `onRetry`. */
 export function checkElection(domain: string, options: AcquireOptions & { readonly onRetry?: unknown }): void {
   refuseNoObject('elect', options);
   const { onRetry, ...asked } = options;
@@ -200,18 +199,18 @@ export function checkElection(domain: string, options: AcquireOptions & { readon
   refuse('elect', onRetry === undefined || typeof onRetry === 'function' ? [] : ['onRetry must be a function']);
 }
 
-/** Checks a name with slots, and their number. */
+/** Validates a semaphore's name and slot count. */
 export function checkedSlots(name: string, count: number): Domain {
   return acquireSettings(name, { slots: count }).domain;
 }
 
-/** Checks what is to be observed. */
+/** Validates the arguments of `observe`. */
 export function observeSettings(prefix: string, options: ObserveOptions): ObserveSettings {
   refuseNoObject('observe', options);
   const { from, signal, ...others } = options;
   const faults = unknownFaults(others);
   if (typeof prefix !== 'string' || !prefix.isWellFormed() || utf8Length(prefix) > MAX_DOMAIN_BYTES) {
-    faults.push(`prefix must be well-formed text of at most ${MAX_DOMAIN_BYTES} bytes`);
+    faults.push(`prefix must be a well-formed string of at most ${MAX_DOMAIN_BYTES} bytes`);
   }
   if (from !== undefined && (typeof from !== 'bigint' || from < 1n || from > BigInt(Number.MAX_SAFE_INTEGER))) {
     faults.push(`from must be a bigint from 1 to 2^53 - 1, not ${show(from)}`);
@@ -221,13 +220,13 @@ export function observeSettings(prefix: string, options: ObserveOptions): Observ
   return { prefix, from: from === undefined ? ZERO_REVISION : (Number(from) as Revision), signal };
 }
 
-/** Checks what a lease may be of: a domain, or a slot. */
+/** Validates the domain of a lease, which may name a slot. */
 export function checkedDomain(domain: string): Domain {
   refuse('call', domainFaults(domain, leasedDomainFault));
   return domain as Domain;
 }
 
-/** Checks a domain and a token. */
+/** Validates a domain and a token. */
 export function checkedLease(domain: string, token: bigint): { domain: Domain; token: Revision } {
   const faults = domainFaults(domain, leasedDomainFault);
   if (typeof token !== 'bigint' || token < 1n || token > BigInt(Number.MAX_SAFE_INTEGER)) {
@@ -237,7 +236,7 @@ export function checkedLease(domain: string, token: bigint): { domain: Domain; t
   return { domain: domain as Domain, token: Number(token) as Revision };
 }
 
-/** Checks the name of a node. */
+/** Validates a node id. */
 export function checkedNode(name: string): NodeId {
   refuse('call', isNodeId(name) ? [] : [`node ${show(name)} must be 1–63 characters of [A-Za-z0-9._-]`]);
   return name as NodeId;
@@ -254,30 +253,30 @@ function defaultHolder(): string {
 }
 
 function domainFaults(domain: string, faultOf: (text: string) => string | undefined = domainFault): string[] {
-  const fault = typeof domain === 'string' ? faultOf(domain) : 'must be text';
+  const fault = typeof domain === 'string' ? faultOf(domain) : 'must be a string';
   return fault === undefined ? [] : [`domain ${show(domain)} ${fault}`];
 }
 
-/** What is called under a lease; looked at before the lease is acquired. */
+/** Validates the callback of `withLease` or `elect`. Call it before the lease is acquired. */
 export function checkWork(what: string, work: unknown): void {
   refuse(
     what,
     typeof work === 'function'
       ? []
-      : ['behind the options ({} for none) there must be the function that is called with the lease'],
+      : ['the argument after the options ({} for none) must be a function that takes the lease'],
   );
 }
 
-/** A misspelt option would be one that is not there: `ttl` for `ttlMs`, and the lease has the default. */
+/** Reports unknown options. Otherwise a typo such as `ttl` for `ttlMs` would silently select the default. */
 function unknownFaults(others: object): string[] {
-  return Object.keys(others).map((name) => `there is no option ${name}`);
+  return Object.keys(others).map((name) => `unknown option ${name}`);
 }
 
 function refuseNoObject(what: string, options: unknown): void {
   if (!isObject(options)) refuse(what, [`options must be an object, not ${show(options)}`]);
 }
 
-/** Also one of another realm, or of a library that has its own. */
+/** Avoids `instanceof`, so that a signal from another realm or from a polyfill is accepted. */
 function isSignal(value: unknown): boolean {
   if (value === undefined) return true;
   const { aborted, addEventListener } = (value ?? {}) as Partial<AbortSignal>;

@@ -1,8 +1,8 @@
-/** Waiting on the client's own timers. */
+/** An abortable sleep on the client's timers. */
 import { onAbort } from './abort.js';
 import type { Timers } from './runtime.js';
 
-/** Resolves after `delayMs`, or at once when a signal aborts or has aborted; says nothing of which it was. */
+/** Resolves after `delayMs`, or as soon as one of `signals` is aborted. Never rejects. */
 export function pause(
   timers: Timers,
   delayMs: number,

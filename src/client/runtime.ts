@@ -1,32 +1,32 @@
-/** What the client needs from its surroundings besides the network; tests and the simulator give their own. */
+/** The client's clocks, timers and randomness. Tests and the simulator supply their own. */
 import { randomUUID } from 'node:crypto';
 import { assert } from '../base/assert.js';
 import { parseRequestId, type RequestId } from '../base/ids.js';
 import { type Clocks, systemClocks } from './clock.js';
 
-/** Wakes up later. A timer is never the source of a deadline, only a reason to look at the clocks. */
+/** Schedules callbacks. A timer only prompts a check of the clocks; it never defines a lease's deadline. */
 export interface Timers {
   /**
-   * Calls `fire` once after `delayMs`, unless the function that it returns was called before; and not before what had
-   * arrived by then was heard: a process that stood still must not take an answer that is there for a silence.
+   * Calls `fire` once after `delayMs`, and returns a function that cancels the timer. Pending I/O is processed before
+   * the timer fires, so a process that resumes from a pause does not time out a call whose response has arrived.
    */
   set(delayMs: number, fire: () => void): () => void;
 }
 
-/** Everything that is not a function of the input. */
+/** The client's sources of nondeterminism, apart from the network. */
 export interface Surroundings {
   readonly clocks: Clocks;
   readonly timers: Timers;
   /** Uniform in [0, 1). */
   random(): number;
-  /** Never the same twice, in no two processes: a request id is one attempt of one process to own. */
+  /** Returns a globally unique id. A request id identifies one attempt by one process to acquire a lease. */
   newRequestId(): RequestId;
 }
 
-/** Longer delays make Node fire at once. */
+/** Node fires a timer with a longer delay at once. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
-/** The surroundings of this process. */
+/** Returns the real runtime of this process. */
 export function systemSurroundings(): Surroundings {
   return {
     clocks: systemClocks(),
@@ -48,7 +48,7 @@ export function systemSurroundings(): Surroundings {
     random: Math.random,
     newRequestId() {
       const id = parseRequestId(randomUUID());
-      assert(id !== undefined, 'randomUUID() gave no UUID');
+      assert(id !== undefined, 'randomUUID() returned an invalid UUID');
       return id;
     },
   };

@@ -1,75 +1,75 @@
-/** What the package shows of leases: the API's plain data with tokens as `bigint`, in names and types of their own. */
+/** The public types of leases and domains, and conversions from the wire types. Tokens are `bigint`. */
 import type { DomainView, EndedView, EndReason, GetAnswer, LeaseState, LeaseView, WaiterView } from '../base/api.js';
 import { serializable } from '../base/json.js';
 import type { ChangeView } from '../base/watch.js';
 
-/** A lease as the cluster knows it. */
+/** The cluster's record of a lease. */
 export interface LeaseInfo {
-  /** What is owned: a domain, or a slot `<name>#<k>`. */
+  /** The leased domain. For a slot of a semaphore it is `<name>#<k>`. */
   readonly domain: string;
-  /** The fencing token. */
+  /** The fencing token. It is higher than the token of every earlier lease on this domain, and never changes. */
   readonly token: bigint;
-  /** Who the holder says it is. Never trusted. */
+  /** The name that the holder chose for itself. It is not verified. */
   readonly holder: string;
-  /** What the holder wanted operators to see. Never trusted. */
+  /** The labels that the holder attached for operators. They are not verified. */
   readonly metadata: Readonly<Record<string, string>>;
-  /** The TTL in force, in milliseconds. */
+  /** The effective TTL, in milliseconds. */
   readonly ttlMs: number;
-  /** The leader's wall clock at the grant. For people; nothing is decided by it. */
+  /** The leader's wall clock time at the grant. It is for display only. */
   readonly grantedAt: Date;
 }
 
 /** How a lease ended. */
 export interface EndInfo {
-  /** Why; `unspecified` when the cluster has forgotten it. */
+  /** The cause, or `unspecified` if the cluster no longer remembers it. */
   readonly reason: EndReason;
-  /** For `force_released`: who did it; else empty. */
+  /** For `force_released`, the principal that ended the lease. Otherwise empty. */
   readonly by: string;
-  /** For `force_released`: the text that was given; else empty. */
+  /** For `force_released`, the operator's note. For another certificate subject's lease, an explanation. Else empty. */
   readonly note: string;
-  /** The token of the lease that is live in this domain now; 0 if none. Greater than yours: superseded. */
+  /** The token of the domain's current lease, or 0 if there is none. A higher token than yours has superseded it. */
   readonly currentToken: bigint;
 }
 
-/** What became of a token. */
+/** Whether a token is current, with the lease's TTL in milliseconds if it is, and how the lease ended if it is not. */
 export type TokenState =
   { readonly current: true; readonly ttlMs: number } | { readonly current: false; readonly ended: EndInfo };
 
-/** One domain, slot, or name with slots. */
+/** The state of a domain, a semaphore or one of its slots. */
 export interface DomainSummary {
-  /** Its name. */
+  /** The name of the domain, semaphore or slot. */
   readonly domain: string;
-  /** Undefined when nobody holds it. */
+  /** The current lease, or undefined if there is none. */
   readonly lease: LeaseInfo | undefined;
-  /** Milliseconds to expiry if no renewal comes, as the leader measures it; 0 when another node answered. */
+  /** The milliseconds until the lease expires without a renewal. Only the leader measures it; other nodes report 0. */
   readonly leftMs: number;
-  /** How many wait. */
+  /** The number of waiters. */
   readonly queueLength: number;
-  /** Milliseconds for which it stays closed after an expiry, as the leader measures it; 0 for none. */
+  /** The remaining cool-down in milliseconds, as the leader measures it, or 0 if there is none. */
   readonly coolDownLeftMs: number;
 }
 
-/** One domain, with who waits for it. */
+/** The state of a domain, including its waiters. */
 export interface DomainInfo extends DomainSummary {
-  /** The first 100, next one first. */
+  /** The first 100 waiters, in queue order. */
   readonly waiters: readonly WaiterInfo[];
 }
 
-/** Somebody in a queue. */
+/** An acquire that waits in a domain's queue. */
 export interface WaiterInfo {
-  /** Who it says it is. Never trusted. */
+  /** The name that the client chose for itself. It is not verified. */
   readonly holder: string;
-  /** What it wanted operators to see. Never trusted. */
+  /** The labels that the client attached for operators. They are not verified. */
   readonly metadata: Readonly<Record<string, string>>;
-  /** The leader's wall clock when it queued. */
+  /** The leader's wall clock time when the waiter joined the queue. */
   readonly queuedAt: Date;
 }
 
-/** One change that was observed; `revision` is the one that made it. */
+/** One change that {@link Client.observe} reports. `revision` is the revision of the log entry that made it. */
 export type DomainChange =
-  /** A lease began. */
+  /** A lease was granted. */
   | { readonly type: 'granted'; readonly revision: bigint; readonly lease: LeaseInfo }
-  /** A lease ended. `ended.currentToken`: who was handed the domain by the same revision; 0 for nobody. */
+  /** A lease ended. `ended.currentToken` is the next holder's token if the same revision granted one, and else 0. */
   | {
       readonly type: 'ended';
       readonly revision: bigint;
@@ -77,7 +77,7 @@ export type DomainChange =
       readonly token: bigint;
       readonly ended: EndInfo;
     }
-  /** The number of those who wait for a domain, or for a slot of a name, changed. */
+  /** The queue length of a domain or semaphore changed. */
   | {
       readonly type: 'queueChanged';
       readonly revision: bigint;
@@ -85,7 +85,7 @@ export type DomainChange =
       readonly queueLength: number;
     };
 
-/** The public form of a change. */
+/** Converts a change to its public type. */
 export function domainChange(change: ChangeView): DomainChange {
   const revision = BigInt(change.revision);
   switch (change.type) {
@@ -102,7 +102,7 @@ export function domainChange(change: ChangeView): DomainChange {
   }
 }
 
-/** The public form of a lease. */
+/** Converts a lease to its public type. */
 export function leaseInfo(view: LeaseView): LeaseInfo {
   return serializable({
     domain: view.domain,
@@ -114,24 +114,24 @@ export function leaseInfo(view: LeaseView): LeaseInfo {
   });
 }
 
-/** The public form of an end. */
+/** Converts the end of a lease to its public type. */
 export function endInfo(view: EndedView): EndInfo {
   return serializable({ reason: view.reason, by: view.by, note: view.note, currentToken: BigInt(view.currentToken) });
 }
 
-/** The public form of a renewal's or a verification's result. */
+/** Converts the result of a renewal or verification to its public type. */
 export function tokenState(state: LeaseState): TokenState {
   return state.type === 'live'
     ? { current: true, ttlMs: state.ttlMs }
     : { current: false, ended: endInfo(state.ended) };
 }
 
-/** The public form of a domain. */
+/** Converts a Get response to its public type. */
 export function domainInfo(answer: GetAnswer): DomainInfo {
   return { ...domainSummary(answer), waiters: answer.waiters.map(waiterInfo) };
 }
 
-/** The public form of a domain in a list. */
+/** Converts an entry of a List response to its public type. */
 export function domainSummary({ domain, lease, leftMs, queueLength, coolDownLeftMs }: DomainView): DomainSummary {
   return { domain, lease: lease === undefined ? undefined : leaseInfo(lease), leftMs, queueLength, coolDownLeftMs };
 }

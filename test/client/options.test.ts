@@ -26,20 +26,20 @@ describe('options', () => {
 
   it('that there are not', () => {
     const misspelt = { ttl: 60_000, waitMS: 5 } as AcquireOptions;
-    expect(() => acquireSettings('d', misspelt)).toThrow('acquire: there is no option ttl; there is no option waitMS.');
+    expect(() => acquireSettings('d', misspelt)).toThrow('acquire: unknown option ttl; unknown option waitMS.');
     const client = { endpoints: ['a:1'], timeoutMs: 5 } as ConnectOptions;
-    expect(() => clientSettings(client)).toThrow('connect: there is no option timeoutMs.');
-    expect(() => observeSettings('', { since: 5n } as ObserveOptions)).toThrow('observe: there is no option since.');
+    expect(() => clientSettings(client)).toThrow('connect: unknown option timeoutMs.');
+    expect(() => observeSettings('', { since: 5n } as ObserveOptions)).toThrow('observe: unknown option since.');
   });
 
   it('of a client, every fault at once', () => {
     const options = { endpoints: ['a', 'b:1', 'b:1', 'c:0', 5], holder: '', callTimeoutMs: 99.5, transport: 'udp' };
     expect(() => clientSettings(options as unknown as ConnectOptions)).toThrow(
       'connect: ' +
-        'endpoints: "a" is no host:port (IPv6 in brackets, port 1 to 65535); endpoints: "b:1" is there twice; ' +
-        'endpoints: "c:0" is no host:port (IPv6 in brackets, port 1 to 65535); ' +
-        'endpoints: 5 is no host:port (IPv6 in brackets, port 1 to 65535); ' +
-        'holder must be well-formed text of 1 to 255 bytes; ' +
+        'endpoints: "a" must be host:port (IPv6 in brackets, port 1 to 65535); endpoints: "b:1" is listed twice; ' +
+        'endpoints: "c:0" must be host:port (IPv6 in brackets, port 1 to 65535); ' +
+        'endpoints: 5 must be host:port (IPv6 in brackets, port 1 to 65535); ' +
+        'holder must be a well-formed string of 1 to 255 bytes; ' +
         'callTimeoutMs must be an integer from 100 to 3600000, not 99.5; ' +
         'transport must be pipelined or unary, not "udp".',
     );
@@ -56,14 +56,14 @@ describe('options', () => {
       'acquire: domain "a b" must be segments of [A-Za-z0-9._~:@+=-] separated by single slashes; ' +
         'ttlMs must be an integer from 1 to 86400000, not 0; waitMs must be an integer from 0 to 86400000, not -1; ' +
         'coolDownMs must be an integer from 0 to 600000, not 600001; slots must be an integer from 1 to 1000, not 1001; ' +
-        'signal must be an AbortSignal; metadata must be an object with text as values, not null.',
+        'signal must be an AbortSignal; metadata must be an object with string values, not null.',
     );
   });
 
   it('a domain that is no text, of slots too', () => {
     for (const slots of [1, 2]) {
       expect(() => acquireSettings(undefined as unknown as string, { slots })).toThrow(
-        'acquire: domain undefined must be text.',
+        'acquire: domain undefined must be a string.',
       );
     }
   });
@@ -73,10 +73,10 @@ describe('options', () => {
     expect(acquireSettings('d', { metadata: limit }).metadata).toEqual([['k', limit.k]]);
     const bad: readonly [unknown, string][] = [
       [{ k: 'x'.repeat(4_096) }, 'metadata has more than 4096 bytes, keys and values together'],
-      [{ k: 5 }, 'metadata must have well-formed text as keys and values'],
-      [{ k: '\ud800' }, 'metadata must have well-formed text as keys and values'],
-      ['text', 'metadata must be an object with text as values, not "text"'],
-      [['text'], 'metadata must be an object with text as values, not text'],
+      [{ k: 5 }, 'metadata keys and values must be well-formed strings'],
+      [{ k: '\ud800' }, 'metadata keys and values must be well-formed strings'],
+      ['text', 'metadata must be an object with string values, not "text"'],
+      [['text'], 'metadata must be an object with string values, not text'],
     ];
     for (const [metadata, fault] of bad) {
       expect(() => acquireSettings('d', { metadata } as AcquireOptions)).toThrow(`acquire: ${fault}.`);
@@ -86,7 +86,7 @@ describe('options', () => {
   it('of an observation, every fault at once', () => {
     const options = { from: 0n, signal: 'now' };
     expect(() => observeSettings('x'.repeat(256), options as unknown as ObserveOptions)).toThrow(
-      'observe: prefix must be well-formed text of at most 255 bytes; from must be a bigint from 1 to 2^53 - 1, not 0; ' +
+      'observe: prefix must be a well-formed string of at most 255 bytes; from must be a bigint from 1 to 2^53 - 1, not 0; ' +
         'signal must be an AbortSignal.',
     );
   });
@@ -97,7 +97,7 @@ describe('nothing is sent', () => {
     const { client, net } = clientWorld();
     const call = client[what]('d', {}, undefined as never);
     await expect(call).rejects.toMatchObject(
-      wrong(`${what}: behind the options ({} for none) there must be the function that is called with the lease.`),
+      wrong(`${what}: the argument after the options ({} for none) must be a function that takes the lease.`),
     );
     await settle();
     expect(net.of('acquire')).toEqual([]);

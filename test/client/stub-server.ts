@@ -1,4 +1,4 @@
-/** A stub of the lease service over real sockets, for calls and for streams, and peers that behave badly. */
+/** A stub lease service on real sockets, for unary calls and streams, and some misbehaving peers. */
 import { type AddressInfo, createServer, type Server as TcpServer, type Socket } from 'node:net';
 import {
   Metadata,
@@ -22,7 +22,7 @@ import { failureToStatus } from '../../src/wire/public/status.js';
 import type { WireRequest } from '../../src/wire/public/types.js';
 import { BASE, generous, header, requestId } from './world.js';
 
-/** What a test started, to be ended behind it: call {@link endAll} in `afterEach`. */
+/** The clean-up steps of the current test. Call {@link endAll} in `afterEach` to run them. */
 export const cleanUp: (() => Promise<void> | void)[] = [];
 export async function endAll(): Promise<void> {
   for (const end of cleanUp.splice(0).reverse()) await end();
@@ -34,17 +34,17 @@ type RawStream = ServerDuplexStream<Buffer, Buffer>;
 
 export interface StubServer {
   readonly address: string;
-  /** Every call that arrived, in either way. */
+  /** Every call that arrived, unary or pipelined. */
   readonly calls: readonly WireRequest[];
-  /** How many operations each message of a stream held. */
+  /** The number of operations in each stream message. */
   readonly messages: readonly number[];
   readonly streams: readonly RawStream[];
-  /** Answers an operation of the newest stream by its id. */
+  /** Responds to the operation with this id on the newest stream. */
   readonly answer: (id: number, outcome: OperationOutcome) => void;
   readonly stop: () => void;
 }
 
-/** A server of the lease service; `undefined` from the handler means that it never answers. */
+/** Starts a stub server. If the handler returns `undefined`, the call gets no response. */
 export async function serve(handler: Handler, { pipeline = true } = {}): Promise<StubServer> {
   const server = new Server();
   const calls: WireRequest[] = [];
@@ -114,7 +114,7 @@ export async function serve(handler: Handler, { pipeline = true } = {}): Promise
   return { address: `127.0.0.1:${port}`, calls, messages, streams, answer, stop };
 }
 
-/** Accepts connections and never says a word. */
+/** Starts a peer that accepts connections and never sends a byte. */
 export async function silentPeer(): Promise<{ address: string; accepted: () => number }> {
   const sockets = new Set<Socket>();
   let accepted = 0;
@@ -131,7 +131,7 @@ export async function silentPeer(): Promise<{ address: string; accepted: () => n
   return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, accepted: () => accepted };
 }
 
-/** An address at which nobody listens. */
+/** Returns a loopback address with no listener. */
 export async function nobody(): Promise<string> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -140,7 +140,7 @@ export async function nobody(): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-/** This process does nothing for a while, and reads nothing: a long computation, a collection of garbage. */
+/** Blocks the event loop for `ms`, like a long computation or a garbage collection. */
 export function standStill(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
@@ -172,17 +172,17 @@ export const ACQUIRE: AcquireCall = {
   seenRevision: BASE as Revision,
 };
 
-/** What `generous` answers, as a server's response. */
+/** Returns a handler that responds like `grantEverything`. */
 export function generously(node = 'n1', leader = 'n1'): Handler {
   const answer = generous();
   return (request) => {
     const reply = answer({ call: callOf(request) });
-    if (reply.type !== 'answer') throw new Error(`no answer to ${request.type}`);
+    if (reply.type !== 'answer') throw new Error(`no response to ${request.type}`);
     return { header: header({ node: node as NodeId, leader: leader as NodeId }), answer: reply.answer, version: '' };
   };
 }
 
-/** Enough of a request's call for `generous`. */
+/** Converts a request to a call, with only the fields that `grantEverything` needs. */
 function callOf(request: WireRequest): Call {
   const { message } = request;
   if (message === undefined) throw new Error('unreadable request');

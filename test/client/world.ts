@@ -1,6 +1,6 @@
 /**
- * The client's surroundings for tests: clocks that stand still until they are moved, timers that fire in order, and
- * endpoints in memory that a test scripts. No test of the client waits for a real clock, but for those over sockets.
+ * A fake runtime and network for client tests: clocks that the test advances, timers that fire in order, and scripted
+ * in-memory endpoints. Only the client tests that use sockets wait for a real clock.
  */
 import type { Answer, Call, Header } from '../../src/base/api.js';
 import { failure, type Reason } from '../../src/base/errors.js';
@@ -20,14 +20,14 @@ interface Timer {
   readonly fire: () => void;
 }
 
-/** Clocks and timers under the test's hand. */
+/** Clocks and timers that the test controls. */
 export class FakeTime {
   reading: Reading = { monotonicMs: 1_000, uptimeMs: 500_000, wallMs: 1_796_000_000_000 };
   stepMs = 16;
   #timers: Timer[] = [];
   #order = 0;
   #ids = 0;
-  /** What `random()` gives. */
+  /** The value that `random()` returns. */
   chance = 0;
 
   readonly surroundings: Surroundings = {
@@ -45,12 +45,12 @@ export class FakeTime {
     newRequestId: () => requestId(++this.#ids),
   };
 
-  /** Timers that are set. */
+  /** The number of pending timers. */
   get timers(): number {
     return this.#timers.length;
   }
 
-  /** Moves the clocks without letting a timer fire: the process, or the machine, stands still meanwhile. */
+  /** Advances the clocks without firing timers, as if the process or the machine were paused. */
   pause(by: Partial<Reading>): void {
     this.reading = {
       monotonicMs: this.reading.monotonicMs + (by.monotonicMs ?? 0),
@@ -59,12 +59,12 @@ export class FakeTime {
     };
   }
 
-  /** As {@link pause} with all clocks in step. */
+  /** Works like {@link pause}, and advances all clocks equally. */
   stall(ms: number): void {
     this.pause({ monotonicMs: ms, uptimeMs: ms, wallMs: ms });
   }
 
-  /** Lets time go by, timer by timer, with everything that follows from each. */
+  /** Advances time, fires each timer that becomes due, and settles promises after each one. */
   async run(ms: number): Promise<void> {
     const untilMs = this.reading.monotonicMs + ms;
     await settle();
@@ -83,7 +83,7 @@ export class FakeTime {
   }
 }
 
-/** Waits until every promise that can go on has gone on. */
+/** Waits until all pending promise callbacks have run. */
 export function settle(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
@@ -95,11 +95,11 @@ export interface Arrived {
   readonly endpoint: string;
   readonly call: Call;
   readonly timeoutMs: number;
-  /** Answers it; nothing happens when the client has given the call up. */
+  /** Responds to the call. Has no effect if the client has cancelled it. */
   readonly reply: (reply: Reply) => void;
 }
 
-/** Endpoints in memory. What arrives is answered by `answer`; undefined means silence until the test replies. */
+/** In-memory endpoints. `respond` handles each call; if it returns undefined, the call waits for the test's reply. */
 export class FakeNet {
   readonly arrived: Arrived[] = [];
   readonly closed: string[] = [];
@@ -162,7 +162,7 @@ export function requestId(n: number): RequestId {
   return id;
 }
 
-/** A header of node `n1`, which leads, unless said otherwise. */
+/** Returns a header from the leader `n1`. `more` overrides its fields. */
 export function header(more: Partial<Header> = {}): Header {
   return {
     cluster: 'test',
@@ -174,12 +174,12 @@ export function header(more: Partial<Header> = {}): Header {
   };
 }
 
-/** An answer with a header. */
+/** Returns a successful reply with a header. */
 export function answered(answer: Answer, more: Partial<Header> = {}): Reply {
   return { type: 'answer', header: header(more), answer, version: '' };
 }
 
-/** An error from the table. */
+/** Returns an error reply from a node. */
 export function refused(
   reason: Reason,
   more: { outcome?: 'not-done' | 'unknown'; revision?: number; retryDelayMs?: number } = {},
@@ -188,15 +188,13 @@ export function refused(
   return { type: 'failure', failure: failure(reason, `said ${reason}`, rest), retryDelayMs };
 }
 
-/** The node may have got the call, and says nothing. */
+/** No response, although the node may have received the call. */
 export const SILENT: Reply = { type: 'silent', reached: true, why: 'the connection broke' };
 
 /** No connection. */
 export const REFUSED: Reply = { type: 'silent', reached: false, why: 'connection refused' };
 
-/**
- * Answers like a cluster that grants everything: tokens count up, renewals are live, releases succeed.
- */
+/** Responds like a cluster that grants everything: tokens count up, renewals are live, and releases succeed. */
 export function generous(): (arrived: { readonly call: Call }) => Reply {
   let token = BASE + 100;
   return ({ call }) => {
@@ -225,7 +223,7 @@ export function generous(): (arrived: { readonly call: Call }) => Reply {
   };
 }
 
-/** A granted answer. */
+/** Returns a `granted` response. */
 export function granted(domain: Domain, id: RequestId, token: number, ttlMs: number): Answer {
   return {
     type: 'acquire',
@@ -244,7 +242,7 @@ export function granted(domain: Domain, id: RequestId, token: number, ttlMs: num
   };
 }
 
-/** A held answer. */
+/** Returns a `notGranted` response with the reason `held`. */
 export function held(id: RequestId): Answer {
   return { type: 'acquire', requestId: id, outcome: notGranted() };
 }
@@ -264,7 +262,7 @@ export function clientWorld(options: Partial<ConnectOptions> = {}): {
   return { time, net, watches, client: createClient(settings, time.surroundings, net.open, watches.open) };
 }
 
-/** Lets time go by until the promise is settled. */
+/** Advances time until the promise settles. Throws if that takes longer than `ms`. */
 export async function within<T>(time: FakeTime, ms: number, promise: Promise<T>): Promise<T> {
   const settled = { yet: false };
   const end = (): void => {

@@ -1,6 +1,6 @@
 /**
- * One attempt to own: a request id that is asked for again and again while it waits in the queue, until it is granted or
- * the time is over. It ends in one of two ways: its grant is handed out, or the id is withdrawn; never both.
+ * Acquires a lease. The client repeats the Acquire call with one request id until it is granted or the wait ends. A
+ * grant is either returned to the caller or withdrawn, never both.
  */
 import type { AcquireCall, EndReason, Header, LeaseView, NotGranted } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
@@ -22,7 +22,7 @@ import type { Surroundings } from '../runtime.js';
 import { leftMs } from './deadline.js';
 import type { FirstHeader } from './first-header.js';
 
-/** A lease that was granted, confirmed by a call sent at `sentAt`. */
+/** A granted lease. The call that last confirmed it was sent at `sentAt`. */
 export interface Granted {
   readonly type: 'granted';
   readonly lease: LeaseView;
@@ -30,7 +30,7 @@ export interface Granted {
   readonly sentAt: Moment;
 }
 
-/** What the attempts need. */
+/** The dependencies of {@link acquire}. */
 export interface AcquirePorts {
   readonly transport: Transport;
   readonly firstHeader: FirstHeader;
@@ -38,38 +38,38 @@ export interface AcquirePorts {
   readonly surroundings: Surroundings;
   readonly holder: string;
   readonly callTimeoutMs: number;
-  /** Work that goes on after the answer to the caller; `close` waits for it for a while. */
+  /** Registers work that continues after the caller has its result. `close` waits briefly for such work. */
   readonly background: (work: Promise<unknown>) => void;
 }
 
-/** What one request id came to; `again`: nothing was granted, and only a new id can be. */
+/** The result of one request id. `again` means that this id can no longer be granted, so a new id is needed. */
 type Attempt =
   Granted | NotGranted | { readonly type: 'again'; readonly error: FencepostError; readonly seen: Revision };
 
-/** One request id, and until when it may be asked for. */
+/** The fields of an Acquire call that are fixed when its request id is created. */
 interface Asked {
   readonly requestId: RequestId;
   readonly seenRevision: Revision;
-  /** What is left of the wait when the id was made. */
+  /** The remaining wait when the id was created, in milliseconds. */
   readonly waitMs: number;
 }
 
-/** Before a call that could not be answered is repeated, and before a new request id, in milliseconds; drawn from half of it. */
+/** The pause before a retry or a new request id, in milliseconds. Jitter shortens it by up to half. */
 const PAUSE_MS = 200;
 /**
- * How long a node that has just answered `queued` may hold the next call, in milliseconds: long, so that the hand-over finds
- * a call that is held; but shorter than the grace in which the place is kept while nobody calls (5 s), so that there is time
- * to ask another node when this one falls silent. A node that has not answered yet gets the shorter time of any call.
+ * The timeout of the long poll that follows a `queued` response, in milliseconds. It is long so that a handoff usually
+ * finds an open call. It is shorter than the 5 s for which a disconnected waiter keeps its queue position, so there is
+ * time to try another node if this one stops responding. All other attempts start with the usual, shorter timeout.
  */
 const HELD_ATTEMPT_MS = 4_000;
-/** For a withdrawal that nobody waits for, in milliseconds. */
+/** The timeout of a background withdrawal, in milliseconds. */
 const WITHDRAW_MS = 30_000;
 
-/** Waits in the queue, or asks once. Throws {@link FencepostError}. */
+/** Requests a lease, and waits in the queue for up to `settings.waitMs`. Throws {@link FencepostError}. */
 export async function acquire(ports: AcquirePorts, settings: AcquireSettings): Promise<Granted | NotGranted> {
   const startMs = ports.timeline.now().monotonicMs;
   const passedMs = (): number => ports.timeline.now().monotonicMs - startMs;
-  /** Nobody waits longer than this, whatever happens. */
+  /** The hard deadline of the whole acquire. */
   const endsAtMs = startMs + settings.waitMs + ports.callTimeoutMs;
   if (ports.transport.seenRevision === ZERO_REVISION) await readHeader(ports, settings, passedMs);
   let seen = ZERO_REVISION;
@@ -89,21 +89,28 @@ export async function acquire(ports: AcquirePorts, settings: AcquireSettings): P
   }
 }
 
-/** A wait that ended between two calls was over by then: the last look, which does not wait, only tells what is in the way. */
+/**
+ * If `waitMs` ran out between two attempts, the last attempt does not queue and returns `held` or `cool_down`. This
+ * function reports that as `wait_over`.
+ */
 function asWaited(refused: NotGranted, { waitMs }: AcquireSettings, passedMs: number): NotGranted {
   const inTheWay = refused.reason === 'held' || refused.reason === 'cool_down';
   return waitMs > 0 && passedMs >= waitMs && inTheWay ? { ...refused, reason: 'wait_over' } : refused;
 }
 
-/** Calls with one request id until it is granted, refused or over. It is withdrawn unless its grant is handed out. */
+/**
+ * Repeats the call with one request id until it is granted, is rejected or has ended. If the id may still hold a lease
+ * or a queue position that the caller does not get, it is withdrawn.
+ */
 async function attempts(
   ports: AcquirePorts,
   settings: AcquireSettings,
   endsAtMs: number,
   asked: Asked,
 ): Promise<Attempt> {
+  /** Whether the cluster may have recorded this request id. */
   let known = false;
-  /** The last call was answered `queued`. */
+  /** Whether the last response was `queued`. */
   let queuedNow = false;
   const giveBack = (): void => {
     withdraw(ports, settings.domain, asked.requestId);
@@ -117,7 +124,7 @@ async function attempts(
     queuedNow = false;
     if (outcome.type === 'failed') {
       const { error, revision } = outcome;
-      // A place in the queue outlives a failover: the same id is asked for again for as long as the wait lasts.
+      // A queue position survives a failover, so the same id is retried until the wait ends.
       if (error.retryable && settings.waitMs > 0 && leftMs > limitMs && settings.signal?.aborted !== true) {
         known ||= error.outcome === 'unknown';
         settings.retrying?.(error);
@@ -140,8 +147,8 @@ async function attempts(
         }
         continue;
       case 'notGranted':
-        // A copy that is still on its way would be granted once the domain is free, to nobody; not one whose wait is over:
-        // its request has ended.
+        // A delayed copy of the call could be granted later, and no client would hold that lease. This cannot happen
+        // after `wait_over`, because the cluster has recorded the request as ended.
         if (answer.outcome.reason !== 'wait_over' && (known || outcome.earlierUnknown)) giveBack();
         return answer.outcome;
       case 'ended':
@@ -155,7 +162,7 @@ async function attempts(
         ) {
           giveBack();
           throw new UnexpectedAnswerError(
-            `The answer to the acquire of ${settings.domain} is that of another call, or lacks its header.`,
+            `The response to the acquire of ${settings.domain} belongs to another call, or has no header.`,
           );
         }
         try {
@@ -167,7 +174,7 @@ async function attempts(
           throw error;
         }
         giveBack();
-        const over = new ClusterError('TIMED_OUT', `${lease.domain}: the grant was over before it was handed out.`, {
+        const over = new ClusterError('TIMED_OUT', `${lease.domain}: the lease ended before it could be used.`, {
           outcome: 'not-done',
         });
         return { type: 'again', error: over, seen: ZERO_REVISION };
@@ -181,22 +188,22 @@ function callOf(ports: AcquirePorts, settings: AcquireSettings, asked: Asked): A
   return { type: 'acquire', domain, holder: ports.holder, ttlMs, metadata, coolDownMs, slots, ...asked };
 }
 
-/** The cluster still said "queued" when this client's own time was over. */
+/** The result when the request is still queued at the client's own deadline. */
 function queuedTooLong({ position, current }: { position: number; current: LeaseView | undefined }): NotGranted {
   return { type: 'notGranted', reason: 'wait_over', current, queueLength: position, coolDownLeftMs: 0 };
 }
 
-/** An earlier copy of the call was granted and its answer got lost, or the place in the queue was lost. */
+/** The error when the request has already ended: the response with its grant was lost, or it left the queue. */
 function overBefore(domain: Domain, reason: EndReason): FencepostError {
-  return new ClusterError('TIMED_OUT', `${domain}: the request was over (${reason}) before a grant was known.`, {
+  return new ClusterError('TIMED_OUT', `${domain}: the request ended (${reason}) before the client received a grant.`, {
     outcome: 'not-done',
   });
 }
 
 /**
- * The moment from which the grant's deadline counts. When the granting call took so long that less than two thirds of
- * the TTL are left, the lease is renewed before it is handed out; a grant that cannot be was never held. Undefined when
- * the cluster says that it is over already.
+ * Returns the moment from which the grant's safe deadline counts. If the granting call took more than a third of the
+ * TTL, the lease is renewed before the caller gets it. Throws if that renewal fails or comes too late. Returns
+ * undefined if the cluster reports that the lease has already ended.
  */
 async function confirmed(
   ports: AcquirePorts,
@@ -212,20 +219,24 @@ async function confirmed(
     if (elapsedMs(sentAt, now) <= lease.ttlMs / 3) return sentAt;
     const limitMs = Math.min(endsAtMs - now.monotonicMs, leftMs(sentAt, lease.ttlMs, now));
     if (limitMs <= 0) {
-      throw new ClusterError('TIMED_OUT', `${lease.domain}: the grant came too late to be used, and was given back.`, {
-        outcome: 'not-done',
-      });
+      throw new ClusterError(
+        'TIMED_OUT',
+        `${lease.domain}: the grant arrived too late to be used, and was withdrawn.`,
+        {
+          outcome: 'not-done',
+        },
+      );
     }
     const ref = { domain: lease.domain, token: lease.token };
     const outcome = await abortable(transport.call({ type: 'renew', leases: [ref] }, limitMs), signal);
     if (outcome.type === 'failed') throw outcome.error;
     if (outcome.answer.results[0]?.type !== 'live') return undefined;
-    // An answer that comes after the deadline that there was does not count (S11): the next round gives the grant back.
+    // A response that arrives after the safe deadline does not extend it. The next iteration then throws.
     if (leftMs(sentAt, lease.ttlMs, timeline.now()) > 0) sentAt = outcome.sentAt;
   }
 }
 
-/** So that the first request id, too, is made with a revision that its client has seen (F6). */
+/** Reads a response header, so that the client's first request id also has a `seenRevision`. See `FirstHeader`. */
 async function readHeader(ports: AcquirePorts, settings: AcquireSettings, passedMs: () => number): Promise<void> {
   const { domain, signal, waitMs } = settings;
   const limitMs = Math.max(ports.callTimeoutMs, waitMs);
@@ -233,9 +244,9 @@ async function readHeader(ports: AcquirePorts, settings: AcquireSettings, passed
     const read = ports.firstHeader.read(domain, Math.min(ports.callTimeoutMs, limitMs - passedMs()));
     const outcome = await abortable(read, signal);
     if (outcome.type === 'answer') return;
-    // A read that another acquire began ends with that one's time, not with ours.
+    // A shared read has the timeout of the acquire that started it, which may end before ours.
     if (read.joined && signal?.aborted !== true && passedMs() < ports.callTimeoutMs) continue;
-    // The wait also covers a cluster that is not up yet.
+    // `waitMs` also covers a cluster that has not started yet.
     if (outcome.error.retryable && waitMs > ports.callTimeoutMs && passedMs() + PAUSE_MS < waitMs) {
       settings.retrying?.(outcome.error);
       await pauseBriefly(ports, settings);
@@ -246,7 +257,7 @@ async function readHeader(ports: AcquirePorts, settings: AcquireSettings, passed
   }
 }
 
-/** Ends whatever the request got or may still get. Nobody waits for it. */
+/** Withdraws the request in the background. This ends its lease or wait, and prevents a later grant. */
 function withdraw(ports: AcquirePorts, domain: Domain, requestId: RequestId): void {
   ports.background(ports.transport.call({ type: 'withdraw', domain, requestId }, WITHDRAW_MS).result);
 }
@@ -275,11 +286,11 @@ function throwIfAborted(signal: AbortSignal | undefined): void {
   if (signal?.aborted === true) throw abortedError(signal);
 }
 
-/** Why an acquire was given up, as an error. */
+/** Returns the error for an acquire that `signal` aborted. */
 export function abortedError(signal: AbortSignal | undefined): FencepostError {
   const reason: unknown = signal?.reason;
   if (reason instanceof ClosedError) return reason;
-  return new AbortedError('The acquire was given up by its signal; what it was granted is withdrawn.', {
+  return new AbortedError('The acquire was aborted by its signal; any grant is withdrawn.', {
     cause: reason,
   });
 }

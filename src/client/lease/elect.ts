@@ -1,4 +1,4 @@
-/** Leadership of one process at a time: campaign, lead while the lease is held, campaign anew after a loss. */
+/** Leader election among clients: campaign, lead while the lease is held, and campaign again after a loss. */
 import { MAX_WAIT_MS } from '../../base/limits.js';
 import { follow } from '../abort.js';
 import { FencepostError } from '../errors.js';
@@ -7,36 +7,36 @@ import { pause } from '../pause.js';
 import type { Surroundings } from '../runtime.js';
 import type { Lease } from './lease.js';
 
-/** For `elect`. There is no `waitMs`: a candidate waits for as long as it takes. */
+/** The options of {@link Client.elect}. There is no `waitMs`, because a candidate waits without a time limit. */
 export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal'> {
   /**
-   * Ends the candidacy when it aborts: a campaign is given up, and whoever leads is told by `stop`, and resigns once
-   * `lead` has returned. Default: none.
+   * Ends the election for this process when it aborts. A candidate leaves the queue. A leader's `stop` signal aborts,
+   * and its lease is released once `lead` has returned. Default: none.
    */
   readonly signal?: AbortSignal;
   /**
-   * Told of each error after which the campaign goes on by itself: no node answers, the queue is full, and the like.
-   * While a whole cluster is away that is once for each `callTimeoutMs`, or more often. What it throws ends `elect`.
-   * Default: nobody is told.
+   * Called with each error after which the campaign continues, such as an unreachable cluster or a full queue. While
+   * the whole cluster is unreachable, it is called at least once per `callTimeoutMs`. If it throws, `elect` rejects
+   * with that error. Default: none.
    */
   readonly onRetry?: (error: FencepostError) => void;
 }
 
-/** What an election needs from its client. */
+/** The dependencies of {@link elect}. */
 export interface ElectPorts {
   readonly surroundings: Pick<Surroundings, 'timers' | 'random'>;
-  /** Aborts, with the error to reject with, when the client is closed. */
+  /** Aborts when the client is closed. The election rejects with its reason. */
   readonly close: AbortSignal;
-  /** Acquires, and tells `retrying` what keeps it from doing so. */
+  /** Acquires the lease, and calls `retrying` with each error after which it retries. */
   readonly acquire: (options: AcquireOptions, retrying: (error: FencepostError) => void) => Promise<Lease>;
 }
 
 type Lead<T> = (lease: Lease, stop: AbortSignal) => Promise<T> | T;
 
-/** Between two campaigns of which the first failed, in milliseconds; drawn from half of it, so that candidates part. */
+/** The pause after a failed campaign, in milliseconds. Jitter shortens it by up to half, to spread out candidates. */
 const PAUSE_MS = 1_000;
 
-/** See `client.elect`. */
+/** Implements `Client.elect`, which documents the behaviour. */
 export async function elect<T>(ports: ElectPorts, options: ElectOptions, lead: Lead<T>): Promise<T | undefined> {
   const { signal, onRetry, ...asked } = options;
   const quit = new AbortController();
@@ -54,7 +54,7 @@ export async function elect<T>(ports: ElectPorts, options: ElectOptions, lead: L
   }
 }
 
-/** Waits to be elected. Undefined when that failed, or was given up. */
+/** Waits for the lease. Returns undefined after a retryable error, or if `quit` aborted. */
 async function campaign(
   { surroundings, acquire }: ElectPorts,
   options: AcquireOptions,
@@ -66,7 +66,7 @@ async function campaign(
     try {
       onRetry?.(error);
     } catch (fault) {
-      // The request is given back before the fault is passed on.
+      // Abort the acquire first, so that its request is withdrawn before the error is rethrown.
       thrown ??= { error: fault };
       quit.abort(fault);
     }
@@ -83,7 +83,7 @@ async function campaign(
   }
 }
 
-/** Leads under one lease. Undefined when it was told to stop, and nothing else went wrong. */
+/** Runs `lead` under one lease. Returns undefined if `lead` threw the abort error, or returned after a loss. */
 async function leadOnce<T>(lease: Lease, quit: AbortSignal, lead: Lead<T>): Promise<{ readonly value: T } | undefined> {
   const stop = new AbortController();
   const unlink = [follow(lease.signal, stop), follow(quit, stop)];
@@ -99,7 +99,7 @@ async function leadOnce<T>(lease: Lease, quit: AbortSignal, lead: Lead<T>): Prom
   }
 }
 
-/** True for what an operation throws that was ended by a signal with this reason. */
+/** Whether `error` comes from an operation that a signal aborted with `reason`. */
 function cameOf(error: unknown, reason: unknown): boolean {
   if (error === reason) return true;
   return error instanceof Error && (error.name === 'AbortError' || error.cause === reason);

@@ -1,20 +1,21 @@
-/**
- * The header that a client reads before its first acquire, so that its first request ids, too, are made with a revision
- * that it has seen (design 9; F6). A hundred acquires of a fresh client share one read.
- */
+/** The read that precedes a client's first acquire. */
 import type { GetCall } from '../../base/api.js';
 import type { Domain } from '../../base/ids.js';
 import { ZERO_REVISION } from '../../base/revision.js';
 import type { FencepostError } from '../errors.js';
 import type { CallOutcome, OpenCall, Transport } from '../rpc/retry.js';
 
-/** A read under way, as one of those who wait for it sees it. */
+/** One caller's view of the shared read. */
 export interface HeaderRead extends OpenCall<GetCall> {
-  /** Another began it: its time may be over before that of this one. */
+  /** Whether another caller started the read. It may then time out before this caller's own timeout. */
   readonly joined: boolean;
 }
 
-/** One for each client. */
+/**
+ * Reads a response header before the client's first acquire, so that every request id is sent with a `seenRevision`.
+ * The cluster needs that revision to reject a delayed copy of a request that it has forgotten. Without it, the copy
+ * could be granted a second time. Concurrent acquires share one read.
+ */
 export class FirstHeader {
   readonly #transport: Transport;
   #reading: Promise<CallOutcome<GetCall>> | undefined;
@@ -23,7 +24,7 @@ export class FirstHeader {
     this.#transport = transport;
   }
 
-  /** Begins a read, or joins the one under way. A cancel ends it for this waiter only. */
+  /** Starts a read, or joins the one in flight. `cancel` affects only this caller. */
   read(domain: Domain, timeoutMs: number): HeaderRead {
     const joined = this.#reading !== undefined;
     this.#reading ??= this.#transport

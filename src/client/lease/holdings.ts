@@ -16,7 +16,7 @@ interface Held {
   readonly lease: Lease;
 }
 
-/** How long `close` waits for releases and withdrawals that are under way, in milliseconds. */
+/** How long `close` waits for pending releases and withdrawals, in milliseconds. */
 const CLOSE_MS = 2_000;
 
 /** The leases of one client, from the acquire through the renewals to the release. */
@@ -65,7 +65,7 @@ export class Holdings {
       .filter((kept) => this.#renewer.release(kept))
       .map((kept) => this.#sendRelease(kept));
     const tidied = async (): Promise<void> => {
-      // What was under way gives its request id back in the background; that begins once it has ended.
+      // An aborted acquire starts its background withdrawal only as it settles.
       await Promise.allSettled(this.#acquiring.values());
       await Promise.all([...releases, ...this.#background]);
     };
@@ -78,7 +78,7 @@ export class Holdings {
     this.#transport.close();
   }
 
-  /** As {@link acquire}, but throws when the lease is not granted. */
+  /** Works like {@link acquire}, but throws if the lease is not granted. */
   async acquireOrThrow(
     domain: string,
     options: AcquireOptions,
@@ -89,7 +89,7 @@ export class Holdings {
     throw this.notGranted(domain, outcome, options);
   }
 
-  /** Acquires a lease and starts to renew it. `retrying` hears of errors that the wait outlasts. */
+  /** Acquires a lease and starts to renew it. `retrying` is called with each error after which the wait continues. */
   async acquire(
     domain: string,
     options: AcquireOptions,
@@ -106,7 +106,7 @@ export class Holdings {
       if (outcome.type === 'notGranted') return outcome;
       const lease = this.#hold(outcome, settings.coolDownMs);
       if (!abort.signal.aborted) return { type: 'held', lease };
-      // Given up in the very moment of the grant.
+      // The signal aborted just as the grant arrived.
       this.#acquirePorts.background(lease.release());
       throw abortedError(abort.signal);
     } finally {
@@ -115,7 +115,7 @@ export class Holdings {
     }
   }
 
-  /** The error for a rejected acquire. It says so when one of these leases is the obstacle. */
+  /** Creates the error for a rejected acquire. The message says so if this client itself holds the domain. */
   notGranted(domain: string, { reason, current }: NotGranted, { waitMs = 0 }: AcquireOptions): NotGrantedError {
     if (current === undefined) return new NotGrantedError(domain, reason, undefined, waitMs);
     const own =
@@ -142,7 +142,7 @@ export class Holdings {
     const waitedMs = Math.min(kept.ttlMs, this.#settings.callTimeoutMs);
     const outcome = await this.#transport.call(call, waitedMs).result;
     if (outcome.type === 'answer' || !outcome.error.retryable || waitedMs === kept.ttlMs) return;
-    // Nobody waits for it any longer, but the next holder does, until the lease has ended by itself.
+    // The caller stops waiting here. Keep trying until the lease expires, because the next holder is still blocked.
     this.#acquirePorts.background(this.#transport.call(call, kept.ttlMs - waitedMs).result);
   }
 
@@ -154,7 +154,7 @@ export class Holdings {
   }
 }
 
-/** A failure of this work is a defect of the package, and must not be swallowed. */
+/** Rethrows a rejection of `work` as an uncaught exception. It would be a bug in the client and must not be hidden. */
 function surface(work: Promise<unknown>): void {
   work.catch((defect: unknown) => {
     queueMicrotask(() => {

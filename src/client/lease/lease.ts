@@ -1,4 +1,4 @@
-/** A lease as its holder sees it. */
+/** The holder's handle of a lease. */
 import type { EndedView } from '../../base/api.js';
 import { serializable } from '../../base/json.js';
 import { LeaseLostError } from '../errors.js';
@@ -8,51 +8,59 @@ import type { Kept, Renewer } from './renewer.js';
 import type { LossCause } from './state.js';
 
 /**
- * A lease that this process holds, or held. Renewed in the background until it is released or lost; a lost lease stays
- * lost: acquire anew, and get a new token, to go on. Send `token` with every protected operation and let a guard at
- * the resource compare it: the clocks below only save useless work.
+ * A lease that this client acquired. The client renews it in the background until it is released or lost. A lost lease
+ * stays lost: to continue, acquire a new lease, which has a new token.
+ *
+ * Send `token` with every protected operation, and let a guard at the resource check it. `state`, `isHeld` and `signal`
+ * only avoid wasted work, because the process may be paused right after it checks them.
  */
 export interface Lease extends LeaseInfo, AsyncDisposable {
-  /** The name of the cluster that granted it; a guard takes it as the issuer. */
+  /** The name of the cluster that granted the lease. Guards derive the token's issuer from it. */
   readonly cluster: string;
-  /** The history of the cluster that granted it, 32 hex digits. */
+  /** The incarnation of that cluster: 32 hex digits, new at each bootstrap. */
   readonly incarnation: string;
   /**
-   * Aborts when the lease is lost, and only then; its reason is a {@link LeaseLostError}. Not on `release`. A process
-   * that was paused learns it when it runs again: look at {@link isHeld} before each act that no guard checks.
+   * Aborts with a {@link LeaseLostError} when the lease is lost. It does not abort on `release`. After a process pause
+   * the signal may fire late, so call {@link isHeld} before each action that no guard checks.
    */
   readonly signal: AbortSignal;
   /**
-   * `held`; `jeopardy` (the clocks disagree or the process stood still by more than a third of the TTL: wait for the
-   * renewal that is under way); `lost`; `released`. Reads the clocks now.
+   * The current state. Each access reads the clocks.
+   *
+   * - `held`: the safe deadline has not passed.
+   * - `jeopardy`: the clocks disagree, or the process was paused, by more than a third of the TTL. Suspend the work
+   *   until the next renewal or the safe deadline decides.
+   * - `lost`: the safe deadline passed, or the cluster reported that the lease ended. This state is final.
+   * - `released`: the holder released the lease. This state is final.
    */
   readonly state: 'held' | 'jeopardy' | 'lost' | 'released';
-  /** True while the state is `held`. Reads the clocks now. */
+  /** Reads the clocks and returns true if the state is `held`. */
   isHeld(): boolean;
   /**
-   * Milliseconds until the safe deadline, if no further renewal is confirmed: how long work may still go on. 0 when lost
-   * or released. Reads the clocks now; in `jeopardy` it is no promise.
+   * Reads the clocks and returns the milliseconds until the safe deadline, assuming no further renewal. Returns 0 if
+   * the lease is lost or released. The value is not reliable in `jeopardy`.
    */
   leftMs(): number;
   /**
-   * Ends the lease, so that the next one gets the domain at once. Call it when the work is done and not before; a
-   * repeated call, or one for a lost lease, does nothing. Never rejects, and takes at most `callTimeoutMs`: when no node
-   * can be reached for so long, it is tried on in the background until the lease has ended by itself, one TTL after its
-   * last renewal.
+   * Ends the lease, so that the next waiter gets the domain at once. Call it only after the work has finished. It has
+   * no effect on a lease that is already released or lost.
+   *
+   * Never rejects, and takes at most `callTimeoutMs`. If no node is reachable in that time, the client keeps trying in
+   * the background for up to one TTL, after which the lease has expired anyway.
    */
   release(): Promise<void>;
 }
 
-/** What a lease needs from its client. */
+/** The dependencies of a lease handle. */
 export interface LeasePorts {
   readonly renewer: Renewer;
-  /** Sends Release, and repeats it, for no longer than the lease can live. Never rejects. */
+  /** Sends Release and retries for at most one TTL. Never rejects. */
   sendRelease(kept: Kept): Promise<void>;
-  /** Work that goes on with nobody waiting; `close` waits for it for a while. */
+  /** Registers work that no caller awaits. `close` waits briefly for such work. */
   readonly background: (work: Promise<unknown>) => void;
 }
 
-/** Starts to keep a grant, and gives its handle. `coolDownMs` is what it was acquired with. */
+/** Starts to renew a granted lease and returns its handle. `coolDownMs` is the value that the acquire requested. */
 export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: number): Lease {
   const abort = new AbortController();
   const { lease, header } = granted;
@@ -60,8 +68,9 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
   const ref = { domain: lease.domain, token: lease.token };
   let releasing: Promise<void> | undefined;
   const kept = ports.renewer.keep(ref, lease.ttlMs, granted.sentAt, (cause) => {
-    // The last renewal may have reached the cluster though its answer never came: do not let the next one wait for it. But
-    // a cool-down gives work that is still under way time to end, and only an expiry begins one.
+    // The last renewal may have succeeded although its response was lost. Release, so that the next holder need not
+    // wait for the expiry. A lease with a cool-down must expire instead, because only an expiry starts the cool-down
+    // that lets unfinished work end.
     if (cause.type === 'deadline' && coolDownMs === 0) ports.background(ports.sendRelease(kept));
     abort.abort(new LeaseLostError(info.domain, info.token, endOf(cause)));
   });

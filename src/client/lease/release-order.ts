@@ -11,9 +11,9 @@ interface Deferred {
 }
 
 /**
- * Defers acquires and withdrawals until the earlier releases of their name have ended. A node keeps the order only within
- * one stream, and releases travel on another. Without this, `void lease.release(); await client.tryAcquire(domain)` could
- * find the old lease still held. Releases and renewals are never deferred.
+ * Defers acquires and withdrawals until the earlier releases of their name have ended. A node keeps the order only
+ * within one stream, and releases travel on another. Without this, `void lease.release(); await client.tryAcquire(d)`
+ * could find the old lease still held. Releases and renewals are never deferred.
  */
 export class ReleaseOrder {
   readonly #send: Send;
@@ -24,7 +24,7 @@ export class ReleaseOrder {
     this.#send = send;
   }
 
-  /** As `Channel.send`. The time that a call is deferred counts towards its timeout. */
+  /** Works like `Channel.send`. The time that a call is deferred counts towards its timeout. */
   send(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
     if (call.type === 'release') return this.#release(nameOf(call.lease.domain), call, timeoutMs, done);
     const earlier = call.type === 'acquire' || call.type === 'withdraw' ? this.#releases.get(call.domain) : undefined;

@@ -1,6 +1,6 @@
 /**
- * One loop that keeps all leases of a client alive. It owns the states of the handles; it knows no socket, and no
- * promise: clocks, timers and the way to the cluster are ports, so the simulator runs this very file.
+ * One loop renews all leases of a client and owns their states. It uses no sockets and no promises. Clocks, timers and
+ * the network are ports, so the simulator can run this file unchanged.
  */
 import type { LeaseRef, LeaseState } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
@@ -10,68 +10,68 @@ import type { Timers } from '../runtime.js';
 import { leftMs } from './deadline.js';
 import { type HandleInput, type HandleState, type LossCause, nextState } from './state.js';
 
-/** How one attempt to renew ended. */
+/** The result of one renewal attempt. */
 export type RenewReply =
-  /** As many results as leases, in order; `sentAt` is from before the call was sent. */
+  /** One result for each lease, in order. `sentAt` was read just before the call was sent. */
   | { readonly type: 'answer'; readonly sentAt: Moment; readonly results: readonly LeaseState[] }
-  /** Unknown whether it was renewed; the node is to be avoided next time. */
+  /** The leases may or may not have been renewed. */
   | { readonly type: 'failed' };
 
-/** What the loop needs. */
+/** The dependencies of the {@link Renewer}. */
 export interface RenewerPorts {
   readonly timeline: Timeline;
   readonly timers: Timers;
   /** Uniform in [0, 1). */
   random(): number;
-  /** Sends 1–1 000 leases to one node, with a deadline of its own, and calls `done` exactly once, never before it returns. */
+  /** Renews 1 to 1 000 leases at one node within `timeoutMs`. Calls `done` exactly once, and never synchronously. */
   renew(leases: readonly LeaseRef[], timeoutMs: number, done: (reply: RenewReply) => void): void;
 }
 
-/** One lease that is kept. Only {@link Renewer} writes to it. */
+/** The renewal state of one lease. Only {@link Renewer} writes to it. */
 export interface Kept {
   readonly ref: LeaseRef;
   readonly ttlMs: number;
-  /** Told once, when the lease is lost; never when it is released. */
+  /** Called once when the lease is lost. It is not called on a release. */
   readonly onLost: (cause: LossCause) => void;
   state: HandleState;
   /** When to renew next, on the monotonic clock. */
   dueAtMs: number;
-  /** The renewal under way; 0 when there is none. */
+  /** The number of the renewal call in flight, or 0 if there is none. */
   call: number;
-  /** Failed attempts since the last answer. */
+  /** The number of failed attempts since the last successful renewal. */
   failures: number;
 }
 
-/** A renewal starts somewhere in the last part of TTL/3, so that many clients do not renew in step. */
+/** A renewal starts up to this fraction before TTL/3, so that many clients do not renew in step. */
 const JITTER = 0.15;
-/** Leases that are due within this part of their TTL go into the same call. */
+/** Leases that are due within this fraction of their TTL join the same call. */
 const GATHER = 1 / 24;
-/** The clocks are looked at this often for each TTL … */
+/** The loop checks the clocks at least this many times per TTL. */
 const LOOKS_PER_TTL = 12;
-/** … and at least this often, in milliseconds. */
+/** The longest interval between two checks of the clocks, in milliseconds. */
 const MAX_LOOK_MS = 1_000;
-/** A node that does not answer a renewal within this part of the TTL is left for another; bounds in milliseconds. */
+/** The timeout of one renewal attempt, as a fraction of the TTL. The bounds below are in milliseconds. */
 const ATTEMPT = 1 / 6;
 const MIN_ATTEMPT_MS = 400;
 const MAX_ATTEMPT_MS = 2_000;
-/** The second failure in a row waits for this, doubled with each more; the first is repeated at once, elsewhere. */
+/** The delay after the second failure in a row, in milliseconds. It then doubles. The first is retried at once. */
 const BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1_000;
 
-/** Keeps leases until they are lost or released. */
+/** Renews leases until they are lost or released. */
 export class Renewer {
   readonly #ports: RenewerPorts;
   readonly #leases = new Set<Kept>();
   #calls = 0;
   #cancelTimer: (() => void) | undefined;
-  /** When the loop meant to wake, on the monotonic clock; undefined while no timer is set. */
+  /** When the timer is due, on the monotonic clock. Undefined while no timer is set. */
   #plannedMs: number | undefined;
 
   constructor(ports: RenewerPorts) {
     this.#ports = ports;
   }
 
-  /** Starts to keep a lease whose granting call was sent at `sentAt`. */
+  /** Starts to renew a lease whose granting call was sent at `sentAt`. */
   keep(ref: LeaseRef, ttlMs: number, sentAt: Moment, onLost: (cause: LossCause) => void): Kept {
     const kept: Kept = {
       ref,
@@ -87,28 +87,28 @@ export class Renewer {
     return kept;
   }
 
-  /** Reads the clocks and says where the lease stands now. May find that it is lost, and then tells `onLost` first. */
+  /** Reads the clocks and returns the lease's current state. If the lease is now lost, calls `onLost` first. */
   look(kept: Kept): HandleState {
     const now = this.#ports.timeline.now();
     this.#input(kept, { type: 'looked', now, lateMs: this.#lateMs(now) }, now);
     return kept.state;
   }
 
-  /** Milliseconds from now to the safe deadline; 0 when the lease is over. May find that it is lost, as {@link look}. */
+  /** Returns the milliseconds until the safe deadline, or 0 if the lease has ended. May call `onLost`. */
   leftMs(kept: Kept): number {
     const state = this.look(kept);
     if (state.type !== 'held' && state.type !== 'jeopardy') return 0;
     return Math.max(0, leftMs(state.sentAt, kept.ttlMs, this.#ports.timeline.now()));
   }
 
-  /** The holder gives the lease back: it is not renewed again. False when it was over already, then nothing is to be sent. */
+  /** Stops renewing the lease. Returns false if it had already ended; the caller must then send no Release. */
   release(kept: Kept): boolean {
     const before = this.look(kept);
     this.#input(kept, { type: 'released' }, this.#ports.timeline.now());
     return kept.state !== before && kept.state.type === 'released';
   }
 
-  /** The leases that are kept now. */
+  /** Returns the leases that are being renewed. */
   kept(): readonly Kept[] {
     return [...this.#leases];
   }
@@ -122,7 +122,7 @@ export class Renewer {
         return;
       case 'jeopardy':
         if (before.type === 'jeopardy') return;
-        // Renew first; what is under way was sent before the trouble and does not end it.
+        // Renew at once. A renewal in flight was sent before the jeopardy began, so it cannot end the jeopardy.
         kept.call = 0;
         kept.dueAtMs = now.monotonicMs;
         this.#plan(now, [kept]);
@@ -159,7 +159,7 @@ export class Renewer {
     const due = this.kept().filter(
       (kept) => kept.call === 0 && kept.dueAtMs <= now.monotonicMs + (kept.failures === 0 ? kept.ttlMs * GATHER : 0),
     );
-    // The most urgent first: with more than one call's worth of leases the order counts.
+    // Send the most urgent leases first. The order matters when they do not fit into one call.
     due.sort((a, b) => urgency(a, now) - urgency(b, now));
     for (let at = 0; at < due.length; at += MAX_RENEW_LEASES) this.#sendOne(due.slice(at, at + MAX_RENEW_LEASES));
   }
@@ -191,7 +191,7 @@ export class Renewer {
           const result = reply.results[at];
           assert(
             result !== undefined,
-            () => `a renewal of ${batch.length} leases came back with ${reply.results.length} results`,
+            () => `the response to a renewal of ${batch.length} leases has ${reply.results.length} results`,
           );
           if (result.type === 'ended') {
             this.#input(kept, { type: 'ended', ended: result.ended }, now);
@@ -229,8 +229,8 @@ export class Renewer {
   }
 
   /**
-   * Sets the timer to the earliest moment at which there is something to do for one of `leases`, unless it is set to
-   * an earlier one already. A timer that is overdue stays: it shows that the loop stands still.
+   * Sets the timer to the next check or renewal of `leases`, unless it is already set to an earlier time. An overdue
+   * timer is kept, because its delay is the evidence of a stalled event loop.
    */
   #plan(now: Moment, leases: Iterable<Kept> = this.#leases): void {
     let delayMs = Infinity;

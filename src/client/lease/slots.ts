@@ -1,11 +1,11 @@
-/** Names with several slots: at most so many holders at once. */
+/** Semaphores: names with a fixed number of slots. */
 import type { AcquireOptions } from '../options.js';
 import type { Lease } from './lease.js';
 
-/** For the leases of {@link Slots}: the number of slots is fixed already. */
+/** The options for acquiring one of the {@link Slots}. The semaphore supplies the number of slots. */
 export type SlotOptions = Omit<AcquireOptions, 'slots'>;
 
-/** What slots need from their client. */
+/** The client methods that a semaphore uses. */
 interface Acquirer {
   acquire(domain: string, options: AcquireOptions): Promise<Lease>;
   tryAcquire(domain: string, options: AcquireOptions): Promise<Lease | undefined>;
@@ -13,24 +13,24 @@ interface Acquirer {
 }
 
 /**
- * A name with several slots, made by `client.slots`. Each lease is of one slot: its `domain` is `<name>#<k>`, and each
- * slot has an order of tokens of its own, so a guard has one fence for each. All wait in one queue. With one slot the name
- * is an ordinary domain, and the lease's `domain` is the name itself.
+ * A semaphore, created by {@link Client.slots}. Each lease covers one slot, and its `domain` is `<name>#<k>`. Tokens
+ * are ordered per slot, so a guard keeps one fence for each slot. All waiters share one queue. With a count of 1, the
+ * name is an ordinary domain and the lease's `domain` is the name itself.
  */
 export interface Slots {
-  /** The name. */
+  /** The semaphore's name, without a slot number. */
   readonly name: string;
-  /** How many may hold at once. */
+  /** The number of slots, which is the maximum number of concurrent holders. */
   readonly count: number;
-  /** As `client.acquire`, for whichever slot is free first. */
+  /** Works like {@link Client.acquire}, for the first slot that is free. */
   acquire(options?: SlotOptions): Promise<Lease>;
-  /** As `client.tryAcquire`, for any slot that is free. */
+  /** Works like {@link Client.tryAcquire}, for the first slot that is free. */
   tryAcquire(options?: SlotOptions): Promise<Lease | undefined>;
-  /** As `client.withLease`, for whichever slot is free first. */
+  /** Works like {@link Client.withLease}, for the first slot that is free. */
   withLease<T>(options: SlotOptions, work: (lease: Lease) => Promise<T> | T): Promise<T>;
 }
 
-/** The slots of a name that was checked. */
+/** Creates a semaphore. The caller has validated `name` and `count`. */
 export function slotsOf(client: Acquirer, name: string, count: number): Slots {
   return {
     name,

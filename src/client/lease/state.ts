@@ -1,7 +1,7 @@
 /**
- * The life of one lease in the hands of its holder: `held → jeopardy → lost | released`, one transition function.
- * Pure: it reads no clock, the moments are given. The token is bound to the handle for ever; a lost lease is never
- * replaced by a new one behind the holder's back.
+ * The state machine of a lease handle: `held ⇄ jeopardy → lost | released`. It is pure; the inputs carry the clock
+ * readings. A handle keeps its token for life. A lost lease is never silently replaced, because old work must not
+ * continue under a new token.
  */
 import type { EndedView } from '../../base/api.js';
 import { disagreementMs, type Moment } from '../clock.js';
@@ -11,40 +11,40 @@ import { leftMs } from './deadline.js';
 export type LossCause =
   /** The safe deadline passed without a confirmed renewal. */
   | { readonly type: 'deadline' }
-  /** The server says that the lease is over. */
+  /** The cluster reported that the lease has ended. */
   | { readonly type: 'ended'; readonly ended: EndedView };
 
-/** Where a lease stands. */
+/** The state of a lease handle. */
 export type HandleState =
   /** Confirmed by a call that was sent at `sentAt`. */
   | { readonly type: 'held'; readonly sentAt: Moment }
   /**
-   * The clocks disagree, or the process stood still, by more than a third of the TTL: the deadline has not passed, but
-   * it is not to be trusted until a call sent after `since` has been answered.
+   * The clocks disagree, or the process was paused, by more than a third of the TTL. The safe deadline has not passed,
+   * but it is unreliable until a renewal sent after `since` succeeds.
    */
   | { readonly type: 'jeopardy'; readonly sentAt: Moment; readonly since: Moment }
   | { readonly type: 'lost'; readonly cause: LossCause }
   | { readonly type: 'released' };
 
-/** What happens to a lease. */
+/** An input of the state machine. */
 export type HandleInput =
-  /** Somebody looked at the clocks; `lateMs` is by how much the renewal loop is behind its plan, 0 when it is not. */
+  /** The clocks were read. `lateMs` is how far the renewal timer is overdue, or 0 if it is not. */
   | { readonly type: 'looked'; readonly now: Moment; readonly lateMs: number }
-  /** A renewal sent at `sentAt` was answered `live`. */
+  /** A renewal sent at `sentAt` returned `live`. */
   | { readonly type: 'renewed'; readonly sentAt: Moment; readonly now: Moment }
-  /** A call was answered `ended`. */
+  /** A call returned `ended`. */
   | { readonly type: 'ended'; readonly ended: EndedView }
-  /** The holder gave it back. */
+  /** The holder released the lease. */
   | { readonly type: 'released' };
 
-/** The state after `input`; the same object when nothing changed. `lost` and `released` are final. */
+/** Returns the state after `input`, or the same object if nothing changed. `lost` and `released` are final. */
 export function nextState(state: HandleState, ttlMs: number, input: HandleInput): HandleState {
   if (state.type === 'lost' || state.type === 'released') return state;
   switch (input.type) {
     case 'looked':
       return look(state, ttlMs, input.now, input.lateMs);
     case 'renewed': {
-      // An answer that comes after the deadline does not count, whatever it says.
+      // A response that arrives after the safe deadline must not revive the lease.
       const looked = look(state, ttlMs, input.now, 0);
       if (looked.type !== 'held' && looked.type !== 'jeopardy') return looked;
       return renew(looked, ttlMs, input.sentAt, input.now);
@@ -56,14 +56,14 @@ export function nextState(state: HandleState, ttlMs: number, input: HandleInput)
   }
 }
 
-/** A state in which the lease may still be the holder's. */
+/** A state in which the client may still hold the lease. */
 type Alive = Extract<HandleState, { readonly sentAt: Moment }>;
 
 function look(state: Alive, ttlMs: number, now: Moment, lateMs: number): HandleState {
   if (leftMs(state.sentAt, ttlMs, now) <= 0) return { type: 'lost', cause: { type: 'deadline' } };
   if (state.type === 'jeopardy') return state;
   const limitMs = ttlMs / 3;
-  // What stood still before the confirming call was sent does not concern this lease.
+  // A stall before the confirming call was sent does not affect this lease.
   const stalledMs = Math.min(lateMs, now.monotonicMs - state.sentAt.monotonicMs);
   if (stalledMs > limitMs || disagreementMs(state.sentAt, now) > limitMs) {
     return { type: 'jeopardy', sentAt: state.sentAt, since: now };
@@ -72,7 +72,7 @@ function look(state: Alive, ttlMs: number, now: Moment, lateMs: number): HandleS
 }
 
 function renew(state: Alive, ttlMs: number, sentAt: Moment, now: Moment): HandleState {
-  // Two renewals may be under way at once; the one sent last carries furthest.
+  // Two renewals may be in flight at once. The one that was sent last gives the later deadline.
   const later = sentAt.monotonicMs > state.sentAt.monotonicMs ? sentAt : state.sentAt;
   if (state.type === 'held') return look({ type: 'held', sentAt: later }, ttlMs, now, 0);
   if (sentAt.monotonicMs >= state.since.monotonicMs) return look({ type: 'held', sentAt: later }, ttlMs, now, 0);

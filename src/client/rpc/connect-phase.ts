@@ -1,20 +1,20 @@
-/** Tracks how far a connection attempt has come. grpc-js reports all of it as CONNECTING. */
+/** Tracks the phase of a connection attempt. grpc-js reports all phases as CONNECTING. */
 import { ChannelCredentials, type experimental } from '@grpc/grpc-js';
 
-/** In the order in which they happen. */
+/** The phases, in chronological order. */
 const PHASES = ['DNS lookup', 'TCP connect', 'TLS handshake', 'HTTP/2 handshake'] as const;
 
 /** A step of making a connection. */
 export type Phase = (typeof PHASES)[number];
 
-/** The latest of `phases`; the first phase if there is none. */
+/** Returns the most advanced of `phases`, or the first phase if the list is empty. */
 export function furthest(phases: readonly Phase[]): Phase {
   return PHASES.findLast((phase) => phases.includes(phase)) ?? 'DNS lookup';
 }
 
 /**
- * Credentials that observe the phases, since grpc-js calls its credentials between them. It makes one connector for each
- * resolved address, calls `waitForReady` before the TCP connect, and calls `connect` after it.
+ * Credentials that observe the phases, since grpc-js calls its credentials between them. grpc-js makes one connector
+ * for each resolved address, calls `waitForReady` before the TCP connect, and calls `connect` after it.
  */
 export class PhaseTracker extends ChannelCredentials {
   readonly #inner: ChannelCredentials;

@@ -1,7 +1,7 @@
 /**
- * One gRPC connection to one endpoint, for calls or for a watch. Adds to grpc-js what it lacks: a limit on connecting,
- * because a peer that accepts and stays silent keeps a grpc-js channel connecting for ever (grpc-node #2785, seen on
- * 1.14; `grpc-channel.test.ts` fails without the watchdog; remove it when that is fixed).
+ * One gRPC connection to one endpoint, for calls or for a watch. It adds a connect timeout, which grpc-js lacks: a peer
+ * that accepts and then sends nothing keeps a channel connecting for ever (grpc-node #2785, seen in 1.14). Remove the
+ * watchdog once that is fixed; `test/client/rpc/unary-channel.test.ts` fails without it until then.
  */
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { timeoutReason } from './channel.js';
@@ -9,22 +9,22 @@ import { furthest, type Phase } from './connect-phase.js';
 import { GrpcLink } from './link.js';
 import type { Security } from './tls.js';
 
-/** How long a call waits for its connection, with the HTTP/2 handshake, before it tries elsewhere, in milliseconds. */
+/** How long a call waits for its connection, including the HTTP/2 handshake, in milliseconds. */
 export const CONNECT_MS = 1_000;
-/** How much longer such a connection attempt goes on in the background, in milliseconds. */
+/** How much longer a connection attempt continues in the background after that, in milliseconds. */
 const SLOW_CONNECT_MS = 30_000;
-/** Slow attempts that go on at once. Each may occupy a thread with its DNS lookup. */
+/** The maximum number of background attempts. Each may occupy a thread with its DNS lookup. */
 const MAX_SLOW_ATTEMPTS = 2;
 
-/** Of every connection of this package. */
+/** The default options of every client connection. */
 const CHANNEL_OPTIONS: ChannelOptions = {
-  // A call is repeated by the client's own rules, with the moment of each send known.
+  // The client retries by itself, because the safe deadline depends on the send time of each attempt.
   'grpc.enable_retries': 0,
   'grpc.service_config_disable_resolution': 1,
-  // Two clients in one process must not share a connection, and its end.
+  // Two clients in one process must not share a connection, because its end would affect both.
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_channelz': 0,
-  // A proxy from the environment would take even loopback addresses.
+  // A proxy from the environment would be used even for loopback addresses.
   'grpc.enable_http_proxy': 0,
   'grpc.keepalive_time_ms': 20_000,
   'grpc.keepalive_timeout_ms': 5_000,
@@ -41,8 +41,8 @@ export class GrpcConnection {
   readonly #options: ChannelOptions;
   #link: GrpcLink | undefined;
   /**
-   * Attempts that no call waits for any more, with their timers. A slow attempt cannot be told from a hung one, so each
-   * call makes a new attempt until one of these succeeds.
+   * The attempts that no call waits for any more, with their timers. A slow attempt looks the same as a hung one, so
+   * each call makes a new attempt until one of these succeeds.
    */
   readonly #slow = new Map<GrpcLink, NodeJS.Timeout>();
   #closed = false;
@@ -54,7 +54,7 @@ export class GrpcConnection {
     this.#options = { ...CHANNEL_OPTIONS, ...options };
   }
 
-  /** The link for the next call. Throws when the connection was closed. */
+  /** Returns the link for the next call. Throws if the connection is closed. */
   link(): GrpcLink {
     if (this.#closed) throw new Error(`the channel to ${this.#endpoint} is closed`);
     this.#link ??=
@@ -62,19 +62,19 @@ export class GrpcConnection {
     return this.#link;
   }
 
-  /** Undefined while connected. Slow attempts count too: the newest attempt may not have met the obstacle yet. */
+  /** Returns undefined while connected. Slow attempts count too: the newest may not have reached the obstacle yet. */
   connectingPhase(): Phase | undefined {
     if (this.#link?.isReady() === true) return undefined;
     const attempts = [this.#link ?? [], ...this.#slow.keys()].flat();
     return attempts.length === 0 ? undefined : furthest(attempts.map(({ phase }) => phase));
   }
 
-  /** Drops `link` and calls `hung` if it is not connected after a second. The returned function ends the watch. */
+  /** Drops `link` and calls `hung` if it is not connected after a second. The returned function stops the watchdog. */
   watch(link: GrpcLink, hung: (why: string) => void): () => void {
     const watchdog = setTimeout(() => {
       if (link.isReady()) return;
       const why = timeoutReason(CONNECT_MS, this.connectingPhase() ?? link.phase);
-      // First, because `hung` may send the next call.
+      // Drop the link first, because `hung` may send the next call.
       this.#drop(link);
       hung(why);
     }, CONNECT_MS);
@@ -85,8 +85,8 @@ export class GrpcConnection {
   }
 
   /**
-   * A call was given up: a connection that has not come about by then is not waited for by the next one. True when it was
-   * dropped.
+   * Drops `link` if it is not connected, and returns true if it did. Call this after cancelling a call, so that the
+   * next call does not wait for the same connection attempt.
    */
   dropUnlessReady(link: GrpcLink): boolean {
     if (this.#closed || link.isReady()) return false;
@@ -94,7 +94,7 @@ export class GrpcConnection {
     return true;
   }
 
-  /** Ends the connection, and every call on it. */
+  /** Closes the connection and all background attempts. */
   close(): void {
     this.#closed = true;
     this.#link?.client.close();
@@ -102,7 +102,7 @@ export class GrpcConnection {
     for (const link of this.#slow.keys()) this.#endAttempt(link);
   }
 
-  /** Stops using a connection that has not come about. The caller cancels its call, which therefore never leaves. */
+  /** Stops using a link that has not connected. The caller cancels its call, which is therefore never sent. */
   #drop(link: GrpcLink): void {
     if (this.#link !== link) return;
     this.#link = undefined;

@@ -1,6 +1,7 @@
 /**
- * Which endpoint gets the next attempt: the leader when an endpoint is known to be it, else the one that worked last,
- * else the next that is not to be avoided. Learns from headers, refuses what is of an older history. Reads no clock.
+ * Chooses the endpoint for the next attempt. It prefers the leader, then the endpoint that was used last, then the next
+ * one that is not being avoided. It learns about the cluster from response headers, and rejects headers from an older
+ * incarnation. The caller supplies the time.
  */
 import type { Header } from '../../base/api.js';
 import type { Reason } from '../../base/errors.js';
@@ -14,23 +15,23 @@ export interface Endpoint {
   /** `host:port` */
   readonly address: string;
   readonly channel: Channel;
-  /** Learnt from headers; an address may come to belong to another node. */
+  /** The node id in the endpoint's last header. It can change, because an address may move to another node. */
   node: NodeId | undefined;
-  /** Not to be chosen before this moment of the monotonic clock, while another can be. */
+  /** Until this time on the monotonic clock, the endpoint is chosen only if all others are being avoided too. */
   avoidUntilMs: number;
-  /** Silences in a row. */
+  /** The number of consecutive attempts without a response. */
   faults: number;
 }
 
-/** A silent endpoint is avoided for this long, twice as long after each further silence, in milliseconds. */
+/** How long an unresponsive endpoint is avoided, in milliseconds. Each further failure doubles the time. */
 const AVOID_MS = 500;
 const MAX_AVOID_MS = 10_000;
-/** An endpoint of an older history is avoided for this long, in milliseconds. */
+/** How long an endpoint of an older incarnation is avoided, in milliseconds. */
 const AVOID_OLD_MS = 60_000;
-/** An endpoint that answers, but cannot help now, is avoided for this long, in milliseconds. */
+/** How long an endpoint that responds but cannot serve calls now is avoided, in milliseconds. */
 const AVOID_HELPLESS_MS = 100;
 
-/** All endpoints of one client, and what is known of the cluster behind them. */
+/** The endpoints of one client, and its knowledge of the cluster behind them. */
 export class Endpoints {
   readonly all: readonly Endpoint[];
   #preferred: number;
@@ -38,7 +39,7 @@ export class Endpoints {
   #incarnation = '';
   #revision: Revision = ZERO_REVISION;
 
-  /** `first` is the index of the endpoint to begin with: many clients with one list spread over it. */
+  /** `first` is the index of the endpoint to start with. A random value spreads clients over the endpoints. */
   constructor(endpoints: readonly (readonly [address: string, channel: Channel])[], first: number) {
     this.all = endpoints.map(([address, channel]) => ({
       address,
@@ -50,18 +51,18 @@ export class Endpoints {
     this.#preferred = first;
   }
 
-  /** The greatest revision that a header showed; 0 before the first. */
+  /** The highest revision in any header so far, or 0 before the first header. */
   get seenRevision(): Revision {
     return this.#revision;
   }
 
-  /** The endpoint for the next attempt. */
+  /** Returns the endpoint for the next attempt. */
   choose(nowMs: number): Endpoint {
     const usable = (endpoint: Endpoint): boolean => endpoint.avoidUntilMs <= nowMs;
     const inOrder = this.all.map((_, offset) => this.#at(this.#preferred + offset));
     if (this.#leader !== undefined) {
       const leader = this.all.find((endpoint) => endpoint.node === this.#leader);
-      // Not known which endpoint it is: one that has not said its name yet may be it.
+      // If the leader's endpoint is unknown, try an endpoint whose node id is unknown too.
       const direct = leader ?? inOrder.find((endpoint) => endpoint.node === undefined && usable(endpoint));
       if (direct !== undefined && usable(direct)) return direct;
     }
@@ -71,14 +72,14 @@ export class Endpoints {
     return chosen;
   }
 
-  /** True when an endpoint is left that need not be avoided. */
+  /** Whether at least one endpoint is not being avoided. */
   anyUsable(nowMs: number): boolean {
     return this.all.some((endpoint) => endpoint.avoidUntilMs <= nowMs);
   }
 
   /**
-   * The endpoint answered with this header. Returns an error, and learns nothing, when the header is of another
-   * incarnation than one that was seen and of a lower revision: of a history that was left behind (design 9).
+   * Records the header of a response. If it has a different incarnation and a lower revision than the client has seen,
+   * the node belongs to a superseded cluster whose tokens are stale. The header is then ignored and an error returned.
    */
   learn(endpoint: Endpoint, header: Header, nowMs: number): OldClusterError | undefined {
     if (header.incarnation !== '') {
@@ -86,9 +87,9 @@ export class Endpoints {
       if (other && header.revision < this.#revision) {
         this.#avoid(endpoint, nowMs + AVOID_OLD_MS);
         return new OldClusterError(
-          `${endpoint.address} (node ${header.node}) is of incarnation ${header.incarnation} at revision ${header.revision}, ` +
+          `${endpoint.address} (node ${header.node}) belongs to incarnation ${header.incarnation} at revision ${header.revision}, ` +
             `older than revision ${this.#revision} of incarnation ${this.#incarnation}, which this client has seen. ` +
-            'Its answer is not used: stop that node, or take it out of the endpoints.',
+            'Its response is ignored: stop that node, or remove it from the endpoints.',
         );
       }
       this.#incarnation = header.incarnation;
@@ -99,19 +100,19 @@ export class Endpoints {
     return undefined;
   }
 
-  /** The endpoint gave an answer that counts. */
+  /** Records a valid response. */
   worked(endpoint: Endpoint): void {
     endpoint.faults = 0;
     endpoint.avoidUntilMs = -Infinity;
   }
 
-  /** The endpoint gave no word in time. */
+  /** Records an attempt that got no usable response in time. */
   silent(endpoint: Endpoint, nowMs: number): void {
     this.#avoid(endpoint, nowMs + Math.min(AVOID_MS * 2 ** Math.min(endpoint.faults, 10), MAX_AVOID_MS));
     endpoint.faults++;
   }
 
-  /** The endpoint answered with an error that a repetition may cure. */
+  /** Records an error response. The endpoint is avoided if another node might do better. */
   failed(endpoint: Endpoint, reason: Reason, nowMs: number): void {
     switch (reason) {
       case 'TIMED_OUT':
@@ -126,7 +127,7 @@ export class Endpoints {
         this.#leader = undefined;
         this.#avoid(endpoint, nowMs + AVOID_HELPLESS_MS);
         return;
-      // The leader's own trouble, to which every other node would pass the call on; and what no repetition cures.
+      // Another node would not help: it would forward the call to the same leader, or the error is not retryable.
       case 'OVERLOADED':
       case 'QUOTA_EXCEEDED':
       case 'DISK_FULL':

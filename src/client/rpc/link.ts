@@ -1,7 +1,7 @@
 import { type ChannelCredentials, type ChannelOptions, Client, connectivityState } from '@grpc/grpc-js';
 import { type Phase, PhaseTracker } from './connect-phase.js';
 
-/** One grpc-js client and the state of its connection. grpc-js connects it for the first call, and again after a break. */
+/** One grpc-js client and its connection state. grpc-js connects it for the first call, and again after a failure. */
 export class GrpcLink {
   readonly client: Client;
   readonly #tracker: PhaseTracker;
@@ -16,7 +16,7 @@ export class GrpcLink {
     this.#followState();
   }
 
-  /** How far connecting has come. It has no meaning while the connection is ready. */
+  /** The phase of the connection attempt. It has no meaning while the connection is ready. */
   get phase(): Phase {
     return this.#tracker.phase;
   }
@@ -27,7 +27,7 @@ export class GrpcLink {
     return this.client.getChannel().getConnectivityState(true) === connectivityState.READY;
   }
 
-  /** For a call that begins now: the returned function is false only while that call cannot have been sent. */
+  /** Call this when a call starts. The returned function returns false only while that call cannot have been sent. */
   mayHaveSent(): () => boolean {
     const before = this.#state === connectivityState.READY ? -1 : this.#connects;
     return () => this.#connects > before;

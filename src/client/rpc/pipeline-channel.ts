@@ -1,6 +1,7 @@
 /**
- * The {@link Channel} with streams that carry many calls: those of one turn of the event loop leave as one message. Calls that
- * a pipeline does not carry go as plain calls over the same connection, and all of them when the node knows no pipeline.
+ * A {@link Channel} that multiplexes calls over Pipeline streams. The calls of one event loop turn are sent as one
+ * message. Calls that Pipeline does not support are sent as unary calls on the same connection. If the node does not
+ * implement Pipeline, all calls are unary.
  */
 import { status, type StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
@@ -13,7 +14,7 @@ import { type OpenOperation, PipelineStream } from './pipeline-stream.js';
 import { PLAIN, type Security } from './tls.js';
 import { replyFor, sendUnary } from './unary-channel.js';
 
-/** A node that knows no pipeline is asked again for one after this, in milliseconds: it may have been replaced. */
+/** How long to use unary calls before trying Pipeline again, in milliseconds. The node may have been upgraded. */
 const UNARY_MS = 60_000;
 
 /** Opens the channel to `endpoint`, `host:port`. Connects with the first call. */
@@ -24,8 +25,8 @@ export function openPipelineChannel(endpoint: string, security = PLAIN): Channel
 class PipelineChannel implements Channel {
   readonly #connection: GrpcConnection;
   /**
-   * A node runs the operations of one stream in order for each domain, and only so many at once. Renewals and releases
-   * have a stream of their own, so that a holder never queues behind the acquires of its own process.
+   * A node runs the operations of one stream in order for each domain, and limits their concurrency. Renewals and
+   * releases have their own stream, so that a holder never queues behind the acquires of its own process.
    */
   readonly #streams = new Map<'holders' | 'contenders', PipelineStream>();
   readonly #order = new ReleaseOrder((call, timeoutMs, done) => this.#sendNow(call, timeoutMs, done));
@@ -45,9 +46,9 @@ class PipelineChannel implements Channel {
 
   close(): void {
     const why = 'the connection was closed';
-    // First, because the end of a release would start the calls that wait for it.
+    // Fail these first, because the end of a release would start the calls that wait for it.
     this.#order.failDeferred(why);
-    // grpc-js lets a stream go on when its client is closed.
+    // Closing a grpc-js client does not end its streams.
     for (const stream of this.#streams.values()) stream.abort({ type: 'silent', reached: true, why });
     this.#connection.close();
   }
@@ -91,7 +92,7 @@ class PipelineChannel implements Channel {
     return stream;
   }
 
-  /** Nothing of it was done: the node knows no such method. */
+  /** Resends the open operations as unary calls. The node does not implement Pipeline, so none of them took effect. */
   #goUnary(open: readonly OpenOperation[]): void {
     this.#unaryUntil = performance.now() + UNARY_MS;
     for (const operation of open) {
@@ -102,7 +103,7 @@ class PipelineChannel implements Channel {
   #fail(end: StatusObject, open: readonly OpenOperation[], connected: boolean): void {
     for (const { done, sent } of open) {
       const reply = replyFor(end, connected, 0);
-      // What was still here is not done, whatever became of the stream.
+      // An operation that was never written to the stream cannot have taken effect.
       done(reply.type === 'silent' && !sent ? { ...reply, reached: false } : reply);
     }
   }

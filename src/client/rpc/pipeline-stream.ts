@@ -1,7 +1,4 @@
-/**
- * One stream of operations to one node. It lives as long as calls follow each other and ends when there was none for a
- * moment: an open stream keeps the process alive, an idle connection does not.
- */
+/** The client side of the Pipeline RPC. */
 import type { Client, ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
 import { readResults } from '../../wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
@@ -9,37 +6,40 @@ import { PIPELINE_METHOD, RequestBatch } from '../../wire/public/pipeline.js';
 import { type Reply, type Send, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
 
-/** A stream without calls ends after this, in milliseconds. */
+/** A stream ends after being idle for this long, in milliseconds. */
 const IDLE_MS = 100;
 const MAX_ID = 0xffff_ffff;
 
-/** A call that is not answered. */
+/** A call that has no response yet. */
 export interface OpenOperation {
   readonly done: (reply: Reply) => void;
-  /** False while it has not been handed to the stream. */
+  /** Whether the call has been written to the stream. */
   readonly sent: boolean;
-  /** Makes it in another way, with the time that is left; giving it up gives up that. */
+  /** Sends the call through `send` instead, with its remaining time. Cancelling the call then cancels that attempt. */
   instead(send: Send): void;
 }
 
-/** What a stream needs of its channel. */
+/** The stream's interface to its channel. */
 export interface PipelineOwner {
-  /** Called once. The stream ended, with these calls open. */
+  /** Called once when the stream ends, with the calls that were still open. */
   ended(status: StatusObject, open: readonly OpenOperation[]): void;
   /** Whether the connection has been ready since the stream began. The owner calls `connected` when that changes. */
   hasConnected(): boolean;
   connectingPhase(): Phase | undefined;
-  /** A call was given up after it was sent or had waited for the connection, and no other is open. */
+  /** Called when the last open call is cancelled, if it was sent or was waiting for the connection. */
   deserted(): void;
 }
 
-/** See the head of the file. */
+/**
+ * One stream of operations to one node. It ends after a short idle time, because an open stream keeps the process alive
+ * and an idle connection does not.
+ */
 export class PipelineStream {
   readonly #raw: ClientDuplexStream<Buffer, Buffer>;
   readonly #owner: PipelineOwner;
   readonly #batch = new RequestBatch();
   readonly #open = new Map<number, Operation>();
-  /** Not handed to the stream yet. */
+  /** The operations that have not been written to the stream yet. */
   #waiting: Operation[] = [];
   #id = 0;
   #usable = true;
@@ -63,7 +63,7 @@ export class PipelineStream {
       this.#clogged = false;
       this.#flush();
     });
-    // Every ending arrives as a status; the error beside it must have a listener.
+    // The status event reports every ending. The error event only needs a listener so that it does not throw.
     this.#raw.on('error', () => undefined);
     this.#raw.on('status', (status: StatusObject) => {
       const open = this.#over();
@@ -71,12 +71,12 @@ export class PipelineStream {
     });
   }
 
-  /** False when it has ended, or is ending: calls need another one. */
+  /** False once the stream is ending or has ended. Further calls need a new stream. */
   get usable(): boolean {
     return this.#usable;
   }
 
-  /** As `Channel.send`. */
+  /** Works like `Channel.send`. */
   send(call: PipelineCall, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
     const now = performance.now();
     this.#usedAt = now;
@@ -93,7 +93,7 @@ export class PipelineStream {
     this.#schedule();
   }
 
-  /** Ends it at once; each open call gets this reply, one that was not sent never left. */
+  /** Ends the stream at once. Each open call gets `reply`, with `reached: false` if it was never sent. */
   abort(reply: Extract<Reply, { readonly type: 'silent' | 'foreign' }>): void {
     for (const operation of this.#over()) {
       operation.done(reply.type === 'silent' && !operation.sent ? { ...reply, reached: false } : reply);
@@ -107,7 +107,7 @@ export class PipelineStream {
     return this.#id;
   }
 
-  /** After this turn of the event loop, with everything that it makes us send. */
+  /** Flushes after this turn of the event loop, so that all calls of the turn share a message. */
   #schedule(): void {
     if (this.#scheduled || this.#clogged) return;
     this.#scheduled = true;
@@ -125,7 +125,7 @@ export class PipelineStream {
     let at = 0;
     for (; at < waiting.length && !this.#clogged && this.#usable; at++) {
       const operation = waiting[at];
-      // Given up before it left.
+      // The call was cancelled before it was sent.
       if (operation === undefined || !this.#open.has(operation.id)) continue;
       this.#batch.add(operation.id, operation.timeoutMs, operation.call);
       operation.sent = true;
@@ -144,14 +144,14 @@ export class PipelineStream {
     try {
       read = readResults(bytes);
     } catch (error) {
-      const why = `the answer cannot be read: ${error instanceof Error ? error.message : String(error)}`;
+      const why = `the response cannot be decoded: ${error instanceof Error ? error.message : String(error)}`;
       this.abort({ type: 'foreign', why });
       return;
     }
     const { header, results } = read;
     for (const result of results) {
       const operation = this.#open.get(result.id);
-      // Given up meanwhile.
+      // The call was cancelled or has timed out.
       if (operation === undefined) continue;
       this.#open.delete(result.id);
       if (result.type === 'answer') operation.done({ type: 'answer', header, answer: result.answer, version: '' });
@@ -168,7 +168,7 @@ export class PipelineStream {
     return operation.sent;
   }
 
-  /** Nothing is open: ends the stream if that lasts. */
+  /** Ends the stream if it stays idle for `IDLE_MS`. */
   #restSoon(): void {
     if (this.#open.size > 0 || this.#idle !== undefined || !this.#usable) return;
     const rest = (afterMs: number): void => {
@@ -190,17 +190,17 @@ export class PipelineStream {
   #setDeadline(at: number): void {
     clearTimeout(this.#deadline);
     this.#deadlineAt = at;
-    // Rounded up: a timer must not find that it is too early.
+    // Round up, so that the timer does not fire before the deadline.
     const afterMs = Math.min(2 ** 31 - 1, Math.ceil(at - performance.now()) + 1);
     this.#deadline = setTimeout(() => {
-      // Behind the answers that had arrived, as the client's own timers: the process may have stood still.
+      // Process pending I/O first. After a process pause, a response may already have arrived.
       setImmediate(() => {
         this.#endLate();
       });
     }, afterMs).unref();
   }
 
-  /** One timer for all: it looks at all deadlines and is set for the next one. */
+  /** Times out the overdue operations, and sets the one shared timer to the next deadline. */
   #endLate(): void {
     const now = performance.now();
     this.#deadlineAt = Infinity;
@@ -218,7 +218,7 @@ export class PipelineStream {
     if (next < this.#deadlineAt) this.#setDeadline(next);
   }
 
-  /** Nothing more happens on it; returns what was open. */
+  /** Marks the stream as ended, and returns the operations that were open. */
   #over(): Operation[] {
     this.#usable = false;
     clearTimeout(this.#idle);
@@ -238,7 +238,7 @@ class Operation implements OpenOperation {
   readonly deadline: number;
   readonly done: (reply: Reply) => void;
   sent = false;
-  /** Gives up what is done instead. */
+  /** Cancels the attempt that `resend` started, if any. */
   givenUp: (() => boolean) | undefined;
 
   constructor(id: number, call: PipelineCall, timeoutMs: number, deadline: number, done: (reply: Reply) => void) {

@@ -1,14 +1,15 @@
 /**
- * Replaces a connection that has gone silent. TCP does not report a hung node or a middlebox that has dropped its state,
- * and gRPC's keepalive takes longer than most TTLs. Behind a load balancer only a new connection reaches another node.
+ * Replaces a connection that has stopped responding. TCP does not report a hung node or a middlebox that has dropped
+ * its state, and gRPC's keepalive takes longer than most TTLs. Behind a load balancer, only a new connection can reach
+ * another node.
  */
 import type { Call } from '../../base/api.js';
 import type { Channel, Reply } from './channel.js';
 import type { Phase } from './connect-phase.js';
 
-/** The silence that ends a connection, in milliseconds: just under the time limit of a call's first attempt. */
+/** A connection is replaced after this many milliseconds without a response, just under a first attempt's timeout. */
 const SILENCE_MS = 900;
-/** It doubles up to this with each replacement, so that a slow link or a slow node is not redialled again and again. */
+/** The limit doubles up to this with each replacement, so that a slow link or node is not redialled repeatedly. */
 const MAX_SILENCE_MS = 8_000;
 /** A timer may fire slightly early, in milliseconds. */
 const TIMER_SLACK_MS = 5;
@@ -19,7 +20,7 @@ export class ReconnectingChannel implements Channel {
   readonly #nowMs: () => number;
   #channel: Channel;
   #heardAt = -Infinity;
-  /** When the first call was sent that has timed out since the last response. */
+  /** The send time of the first call that has timed out since the last response. */
   #silentSince: number | undefined;
   #limitMs = SILENCE_MS;
   #closed = false;
@@ -35,7 +36,7 @@ export class ReconnectingChannel implements Channel {
     const channel = this.#channel;
     const sentAt = this.#nowMs();
     const unanswered = (reached: boolean): void => {
-      // A node holds a waiter's call on purpose, but responds before its deadline. Only a timeout says anything.
+      // A node delays its response to a long poll on purpose, but responds before the deadline. Only timeouts count.
       const timedOut = this.#nowMs() >= sentAt + timeoutMs - TIMER_SLACK_MS;
       if (reached && timedOut && channel === this.#channel) this.#timedOut(sentAt);
     };

@@ -1,6 +1,6 @@
 /**
- * Calls over several endpoints: repeats a call by the error table until its deadline, and always the very same call, so
- * that a repetition has the same request id. Which endpoint comes next is decided in `endpoints.ts`.
+ * Retries a call across endpoints until its deadline, if the error table allows it. Every attempt sends the same call,
+ * so a retry keeps its request id. `endpoints.ts` chooses the endpoint for each attempt.
  */
 import type { Answer, Call, Header } from '../../base/api.js';
 import { ERRORS } from '../../base/errors.js';
@@ -18,44 +18,44 @@ import type { Timers } from '../runtime.js';
 import { type OpenChannel, type Reply, timeoutReason } from './channel.js';
 import { type Endpoint, Endpoints } from './endpoints.js';
 
-/** The answer that belongs to a call. */
+/** The response type of a call. */
 export type AnswerTo<C extends Call> = Extract<Answer, { readonly type: C['type'] }>;
 
-/** A call that was answered. */
+/** A call that succeeded. */
 export interface Answered<C extends Call> {
   readonly type: 'answer';
   readonly answer: AnswerTo<C>;
-  /** Undefined for the few answers that have none. */
+  /** Undefined for the few responses that have no header. */
   readonly header: Header | undefined;
-  /** From before the send of the attempt that was answered. */
+  /** The time just before the successful attempt was sent. */
   readonly sentAt: Moment;
-  /** The node's version; empty but in a status. */
+  /** The node's version. It is empty except in a status response. */
   readonly version: string;
-  /** An earlier attempt of the call ended without an answer, and may still take effect. */
+  /** Whether an earlier attempt of the call has an unknown outcome, and so may still take effect. */
   readonly earlierUnknown: boolean;
 }
 
 /** A call that failed. */
 export interface Failed {
   readonly type: 'failed';
-  /** Its `outcome` is `unknown` as soon as that of one attempt is. */
+  /** The error. Its `outcome` is `unknown` if the outcome of any attempt is unknown. */
   readonly error: FencepostError;
-  /** Trailer `fencepost-revision`, see `Failure`; 0 when there was none. */
+  /** The value of the `fencepost-revision` trailer (see `Failure`), or 0 if there was none. */
   readonly revision: Revision;
 }
 
-/** How a call ended, after all its repetitions. */
+/** The result of a call after all its retries. */
 export type CallOutcome<C extends Call> = Answered<C> | Failed;
 
-/** A call under way. */
+/** A call in flight. */
 export interface OpenCall<C extends Call> {
   /** Never rejects. */
   readonly result: Promise<CallOutcome<C>>;
-  /** Ends it at once with this error; an answer that is under way then does not count. Nothing happens when it is over. */
+  /** Fails the call with `error` at once, and ignores any later response. Has no effect on a finished call. */
   cancel(error: FencepostError): void;
 }
 
-/** What the transport needs. */
+/** The dependencies of the {@link Transport}. */
 export interface TransportPorts {
   readonly timeline: Timeline;
   readonly timers: Timers;
@@ -64,18 +64,18 @@ export interface TransportPorts {
   readonly open: OpenChannel;
 }
 
-/** One attempt gets this long at first, and twice as long after each that ran out of it, in milliseconds. */
+/** The initial timeout of an attempt, in milliseconds. It doubles after a failure that took at least half of it. */
 const FIRST_ATTEMPT_MS = 1_000;
 const MAX_ATTEMPT_MS = 8_000;
 /**
- * No further attempt is begun with less than this left, in milliseconds: its silence would say nothing. A node without
- * a leader answers a quarter of the time before the deadline, and looks for such calls every 20 ms.
+ * No retry starts with less time left than this, in milliseconds, because its timeout would hide the real error. A node
+ * without a leader responds when a quarter of the call's time is left, and checks for such calls every 20 ms.
  */
 const MIN_ATTEMPT_MS = 150;
-/** Pause before the next attempt when every endpoint has just failed, in milliseconds. */
+/** The pause before the next attempt when every endpoint has just failed, in milliseconds. */
 const ROUND_PAUSE_MS = 100;
 
-/** All endpoints of one client. */
+/** Sends the calls of one client to its endpoints. */
 export class Transport {
   readonly #ports: TransportPorts;
   readonly #endpoints: Endpoints;
@@ -90,20 +90,17 @@ export class Transport {
     );
   }
 
-  /** The greatest revision that a header showed; 0 before the first. */
+  /** The highest revision in any header so far, or 0 before the first header. */
   get seenRevision(): Revision {
     return this.#endpoints.seenRevision;
   }
 
-  /**
-   * Makes one call, repeated by the error table until `timeoutMs` is over. The first attempt may take `firstAttemptMs`: for
-   * a call that a node holds on purpose.
-   */
+  /** Makes a call, with retries for up to `timeoutMs`. `firstAttemptMs` gives a long poll a longer first attempt. */
   call<C extends Call>(call: C, timeoutMs: number, firstAttemptMs = FIRST_ATTEMPT_MS): OpenCall<C> {
     return this.#start((end) => this.#run(call, timeoutMs, firstAttemptMs, end));
   }
 
-  /** One attempt and no more: on the endpoint with this address, or on the one whose turn it is. */
+  /** Makes a single attempt, at `address` if it is given, and otherwise at the preferred endpoint. */
   once<C extends Call>(call: C, timeoutMs: number, address?: string): OpenCall<C> {
     return this.#start((end) => {
       const endpoint =
@@ -115,14 +112,14 @@ export class Transport {
     });
   }
 
-  /** Ends every open call with CLOSED and closes the connections. */
+  /** Fails every open call with CLOSED and closes the connections. */
   close(): void {
     this.#closed = true;
     for (const cancel of [...this.#open]) cancel(closedError());
     for (const endpoint of this.#endpoints.all) endpoint.channel.close();
   }
 
-  /** `begin` starts the work, which calls `end` at most once, and returns how to stop it. */
+  /** `begin` starts the work and returns a function that stops it. The work calls `end` at most once. */
   #start<C extends Call>(begin: (end: (outcome: CallOutcome<C>) => void) => () => void): OpenCall<C> {
     if (this.#closed) return { result: Promise.resolve(failed(closedError())), cancel: () => undefined };
     let cancel: (error: FencepostError) => void = () => undefined;
@@ -149,17 +146,17 @@ export class Transport {
     end: (outcome: CallOutcome<C>) => void,
   ): () => void {
     const endsAtMs = this.#nowMs() + timeoutMs;
-    /** Endpoints of an older history, or of something else: a call that met no other ends. */
+    /** Endpoints of an older incarnation or with unexpected responses. The call fails once all endpoints are here. */
     const wrong = new Set<Endpoint>();
     let attempts = 0;
     let attemptMs = FIRST_ATTEMPT_MS;
     let unknown = false;
-    /** Silences since a node last answered. */
+    /** The number of consecutive attempts without a response. */
     let silences = 0;
     let last: FencepostError | undefined;
-    /** Why each endpoint that was asked said nothing, unless it did since. */
+    /** The reason for each endpoint whose latest attempt got no response. */
     const silence = new Map<Endpoint, string>();
-    /** `last` is what a node said, not its silence. */
+    /** Whether `last` came from a node's response. */
     let answeredLast = false;
     let stop: () => void = () => undefined;
     const fail = (error: FencepostError, revision = ZERO_REVISION): void => {
@@ -186,7 +183,7 @@ export class Transport {
         else silence.delete(endpoint);
         const cut = silent && limitMs === leftMs;
         silences = silent ? silences + 1 : 0;
-        // What a node said tells more than the silence of others, until all of them have been silent since.
+        // An error from a node is more informative than a timeout. Keep it until every endpoint has failed to respond.
         if (!answeredLast || !silent || (!cut && silences >= this.#endpoints.all.length)) {
           last = silent ? noAnswer(silence, judged.error) : judged.error;
           answeredLast = !silent;
@@ -196,7 +193,7 @@ export class Transport {
           fail(silent ? noAnswer(silence, judged.error) : judged.error, judged.revision);
           return;
         }
-        // A slow cluster must not be asked ever more often.
+        // Lengthen the timeout, so that retries do not add load to a cluster that is already slow.
         if (this.#nowMs() - sentAt.monotonicMs >= limitMs / 2 && limitMs <= attemptMs) {
           attemptMs = Math.min(attemptMs * 2, MAX_ATTEMPT_MS);
         }
@@ -211,7 +208,7 @@ export class Transport {
     };
   }
 
-  /** The delay that a node asks for is meant for that node: in the first round another is tried soon. */
+  /** A node's retry delay applies to that node, so it is capped until each endpoint could have been tried once. */
   #pauseMs(askedMs: number, attempts: number): number {
     const first = attempts < this.#endpoints.all.length;
     const delayMs = first ? Math.min(askedMs, ROUND_PAUSE_MS) : askedMs;
@@ -219,7 +216,7 @@ export class Transport {
     return pauseMs * (0.75 + this.#ports.random() / 2);
   }
 
-  /** Sends with a limit of our own beside the channel's: nothing below is trusted to keep time. */
+  /** Sends one attempt. A separate timer enforces the timeout, in case the channel fails to. */
   #send(endpoint: Endpoint, call: Call, timeoutMs: number, done: (reply: Reply, sentAt: Moment) => void): () => void {
     const sentAt = this.#ports.timeline.now();
     let open = true;
@@ -248,7 +245,7 @@ export class Transport {
     switch (reply.type) {
       case 'answer': {
         const { header, answer, version } = reply;
-        // A node tells its status also when it is of an older history; that is what its operator looks for.
+        // Accept diagnostics from an older incarnation too, because an operator needs them to find such a node.
         const lookedAt = call.type === 'getStatus' || call.type === 'getStateHash' ? undefined : header;
         const old = lookedAt === undefined ? undefined : this.#endpoints.learn(endpoint, lookedAt, nowMs);
         if (old !== undefined) return { type: 'retry', error: old, revision: ZERO_REVISION, delayMs: 0 };
@@ -256,7 +253,7 @@ export class Transport {
         if (answers(call, answer)) {
           return { type: 'answer', answer, header, sentAt, version, earlierUnknown: false };
         }
-        const error = new UnexpectedAnswerError(`${endpoint.address} answered ${call.type} with ${answer.type}.`);
+        const error = new UnexpectedAnswerError(`${endpoint.address} responded to ${call.type} with ${answer.type}.`);
         return { type: 'stop', error, revision: ZERO_REVISION };
       }
       case 'failure': {
@@ -298,7 +295,7 @@ type Judged<C extends Call> =
     }
   | { readonly type: 'stop'; readonly error: FencepostError; readonly revision: Revision };
 
-/** Calls that may be repeated though the outcome of the attempt before is unknown: an id makes the copies one, or a copy finds it done. */
+/** Whether the call may be retried after an unknown outcome. That needs a request id, or an idempotent operation. */
 function mayRepeat(call: Call): boolean {
   switch (call.type) {
     case 'acquire':
@@ -312,7 +309,7 @@ function mayRepeat(call: Call): boolean {
     case 'getStateHash':
     case 'changeMembers':
       return true;
-    // A copy that comes late would act on what was done since, or tell the operator that it had no effect.
+    // A retry could undo a later change, or tell the operator that a successful call had no effect.
     case 'forceRelease':
     case 'transferLeadership':
     case 'changeLimits':
@@ -324,9 +321,9 @@ function failed(error: FencepostError): Failed {
   return { type: 'failed', error, revision: ZERO_REVISION };
 }
 
-/** One error for the silences of all endpoints that were asked. */
+/** Combines the reasons of all unresponsive endpoints into one error. */
 function noAnswer(silence: ReadonlyMap<Endpoint, string>, last: FencepostError): FencepostError {
-  return retold(last, `no node answered (${[...silence.values()].join('; ')})`, {
+  return retold(last, `no node responded (${[...silence.values()].join('; ')})`, {
     outcome: last.outcome,
   });
 }

@@ -1,40 +1,40 @@
-/** The certificate files of a client, read and checked. */
+/** Loads and validates a client's certificate files. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext, type SecureContext } from 'node:tls';
 
 /**
- * Paths of PEM files. They are read again for each new connection, so they may be replaced while the program runs; while
- * they cannot be used, the last good ones are.
+ * The paths of the client's PEM files. The client reads them again for each new connection, so they can be rotated
+ * while the program runs. While the files are invalid, the client keeps using the last valid ones.
  */
 export interface TlsOptions {
-  /** The authorities that sign the nodes' certificates. Default: the public ones that Node.js trusts. */
+  /** The CAs that sign the nodes' certificates. Default: the public CAs that Node.js trusts. */
   readonly caFile?: string | undefined;
   /**
-   * This client's certificate, and behind it any intermediate ones, for nodes that demand one. Leases belong to its
-   * subject: a certificate that replaces it must have the same.
+   * The client certificate followed by any intermediate certificates, for nodes that require one. Leases belong to its
+   * subject, so a replacement certificate must have the same subject. Default: none.
    */
   readonly certFile?: string | undefined;
-  /** The private key of `certFile`, without a passphrase. */
+  /** The private key of `certFile`, without a passphrase. Required if `certFile` is given. */
   readonly keyFile?: string | undefined;
 }
 
 type Naming = (option: keyof TlsOptions) => string;
 const AS_OPTION: Naming = (option) => `tls.${option}`;
 
-/** Everything that is wrong with the files now; `nameOf` gives what the user calls each. */
+/** Returns all current problems with the files. `nameOf` gives the name of each option in the messages. */
 export function tlsFaults(options: TlsOptions, nameOf = AS_OPTION): string[] {
   const loaded = loadContext(options, nameOf);
   return Array.isArray(loaded) ? loaded : [];
 }
 
-/** What the files hold now, or all their faults. */
+/** Loads the files. Returns a TLS context, or a list of all problems. */
 export function loadContext(options: TlsOptions, nameOf = AS_OPTION): SecureContext | string[] {
   const faults: string[] = [];
   const read = <T>(option: keyof TlsOptions, what: string, parse: (pem: string) => T) => {
     const path: unknown = options[option];
     if (typeof path !== 'string' || path.includes('-----')) {
-      // Not quoted: it may be the key itself.
+      // The message omits the value, because it may be the private key itself.
       if (path !== undefined) faults.push(`${nameOf(option)} must be the path of a file`);
       return undefined;
     }
@@ -43,7 +43,8 @@ export function loadContext(options: TlsOptions, nameOf = AS_OPTION): SecureCont
       pem = readFileSync(path, 'utf8');
       return { pem, parsed: parse(pem) };
     } catch (error) {
-      const fault = pem === undefined ? `cannot be read: ${(error as Error).message}` : `holds no ${what} in PEM form`;
+      const fault =
+        pem === undefined ? `cannot be read: ${(error as Error).message}` : `contains no ${what} in PEM format`;
       faults.push(`${nameOf(option)} (${path}) ${fault}`);
       return undefined;
     }
@@ -61,6 +62,6 @@ export function loadContext(options: TlsOptions, nameOf = AS_OPTION): SecureCont
   try {
     return createSecureContext({ ca: ca?.pem, cert: cert?.pem, key: key?.pem, minVersion: 'TLSv1.2' });
   } catch (error) {
-    return [`${nameOf('certFile')} is refused by OpenSSL: ${(error as Error).message}`];
+    return [`${nameOf('certFile')} was rejected by OpenSSL: ${(error as Error).message}`];
   }
 }

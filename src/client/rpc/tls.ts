@@ -1,4 +1,4 @@
-/** TLS of a client's connections. Its files are read for each new one, so a program outlives its certificates. */
+/** TLS for client connections. The files are read for each new connection, so rotation needs no restart. */
 import { isIP, type Socket } from 'node:net';
 import { connect, type SecureContext } from 'node:tls';
 import { CallCredentials, ChannelCredentials, type experimental } from '@grpc/grpc-js';
@@ -6,13 +6,13 @@ import { parseAddress } from '../../base/address.js';
 import { handshakeError } from '../../base/handshake.js';
 import { loadContext, type TlsOptions } from './tls-files.js';
 
-/** How the connections to an endpoint, `host:port`, are secured. */
+/** Returns the credentials for a connection to an endpoint, given as `host:port`. */
 export type Security = (endpoint: string) => ChannelCredentials;
 
 /** No TLS. */
 export const PLAIN: Security = () => ChannelCredentials.createInsecure();
 
-/** The security that `options` ask for. Files that never were good fail each connection: see `tlsFaults`. */
+/** Returns the security for `options`. Connections fail until the files have been valid once; see `tlsFileProblems`. */
 export function securityOf(options: TlsOptions | undefined): Security {
   if (options === undefined) return PLAIN;
   const files = { ...options };
@@ -26,7 +26,10 @@ export function securityOf(options: TlsOptions | undefined): Security {
   return (endpoint) => new TlsCredentials(parseAddress(endpoint)?.host ?? endpoint, context);
 }
 
-/** Those of grpc-js keep one context for ever, and send an IP address as the server's name, which RFC 6066 forbids. */
+/**
+ * Replaces the TLS credentials of grpc-js. Those never reload their context, and they send an IP address as the server
+ * name, which RFC 6066 forbids.
+ */
 class TlsCredentials extends ChannelCredentials {
   readonly #host: string;
   readonly #context: () => SecureContext;
@@ -62,7 +65,8 @@ class TlsCredentials extends ChannelCredentials {
         }),
       waitForReady: () => Promise.resolve(),
       getCallCredentials: () => CallCredentials.createEmpty(),
-      // grpc-js closes only connections on which the node has greeted (grpc-node #2785); those may still carry calls.
+      // grpc-js closes a connection only after its HTTP/2 handshake (grpc-node #2785). Destroy the sockets that have
+      // received nothing; the others may still carry calls.
       destroy: () => {
         for (const socket of sockets) if (socket.bytesRead === 0) socket.destroy();
       },
@@ -77,7 +81,7 @@ class TlsCredentials extends ChannelCredentials {
       ...(isIP(host) === 0 && { servername: host }),
       secureContext: this.#context(),
       ALPNProtocols: ['h2'],
-      // Said, so that NODE_TLS_REJECT_UNAUTHORIZED cannot unsay it.
+      // This is explicit so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable the check.
       rejectUnauthorized: true,
     });
   }

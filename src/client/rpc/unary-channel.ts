@@ -1,4 +1,4 @@
-/** The {@link Channel} with a gRPC call for each send. */
+/** A {@link Channel} that makes one unary gRPC call for each send. */
 import { Metadata, type ServiceError, status, type StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
 import { HANDSHAKE_FAILED, handshakeFaultIn } from '../../base/handshake.js';
@@ -9,7 +9,7 @@ import type { Phase } from './connect-phase.js';
 import { GrpcConnection } from './connection.js';
 import { PLAIN } from './tls.js';
 
-/** Opens the channel to `endpoint`, `host:port`, with a call for each send. Connects with the first one. */
+/** Opens a unary channel to `endpoint`, given as `host:port`. Connects with the first call. */
 export function openGrpcChannel(endpoint: string, security = PLAIN): Channel {
   const connection = new GrpcConnection(endpoint, security);
   return {
@@ -21,7 +21,7 @@ export function openGrpcChannel(endpoint: string, security = PLAIN): Channel {
   };
 }
 
-/** One call over a connection, as {@link Channel.send} has it. */
+/** Makes one unary call on `connection`, with the contract of {@link Channel.send}. */
 export function sendUnary(
   connection: GrpcConnection,
   call: Call,
@@ -75,18 +75,18 @@ function asIs(bytes: Buffer): Buffer {
 }
 
 function answerIn(type: keyof typeof METHOD_OF, bytes: Buffer | undefined): Reply {
-  if (bytes === undefined) return { type: 'foreign', why: 'the answer has no message' };
+  if (bytes === undefined) return { type: 'foreign', why: 'the response has no message' };
   try {
     return { type: 'answer', ...METHOD_OF[type].responseDeserialize(bytes) };
   } catch (error) {
     return {
       type: 'foreign',
-      why: `the answer cannot be read: ${error instanceof Error ? error.message : String(error)}`,
+      why: `the response cannot be decoded: ${error instanceof Error ? error.message : String(error)}`,
     };
   }
 }
 
-/** What a status means that came instead of an answer; `connected`: the call may have left. */
+/** Converts the gRPC status of a failed call to a reply. `connected` is true if the call may have been sent. */
 export function replyFor(
   error: StatusObject,
   connected: boolean,
@@ -95,7 +95,7 @@ export function replyFor(
   const received = failureFromTrailers(error.details, error.metadata);
   if (received !== undefined) return { type: 'failure', ...received };
   switch (error.code) {
-    // What gRPC itself says when a connection or a node breaks.
+    // gRPC itself produces these codes when a connection or a node fails.
     case status.UNAVAILABLE:
     case status.DEADLINE_EXCEEDED:
     case status.CANCELLED:
@@ -105,7 +105,7 @@ export function replyFor(
     case status.DATA_LOSS:
     case status.OK:
       return { type: 'silent', reached: connected && !neverLeft(error), why: inPlainWords(error, timeoutMs) };
-    // What no Fencepost node says without a reason of its own.
+    // A Fencepost node sends these codes only with a `fencepost-reason` trailer.
     case status.INVALID_ARGUMENT:
     case status.NOT_FOUND:
     case status.ALREADY_EXISTS:
@@ -115,15 +115,15 @@ export function replyFor(
     case status.OUT_OF_RANGE:
     case status.UNIMPLEMENTED:
     case status.UNAUTHENTICATED:
-      return { type: 'foreign', why: `no Fencepost node answers there (${status[error.code]}: ${error.details})` };
+      return { type: 'foreign', why: `the endpoint is not a Fencepost node (${status[error.code]}: ${error.details})` };
   }
 }
 
-/** How grpc-js begins the details of a call that found no connection to leave by. */
+/** The prefixes of the status details with which grpc-js fails a call that had no connection. */
 const NO_CONNECTION = 'No connection established';
 const NO_ADDRESS = 'Name resolution failed';
 
-/** Said by grpc-js itself, not by the peer: what a peer says comes with headers. */
+/** Whether grpc-js failed the call before sending it. A status from the peer would have metadata. */
 function neverLeft({ code, details, metadata }: StatusObject): boolean {
   return (
     code === status.UNAVAILABLE &&
@@ -132,17 +132,17 @@ function neverLeft({ code, details, metadata }: StatusObject): boolean {
   );
 }
 
-/** Texts for the system's names of what went wrong with a connection. */
+/** Messages for the operating system's connection errors. */
 const SYSTEM_ERRORS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   ECONNRESET: 'the connection broke',
   EPIPE: 'the connection broke',
-  ETIMEDOUT: 'no connection in time',
+  ETIMEDOUT: 'connection timed out',
   EHOSTUNREACH: 'no route to this host',
   ENETUNREACH: 'no route to this network',
   ENOTFOUND: 'this host name is not known',
-  EAI_AGAIN: 'this host name cannot be looked up now',
-  EACCES: 'connecting is forbidden here',
+  EAI_AGAIN: 'temporary failure in name resolution',
+  EACCES: 'permission to connect was denied',
 };
 
 function during(phase: Phase, what: string): string {
@@ -162,5 +162,5 @@ function inPlainWords({ code, details }: StatusObject, timeoutMs: number): strin
   if (code === status.DEADLINE_EXCEEDED) return timeoutReason(timeoutMs);
   if (code === status.UNAVAILABLE || code === status.CANCELLED || details.startsWith('Received RST_STREAM'))
     return 'the connection broke';
-  return `the call broke (${status[code]}: ${details})`;
+  return `the call failed (${status[code]}: ${details})`;
 }

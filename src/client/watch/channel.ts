@@ -1,30 +1,33 @@
 /**
- * The way to watch at one endpoint: one connection for one watch, no retry, no choice. `grpc-watch.ts` is the real one.
- * A watch has its connection for itself: what its reader leaves unread must not hold up a renewal.
+ * The interface for one watch at one endpoint, without retries. `grpc.ts` implements it. Each watch has its own
+ * connection, so that its unread messages cannot delay a renewal.
  */
 import type { WatchCall } from '../../base/watch.js';
 import type { ReadWatchMessage } from '../../wire/public/watch.js';
 import type { Reply } from '../rpc/channel.js';
 
-/** How a watch ended: as the server wanted, or as a call that failed. */
+/** How a watch ended: the server closed the stream, or the call failed. */
 export type WatchEnd = { readonly type: 'ended' } | Exclude<Reply, { readonly type: 'answer' }>;
 
-/** Whom a watch tells. Nothing is told before it is opened, nor after its end. */
+/** Receives the events of a watch. It is never called before the watch is open or after the watch has ended. */
 export interface WatchListener {
   message(message: ReadWatchMessage): void;
-  /** Called once, unless it was closed before. */
+  /** Called once, unless the watch was closed first. */
   end(end: WatchEnd): void;
 }
 
-/** A watch under way. */
+/** An open watch. */
 export interface OpenedWatch {
-  /** Reads no more than is read already, a few messages, until {@link resume}; then the server waits. */
+  /** Stops reading until {@link resume}. After a few buffered messages, backpressure reaches the server. */
   pause(): void;
   resume(): void;
   close(): void;
 }
 
-/** Watches at an endpoint, `host:port`. `closed` aborts with the client, and ends connection attempts that outlive a watch. */
+/**
+ * Opens a watch at an endpoint, given as `host:port`. `closed` aborts when the client closes, and ends any connection
+ * attempts that outlive the watch.
+ */
 export type OpenWatch = (
   endpoint: string,
   call: WatchCall,

@@ -1,4 +1,4 @@
-/** The real {@link OpenWatch}: one gRPC connection, and one stream over it. */
+/** The gRPC implementation of {@link OpenWatch}: one connection with one stream. */
 import type { ChannelOptions, ServiceError } from '@grpc/grpc-js';
 import type { WatchCall } from '../../base/watch.js';
 import { WATCH_METHOD } from '../../wire/public/watch.js';
@@ -9,20 +9,20 @@ import { replyFor } from '../rpc/unary-channel.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from './channel.js';
 
 /**
- * A quiet watch gets a message only every ten seconds, and it makes no calls that could time out. HTTP/2 pings find a dead
- * connection sooner. A false alarm costs only a reconnect, because an observer resumes at its revision.
+ * A quiet watch may get a message only every ten seconds, and it makes no calls that could time out. HTTP/2 pings find
+ * a dead connection sooner. A false alarm costs only a reconnect, because an observer resumes at its revision.
  */
 const PINGS: ChannelOptions = { 'grpc.keepalive_time_ms': 3_000, 'grpc.keepalive_timeout_ms': 3_000 };
 
-/** A connection that no watch uses, and whose slow attempts go on. */
+/** A connection that no watch uses, and whose slow attempts continue. */
 interface Spare {
   readonly connection: GrpcConnection;
   readonly unsubscribe: () => void;
 }
 
 /**
- * Makes the {@link OpenWatch} of one client. A watch that is not connected after a second ends, so that its observer tries
- * another endpoint. Its attempt goes on, and the next watch at that endpoint takes it over.
+ * Creates the {@link OpenWatch} of one client. A watch that is not connected after a second ends, so that its observer
+ * tries another endpoint. Its connection attempt continues, and the next watch at that endpoint takes it over.
  */
 export function grpcWatches(security = PLAIN): OpenWatch {
   const spares = new Map<string, Spare[]>();
@@ -96,7 +96,7 @@ function watchOver(
     try {
       return responseDeserialize(bytes);
     } catch (error) {
-      return { why: `a message cannot be read: ${error instanceof Error ? error.message : String(error)}` };
+      return { why: `a watch message cannot be decoded: ${error instanceof Error ? error.message : String(error)}` };
     }
   }
 }

@@ -1,8 +1,4 @@
-/**
- * Observing: one watch after the other, wherever a node serves it, as one sequence of changes, each once and in order. It
- * goes on behind the last revision that is complete; what came of one that is not is forgotten and asked for again. What is
- * lost for good is an error, never silence.
- */
+/** Implements `Client.observe` on top of single watches. */
 import { serializable } from '../../base/json.js';
 import type { Revision } from '../../base/revision.js';
 import type { ChangeView } from '../../base/watch.js';
@@ -16,47 +12,51 @@ import { domainChange, type DomainChange } from '../views.js';
 import type { OpenWatch } from './channel.js';
 import { type Ending, WatchReader } from './reader.js';
 
-/** What {@link observe} tells: everything that happened up to `revision`. */
+/** One item from {@link Client.observe}: the changes since the previous item, up to `revision`. */
 export interface Observation {
-  /** Up to here all is known, in this observation and those before it; to go on later, observe from `revision + 1n`. */
+  /** All changes up to this revision have been reported. To resume later, observe from `revision + 1n`. */
   readonly revision: bigint;
-  /** Oldest first. Empty: nothing happened; that is told at the start, and at least every ten seconds. */
+  /** The changes, oldest first. An idle stream reports an empty list at its start and at least every 10 s. */
   readonly changes: readonly DomainChange[];
 }
 
-/** What observing needs. */
+/** The dependencies of {@link observe}. */
 export interface ObservePorts {
   readonly endpoints: readonly string[];
   readonly open: OpenWatch;
   readonly timeline: Timeline;
   readonly surroundings: Surroundings;
-  /** For so long no node may serve, in milliseconds, before the observer is told. */
+  /** The observer gets an error after no node has served it for this long, in milliseconds. */
   readonly giveUpMs: number;
   /** Aborts when the client is closed. */
   readonly closed: AbortSignal;
 }
 
-/** Between two attempts, in milliseconds; drawn from half of it to one and a half. Doubled after each round in which all failed. */
+/** The pause between attempts in milliseconds, with ±50 % jitter. It doubles after each round of failed endpoints. */
 const PAUSE_MS = 50;
 const MAX_PAUSE_MS = 2_000;
 
-/** Where an observation stands. */
+/** The observer's position in the stream of changes. */
 interface Position {
-  /** The first revision that is not known; 0 before the first message of an observation from now on. */
+  /** The first revision that is not complete. It is 0 before the first message if the caller gave no `from`. */
   next: Revision;
-  /** The history to which `next` belongs; '' before the first message. */
+  /** The incarnation that `next` belongs to, or '' before the first message. */
   incarnation: string;
-  /** Changes of `next` itself, which came without the rest of it. */
+  /** The changes received so far of a revision that spans several messages. */
   parts: ChangeView[];
 }
 
-/** What came of one attempt: what ended it, and whether it brought anything. */
+/** The result of one watch: why it ended, and whether it delivered a valid message. */
 interface Attempt {
   readonly ending: Ending;
   readonly worked: boolean;
 }
 
-/** See the head of the file. Ends when `signal` aborts. Throws a `FencepostError`. */
+/**
+ * Joins successive watches at any of the endpoints into one stream that has each change once and in order. A new watch
+ * resumes after the last complete revision; a partial revision is discarded and requested again. A gap that no node can
+ * fill throws a `CompactedError`, and other failures throw another `FencepostError`. Returns when `signal` aborts.
+ */
 export async function* observe(
   ports: ObservePorts,
   settings: ObserveSettings,
@@ -76,7 +76,7 @@ export async function* observe(
   if (ports.closed.aborted) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
 }
 
-/** Watches at one endpoint until that ends. */
+/** Watches at one endpoint until the watch ends. */
 async function* attempt(
   ports: ObservePorts,
   { prefix, signal }: ObserveSettings,
@@ -101,17 +101,17 @@ async function* attempt(
   }
 }
 
-/** Why a message is not used, and is the last one of its endpoint. */
+/** Validates a message. Returns why the watch must end without using it, or undefined if it is valid. */
 function endingOf({ header, news }: ReadWatchMessage, position: Position, endpoint: string): Ending | undefined {
   const { next, incarnation } = position;
   if (incarnation !== '' && header.incarnation !== incarnation) {
     if (header.revision < next) {
-      const message = `${endpoint} (node ${header.node}) is of an older history of the cluster than the one observed`;
+      const message = `${endpoint} (node ${header.node}) belongs to an older incarnation of the cluster than the one observed`;
       return { type: 'failed', error: new OldClusterError(`${message}: stop that node.`) };
     }
-    // What was observed is over: nothing says how its leases ended.
+    // A newer incarnation has replaced the observed one, and has no record of how the old leases ended.
     const oldest = (header.revision + 1) as Revision;
-    throw new CompactedError(BigInt(next), BigInt(oldest), 'the cluster was restored or formed anew');
+    throw new CompactedError(BigInt(next), BigInt(oldest), 'the cluster was bootstrapped again');
   }
   if (news?.type === 'compacted') return { type: 'compacted', oldest: news.oldest };
   const events = news?.type === 'events' ? news.events : [];
@@ -122,24 +122,24 @@ function endingOf({ header, news }: ReadWatchMessage, position: Position, endpoi
     return follows;
   });
   if (inOrder && header.revision >= next - 1) return undefined;
-  const error = new UnexpectedAnswerError(`${endpoint} told of changes out of order.`);
+  const error = new UnexpectedAnswerError(`${endpoint} reported changes out of order.`);
   return { type: 'failed', error };
 }
 
-/** What is known with this message; undefined while a revision is not complete. */
+/** Advances `position` and returns the changes of all complete revisions. Returns undefined for an unknown body. */
 function take({ header, news }: ReadWatchMessage, position: Position): Observation | undefined {
   if (news === undefined || news.type === 'compacted') return undefined;
   position.incarnation = header.incarnation;
   position.next = (header.revision + 1) as Revision;
   const known = position.parts;
   if (news.type === 'events') known.push(...news.events);
-  // Of a revision behind the header's there is more to come.
+  // A revision above the header's continues in the next message.
   const complete = known.findIndex(({ revision }) => revision > header.revision);
   position.parts = complete < 0 ? [] : known.splice(complete);
   return serializable({ revision: BigInt(header.revision), changes: known.map(domainChange) });
 }
 
-/** Attempts that failed since one last worked. */
+/** Tracks the attempts that have failed since the last successful one. */
 class Trouble {
   readonly #ports: ObservePorts;
   readonly #compacted = new Map<string, Revision>();
@@ -151,7 +151,7 @@ class Trouble {
     this.#ports = ports;
   }
 
-  /** A node has served. */
+  /** Forgets the failures, because a node has served the watch. */
   over(): void {
     this.#compacted.clear();
     this.#hopeless.clear();
@@ -159,17 +159,17 @@ class Trouble {
     this.#sinceMs = undefined;
   }
 
-  /** One more. Throws when there is no sense in going on. */
+  /** Records a failed attempt. Throws if further attempts are pointless. */
   add(endpoint: string, ending: Exclude<Ending, { type: 'aborted' }>, from: Revision): void {
     const nowMs = this.#ports.timeline.now().monotonicMs;
     this.#sinceMs ??= nowMs;
     this.#attempts++;
     const all = this.#ports.endpoints.length;
     if (ending.type === 'compacted') this.#compacted.set(endpoint, ending.oldest);
-    // A node that was restarted has forgotten what another one still keeps: all are asked.
+    // Try every endpoint first. A restarted node may have lost changes that another node still retains.
     if (this.#compacted.size > 0 && this.#attempts >= all) {
       const oldest = Math.min(...this.#compacted.values());
-      throw new CompactedError(BigInt(from), BigInt(oldest), 'it happened too long ago');
+      throw new CompactedError(BigInt(from), BigInt(oldest), 'they are too old');
     }
     if (ending.type !== 'failed') return;
     const { error } = ending;
@@ -178,7 +178,7 @@ class Trouble {
     if (this.#hopeless.size === all || nowMs - this.#sinceMs >= this.#ports.giveUpMs) throw error;
   }
 
-  /** How long to wait before the next attempt. */
+  /** Returns the pause before the next attempt, in milliseconds. */
   pauseMs(): number {
     const rounds = Math.floor(this.#attempts / this.#ports.endpoints.length);
     return Math.min(PAUSE_MS * 2 ** Math.min(rounds, 10), MAX_PAUSE_MS) * (0.5 + this.#ports.surroundings.random());

@@ -1,7 +1,4 @@
-/**
- * The messages of one watch, one at a time, for whoever waits for the next. While nobody waits the stream is paused, so what
- * an observer has not taken stays at the server, within its bounds.
- */
+/** Turns the callbacks of a watch into promises. */
 import type { Revision } from '../../base/revision.js';
 import type { WatchCall } from '../../base/watch.js';
 import type { ReadWatchMessage } from '../../wire/public/watch.js';
@@ -10,20 +7,23 @@ import { errorOf, type FencepostError, UnexpectedAnswerError, UnreachableError }
 import type { Surroundings } from '../runtime.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from './channel.js';
 
-/** Why a watch gives no further message. */
+/** Why a watch has no further messages. */
 export type Ending =
   | { readonly type: 'failed'; readonly error: FencepostError }
   | { readonly type: 'compacted'; readonly oldest: Revision }
-  /** The caller's signal, or the client was closed. */
+  /** The caller's signal aborted, or the client was closed. */
   | { readonly type: 'aborted' };
 
-/** What the next message is, or why there is none. */
+/** The next message, or the reason why there is none. */
 export type Next = { readonly type: 'message'; readonly message: ReadWatchMessage } | Ending;
 
-/** A node says something every ten seconds; one that is silent for so long has gone without a word. */
+/** A node sends a message at least every ten seconds. After this many milliseconds without one, the watch fails. */
 const SILENCE_MS = 15_000;
 
-/** See the head of the file. */
+/**
+ * Reads the messages of one watch on demand. The stream is paused while no read is pending, so a slow observer's
+ * backlog stays on the server, which limits it.
+ */
 export class WatchReader {
   readonly #ports: { readonly surroundings: Surroundings; readonly closed: AbortSignal };
   readonly #endpoint: string;
@@ -59,7 +59,7 @@ export class WatchReader {
     if (this.#signals.some(({ aborted }) => aborted)) this.#abort();
   }
 
-  /** The next message, once it is there. What came before an end is told before it. */
+  /** Resolves with the next message. Buffered messages are delivered before a failure, but not before an abort. */
   next(): Promise<Next> {
     const message = this.#queue.shift();
     if (this.#ending?.type === 'aborted') return Promise.resolve(this.#ending);
@@ -67,7 +67,7 @@ export class WatchReader {
     if (this.#ending !== undefined) return Promise.resolve(this.#ending);
     return new Promise((resolve) => {
       const cancel = this.#ports.surroundings.timers.set(SILENCE_MS, () => {
-        const message = `${this.#endpoint}: nothing was heard for ${SILENCE_MS} ms`;
+        const message = `${this.#endpoint}: the watch received no message for ${SILENCE_MS} ms`;
         this.#end({ type: 'failed', error: new UnreachableError(message, { outcome: 'not-done' }) });
       });
       this.#waiting = (next) => {
@@ -111,6 +111,6 @@ function errorFor(end: WatchEnd, endpoint: string): FencepostError {
     case 'foreign':
       return new UnexpectedAnswerError(`${endpoint}: ${end.why}.`, notDone);
     case 'ended':
-      return new UnreachableError(`${endpoint}: the watch was ended without a reason`, notDone);
+      return new UnreachableError(`${endpoint}: the node ended the watch without a reason`, notDone);
   }
 }

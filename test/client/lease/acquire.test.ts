@@ -77,7 +77,9 @@ describe('acquire', () => {
     net.answer = (arrived) =>
       arrived.call.type === 'acquire' ? answered(held(arrived.call.requestId)) : answer(arrived);
     await expect(within(time, 100, client.acquire('d'))).rejects.toMatchObject({ code: 'NOT_GRANTED', reason: 'held' });
-    await expect(within(time, 100, client.acquire('d'))).rejects.toThrow(/^d was not granted: it is held by another/);
+    await expect(within(time, 100, client.acquire('d'))).rejects.toThrow(
+      /^d was not granted: it is held by another client/,
+    );
     await expect(within(time, 100, client.tryAcquire('d'))).resolves.toBeUndefined();
     expect(net.of('withdraw')).toEqual([]);
   });
@@ -131,11 +133,11 @@ describe('acquire', () => {
       /slots must be an integer from 1 to 1000, not 1001/,
     );
     await expect(client.acquire('d'.repeat(248), { slots: 2 })).rejects.toThrow(
-      /more than the 247 bytes of a name with slots/,
+      /exceeds the limit of 247 bytes for a name with slots/,
     );
     await expect(client.acquire('d#1')).rejects.toMatchObject({ code: 'INVALID_OPTIONS' });
     expect(() => setUp({ endpoints: ['nonsense', 'a:0', 'a:1', 'a:1'], holder: '', callTimeoutMs: 1 })).toThrow(
-      /"nonsense".*"a:0".*"a:1" is there twice.*holder.*callTimeoutMs/,
+      /"nonsense".*"a:0".*"a:1" is listed twice.*holder.*callTimeoutMs/,
     );
   });
 });
@@ -154,7 +156,7 @@ async function lateGrant() {
   return { time, net, acquiring };
 }
 
-describe('F8: the deadline counts from the send of the call that was answered', () => {
+describe('the deadline counts from the send of the call that got the response', () => {
   test('A: an answer that was lost gives nothing; the repetition has the same id and its own send time', async () => {
     const { time, net, client } = setUp();
     const answer = net.answer;

@@ -80,7 +80,7 @@ describe('elapsed time is the greatest of three clocks', () => {
     expect(disagreementMs(from, to)).toBe(100_500);
   });
 
-  test('S11.2: a backward step of 100 s, then a pause of 60 s that only the corrected wall clock shows', () => {
+  test('a backward step of 100 s, then a pause of 60 s that only the corrected wall clock shows', () => {
     const { time, timeline } = setUp();
     const from = timeline.now();
     time.pause({ monotonicMs: 10, uptimeMs: 10, wallMs: -100_000 });

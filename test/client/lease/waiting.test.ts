@@ -163,9 +163,7 @@ describe('an acquire that waits', () => {
       reason: 'wait_over',
       current: { holder: 'worker-b', token: BigInt(BASE + 50) },
     });
-    await expect(failed).rejects.toThrow(
-      /^d was not granted within waitMs = 1000: it was held all the time, now by "worker-b"/,
-    );
+    await expect(failed).rejects.toThrow(/^d was not granted within waitMs = 1000: it is still held by "worker-b"/);
     // The cluster has ended the request: no copy of it can be granted any more.
     expect(net.of('withdraw')).toEqual([]);
   });
@@ -319,12 +317,15 @@ describe('slots', () => {
 test.each<[NotGrantedReason, RegExp]>([
   [
     'held',
-    /^d was not granted: it is held by "worker-b" under token 1796000000000050\. Try again later, or let acquire wait/,
+    /^d was not granted: it is held by "worker-b" under token 1796000000000050\. Try again later, or set waitMs to wait/,
   ],
-  ['queue_full', /^d was not granted: as many as may wait for it do so already\. Try again later\.$/],
-  ['cool_down', /^d was not granted: it is closed for a while because its last lease expired\. .*wait \(waitMs\)\.$/],
-  ['slots_differ', /^d was not granted: the name is in use with another number of slots.* Take another name\.$/],
-  ['recovering', /^d was not granted: the cluster holds grants back for a while after a restore\./],
+  ['queue_full', /^d was not granted: its queue is full\. Try again later\.$/],
+  [
+    'cool_down',
+    /^d was not granted: it is in cool-down because its last lease expired\. .*set waitMs to wait for it\.$/,
+  ],
+  ['slots_differ', /^d was not granted: the name is in use with a different number of slots.* Use another name\.$/],
+  ['recovering', /^d was not granted: the cluster grants no leases until the freeze after its bootstrap ends\./],
 ])('a refusal because of %s says what to do', async (reason, text) => {
   const world = setUp();
   const { time, client } = world;

@@ -109,7 +109,7 @@ describe('messages', () => {
     };
     const replies = await Promise.all([wait('third', 300), wait('first', 100), wait('second', 200)]);
     expect(ended).toEqual(['first', 'second', 'third']);
-    expect(replies[0]).toEqual({ type: 'silent', reached: true, why: 'no answer within 300 ms' });
+    expect(replies[0]).toEqual({ type: 'silent', reached: true, why: 'no response within 300 ms' });
   });
 
   test('an answer that arrived while the process stood still past the deadline counts', async () => {
@@ -227,7 +227,7 @@ describe('a stream', () => {
     for (const reply of await Promise.all(replies)) {
       expect(reply).toEqual({
         type: 'foreign',
-        why: 'the answer cannot be read: the response is no PipelineResponse',
+        why: 'the response cannot be decoded: the response is no PipelineResponse',
       });
     }
   });

@@ -149,7 +149,7 @@ describe('the error table', () => {
     expect(error).toMatchObject({
       code: 'UNREACHABLE',
       outcome: 'not-done',
-      message: 'no node answered (a:1: connection refused; b:1: connection refused; c:1: connection refused)',
+      message: 'no node responded (a:1: connection refused; b:1: connection refused; c:1: connection refused)',
     });
     expect(tried().length).toBeGreaterThan(3);
     expect(errorOf(await finished(time, transport.once(GET, 100, 'b:1'), 50))).toMatchObject({
@@ -222,7 +222,7 @@ describe('deadlines', () => {
   test('a call with next to no time makes one attempt, and no time of zero is told of', async () => {
     const { time, net, transport } = setUp();
     const error = errorOf(await finished(time, transport.call(GET, 0.2), 50));
-    expect(error.message).toContain('no answer within 1 ms');
+    expect(error.message).toContain('no response within 1 ms');
     expect(net.arrived).toHaveLength(1);
   });
 

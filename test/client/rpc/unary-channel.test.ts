@@ -109,7 +109,7 @@ describe.each([
     expect(await send(open(server.address), ACQUIRE, 300)).toEqual({
       type: 'silent',
       reached: true,
-      why: 'no answer within 300 ms',
+      why: 'no response within 300 ms',
     });
   });
 

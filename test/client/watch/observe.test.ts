@@ -273,7 +273,7 @@ describe('a node that is no help', () => {
   it('is an error at once when all are such nodes', async () => {
     const { time, watches, client } = clientWorld();
     watches.answer = (watch) => {
-      watch.end({ type: 'foreign', why: 'no Fencepost node answers there' });
+      watch.end({ type: 'foreign', why: 'the endpoint is not a Fencepost node' });
     };
     expect(await untilOver(time, follow(client.observe()))).toMatchObject({ code: 'UNEXPECTED_ANSWER' });
     expect(watches.arrived).toHaveLength(3);
@@ -370,7 +370,7 @@ describe('the end of an observation', () => {
   it('is an error for options that are none', () => {
     const { client } = clientWorld();
     expect(() => client.observe('ö'.repeat(128), { from: -1n })).toThrow(
-      'observe: prefix must be well-formed text of at most 255 bytes; from must be a bigint from 1 to 2^53 - 1, not -1.',
+      'observe: prefix must be a well-formed string of at most 255 bytes; from must be a bigint from 1 to 2^53 - 1, not -1.',
     );
   });
 });

@@ -1,4 +1,4 @@
-/** Endpoints in memory that can be watched: what is said there is up to the test. */
+/** In-memory watches for tests. */
 import type { Header } from '../../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
@@ -19,7 +19,7 @@ export class FakeWatch implements OpenedWatch {
     this.#listener = listener;
   }
 
-  /** All is known up to `revision`. */
+  /** Delivers a message whose header has `revision`. */
   say(revision: number, news: WatchNews | undefined, more: Partial<Header> = {}): void {
     if (this.closed) return;
     const header: Header = {
@@ -37,7 +37,7 @@ export class FakeWatch implements OpenedWatch {
     this.say(revision, { type: 'progress' }, more);
   }
 
-  /** Queues of that length at these revisions, all known up to the last or to `complete`. */
+  /** Delivers one change for each of `revisions`, in a message that is complete up to `complete`. */
   changes(revisions: readonly number[], complete = revisions.at(-1) ?? 0): void {
     this.say(complete, { type: 'events', events: revisions.map((revision) => queueChanged(revision)) });
   }
@@ -59,7 +59,7 @@ export class FakeWatch implements OpenedWatch {
   }
 }
 
-/** See the head of the file. */
+/** Records the watches that a client opens. The test decides which messages each one gets. */
 export class FakeWatches {
   readonly arrived: FakeWatch[] = [];
   /** Called in a later turn for each watch that arrives. */
@@ -77,12 +77,12 @@ export class FakeWatches {
   /** The newest watch. */
   get last(): FakeWatch {
     const found = this.arrived.at(-1);
-    if (found === undefined) throw new Error('nobody watches');
+    if (found === undefined) throw new Error('no watch was opened');
     return found;
   }
 }
 
-/** A change that says nothing but its revision. */
+/** Returns a change in which only the revision matters. */
 export function queueChanged(revision: number): ChangeView {
   return {
     revision: revision as Revision,
