@@ -1,4 +1,4 @@
--- The database of the example workers: the guard's functions, and one table that refuses whoever has not shown a token.
+-- The database of the example workers: the guard's functions, and one table that rejects writes without a token.
 \set ON_ERROR_STOP on
 \out /dev/null
 begin;

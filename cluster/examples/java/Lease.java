@@ -11,9 +11,9 @@ import java.lang.management.ManagementFactory;
 import java.util.List;
 import java.util.UUID;
 
-/** A lease of Fencepost, held by the five rules on top of lease.proto: a thread renews it until it is closed. */
+/** A Fencepost lease that follows the five rules in lease.proto. A thread renews it until it is closed. */
 final class Lease implements AutoCloseable {
-  /** The domain did not become ours within the wait, or the request is wrong; the message says which. */
+  /** The lease was not granted within the wait, or the request is invalid. The message says which. */
   static final class NotGrantedException extends Exception {
     NotGrantedException(String why) {
       super(why);
@@ -21,10 +21,10 @@ final class Lease implements AutoCloseable {
   }
 
   private static final long PAUSE_MS = 100;
-  /** How much longer than its wait an acquire is repeated when nobody answers. */
+  /** How long after the end of its wait an acquire is still retried if no node responds. */
   private static final long PATIENCE_MS = 10_000;
 
-  // Show these four to the resource (rule 5); they never change (rule 4).
+  // Send these four fields to the resource (rule 5). They never change (rule 4).
   final String domain;
   final long token;
   final String issuer;
@@ -33,7 +33,7 @@ final class Lease implements AutoCloseable {
   private final Nodes nodes;
   private final LeaseRef ref;
   private final Thread renewer = new Thread(this::renew, "lease-renewer");
-  /** Read before the last call that the cluster confirmed was sent. */
+  /** The time just before the last confirmed call was sent. */
   private Moment confirmed;
   private int ttlMs;
   private boolean over;
@@ -50,7 +50,7 @@ final class Lease implements AutoCloseable {
   }
 
   /**
-   * Waits for the domain.
+   * Acquires the lease, and waits in the domain's queue if necessary.
    *
    * @param endpoints host:port of every node
    * @param ttlMs 3 000 or more
@@ -71,7 +71,7 @@ final class Lease implements AutoCloseable {
       lease.renewer.start();
       return lease;
     } catch (Exception error) {
-      // A call without an answer may have been granted. If no node answers this (rule 3), that lease expires.
+      // A call without a response may have been granted (rule 3). If the withdrawal fails too, that lease expires.
       var withdraw = WithdrawRequest.newBuilder().setDomain(domain).setRequestId(request.getRequestId()).build();
       for (int tried = 0; tried < endpoints.size(); tried++) {
         try {
@@ -91,16 +91,16 @@ final class Lease implements AutoCloseable {
     var began = Moment.now();
     var lastError = "none";
     while (began.elapsedMs() < request.getWaitMs() + PATIENCE_MS) {
-      var sent = Moment.now(); // rule 1: the clock first, then the call
+      var sent = Moment.now(); // Rule 1: read the clock before the call.
       try {
         var answer = nodes.call(stub -> stub.acquire(request.build()));
         switch (answer.getOutcomeCase()) {
           case GRANTED -> {
-            // A grant that is due for renewal already is asked for again, which confirms it anew.
+            // If the grant is already due for renewal, repeat the call, which renews it.
             if (sent.elapsedMs() < answer.getGranted().getTtlMs() / 3) return new Lease(nodes, answer, sent);
           }
           case QUEUED -> {}
-          // That request is over, and no work was begun under it.
+          // That request has ended, and no work began under it.
           case ENDED -> request.setRequestId(UUID.randomUUID().toString());
           default -> throw new NotGrantedException(answer.getNotGranted().getReason().name());
         }
@@ -108,7 +108,7 @@ final class Lease implements AutoCloseable {
         lastError = error.getMessage();
         var delayMs = trailer(error, "retry-delay-ms");
         if (delayMs == null && trailer(error, "fencepost-reason") != null) throw new NotGrantedException(lastError);
-        Thread.sleep(delayMs == null ? PAUSE_MS : Long.parseLong(delayMs)); // rule 3: then the same request_id
+        Thread.sleep(delayMs == null ? PAUSE_MS : Long.parseLong(delayMs)); // Rule 3: retry with the same request_id.
       }
     }
     throw new NotGrantedException("the time is over; last error: " + lastError);
@@ -119,7 +119,7 @@ final class Lease implements AutoCloseable {
     return trailers == null ? null : trailers.get(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER));
   }
 
-  /** Whether work may go on. Reads the clocks now; once false, it stays false. */
+  /** Reads the clocks and returns whether work may continue. Once false, it stays false. */
   synchronized boolean isHeld() {
     over |= !beforeDeadline();
     return !over;
@@ -132,23 +132,23 @@ final class Lease implements AutoCloseable {
   private void renew() {
     var request = RenewRequest.newBuilder().addLeases(ref).build();
     try {
-      // Short sleeps, because a long one would not count a suspend.
+      // Sleep in short steps, because a sleep does not count the time of a suspend.
       for (; isHeld(); Thread.sleep(PAUSE_MS)) {
         if (confirmed.elapsedMs() < ttlMs / 3) continue;
         var sent = Moment.now();
         try {
           accept(nodes.call(stub -> stub.renew(request)).getResults(0), sent);
         } catch (StatusRuntimeException error) {
-          // Rule 2: an error is not a loss. The next round asks the next node.
+          // Rule 2: an error does not lose the lease. The next iteration tries the next node.
         }
       }
     } catch (InterruptedException stopped) {
-      // Without renewals the deadline ends the lease.
+      // Without renewals, the lease is lost at its safe deadline.
     }
   }
 
   private synchronized void accept(RenewResult result, Moment sent) {
-    if (result.hasLive() && isHeld()) { // rule 1: a late answer revives nothing
+    if (result.hasLive() && isHeld()) { // Rule 1: a late response does not revive the lease.
       confirmed = sent;
       ttlMs = result.getLive().getTtlMs();
     } else {
@@ -156,7 +156,7 @@ final class Lease implements AutoCloseable {
     }
   }
 
-  /** Releases. Takes until the deadline when no node answers; after that the lease ends by itself. */
+  /** Releases the lease. If no node responds, it retries until the safe deadline and then lets the lease expire. */
   @Override
   public void close() {
     synchronized (this) {

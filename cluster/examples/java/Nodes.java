@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
-/** Talks to one node, and after an error to the next. For one thread at a time. */
+/** Calls one node, and switches to the next after an error. Not thread-safe. */
 final class Nodes implements AutoCloseable {
   private final List<String> endpoints;
   private final long timeoutMs;
@@ -17,13 +17,13 @@ final class Nodes implements AutoCloseable {
 
   Nodes(List<String> endpoints, int ttlMs) {
     this.endpoints = List.copyOf(endpoints);
-    // A node can be silent without being gone: leave time to ask the others before the lease runs out, or the 5 s
-    // for which a place in the queue is kept.
+    // A node can hang while it stays connected. A short timeout leaves time to try the others before the lease
+    // expires, or before a waiter loses its queue position after 5 s.
     timeoutMs = Math.min(ttlMs / 6, 2_000);
     channel = connect();
   }
 
-  /** One attempt. Throws {@link StatusRuntimeException}. */
+  /** Makes one attempt. Throws {@link StatusRuntimeException}. */
   <T> T call(Function<LeaseServiceBlockingStub, T> method) {
     var stub = LeaseServiceGrpc.newBlockingStub(channel);
     try {

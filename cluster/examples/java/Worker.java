@@ -3,7 +3,7 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.util.List;
 
-/** Takes the lease of DOMAIN and writes STEPS rows to the ledger under it, one a second. */
+/** Acquires the lease on DOMAIN and writes STEPS rows to the ledger, one a second. */
 final class Worker {
   private static final List<String> ENDPOINTS =
       List.of(env("FENCEPOST_ENDPOINTS", "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103").split(","));
@@ -19,7 +19,7 @@ final class Worker {
     System.exit(run(args[0], Integer.parseInt(args[1])));
   }
 
-  /** Gives the exit code. */
+  /** Returns the exit code. */
   private static int run(String domain, int steps) throws SQLException, InterruptedException {
     System.out.println("waiting for " + domain);
     try (var db = connect(); var lease = Lease.acquire(ENDPOINTS, domain, TTL_MS, WAIT_MS)) {
@@ -32,15 +32,15 @@ final class Worker {
     }
   }
 
-  /** Whether every step was written. */
+  /** Returns whether every step was written. */
   private static boolean work(Connection db, Lease lease, int steps) throws SQLException, InterruptedException {
     try {
-      beginGuarded(db, lease); // shuts predecessors out before anything is read
+      beginGuarded(db, lease); // Raise the fence before any read, to lock out earlier holders.
       db.commit();
       for (int step = 1; step <= steps; step++) {
         if (!lease.isHeld()) return false;
         System.out.println("step " + step + " under token " + lease.token);
-        Thread.sleep(1_000); // your work; a pause can come after any look at the lease, so the database decides
+        Thread.sleep(1_000); // Your work. A pause can follow any check of the lease, so the database decides.
         beginGuarded(db, lease);
         execute(db, "insert into ledger (domain, token, worker, step) values (?, ?, 'java', ?)",
             lease.domain, lease.token, step);
@@ -55,9 +55,9 @@ final class Worker {
     }
   }
 
-  /** First in every transaction: fails with STALE when the database has seen a greater token (rule 5). */
+  /** Call this first in every transaction. It fails with STALE if the database has seen a higher token (rule 5). */
   private static void beginGuarded(Connection db, Lease lease) throws SQLException {
-    // One statement, so that a worker that stops here never keeps the fence locked without a time limit.
+    // Use one statement, so that a paused worker never holds the fence's lock without a time limit.
     execute(db, "select fencing.advance(?, ?, ?, ?), fencing.limit_transaction(?)",
         lease.domain, lease.token, lease.issuer, lease.incarnation, TTL_MS);
   }
@@ -69,13 +69,13 @@ final class Worker {
     }
   }
 
-  /** JDBC does not read the variables of psql by itself. */
+  /** Connects with the PG* environment variables, which JDBC does not read by itself. */
   private static Connection connect() throws SQLException {
     var user = env("PGUSER", System.getProperty("user.name"));
     var url = "jdbc:postgresql://%s:%s/%s"
         .formatted(env("PGHOST", "localhost"), env("PGPORT", "5432"), env("PGDATABASE", user));
     var db = DriverManager.getConnection(url, user, env("PGPASSWORD", ""));
-    db.setAutoCommit(false); // the fence holds until the commit: check and write must share one transaction
+    db.setAutoCommit(false); // The fence is locked until the commit, so check and write must share a transaction.
     return db;
   }
 

@@ -1,4 +1,4 @@
-"""Holds a lease of Fencepost by the five rules on top of lease.proto. Times are seconds unless they end in _ms."""
+"""Holds a Fencepost lease by the five rules in lease.proto. Times are in seconds unless their name ends in _ms."""
 
 import contextlib
 import itertools
@@ -13,11 +13,11 @@ import grpc
 import lease_pb2 as pb
 from lease_pb2_grpc import LeaseServiceStub
 
-# time.monotonic() stands still while the machine is suspended, and the cluster's time does not. These two go on:
-# the first on Linux, the second on macOS.
+# time.monotonic() stops while the machine is suspended, but the cluster's time continues. CLOCK_BOOTTIME on Linux and
+# CLOCK_MONOTONIC on macOS keep running.
 _CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 _PAUSE = 0.1
-# How much longer than its wait an acquire is repeated when nobody answers.
+# How long after the end of its wait an acquire is still retried if no node responds.
 _PATIENCE = 10
 
 
@@ -26,21 +26,21 @@ def _now():
 
 
 class NotGranted(Exception):
-    """The domain did not become ours within the wait, or the request is wrong; the message says which."""
+    """The lease was not granted within the wait, or the request is invalid. The message says which."""
 
 
 class _Nodes:
-    """Talks to one node, and after an error to the next. For one thread at a time."""
+    """Calls one node, and switches to the next after an error. Not thread-safe."""
 
     def __init__(self, endpoints, ttl_ms):
         self._endpoints = itertools.cycle(endpoints)
-        # A node can be silent without being gone: leave time to ask the others before the lease runs out, or the
-        # 5 s for which a place in the queue is kept.
+        # A node can hang while it stays connected. A short timeout leaves time to try the others before the lease
+        # expires, or before a waiter loses its queue position after 5 s.
         self._timeout = min(ttl_ms / 6000, 2)
         self._connect()
 
     def _connect(self):
-        # A pool of its own, or the new channel could inherit a dead connection or its back-off.
+        # Use a private pool, or the new channel could inherit a dead connection or its backoff.
         self._channel = grpc.insecure_channel(next(self._endpoints), [("grpc.use_local_subchannel_pool", 1)])
         self._stub = LeaseServiceStub(self._channel)
 
@@ -57,7 +57,10 @@ class _Nodes:
 
 
 class Lease:
-    """Made by acquire(). Show domain, token, issuer and incarnation to the resource (rule 5); they stay (rule 4)."""
+    """A lease, created by acquire().
+
+    Send domain, token, issuer and incarnation to the resource (rule 5). They never change (rule 4).
+    """
 
     def __init__(self, nodes, answer, sent):
         self.domain = answer.granted.domain
@@ -73,7 +76,7 @@ class Lease:
         self._renewer.start()
 
     def is_held(self):
-        """Whether work may go on. Reads the clock now; once false, it stays false."""
+        """Reads the clock and returns whether work may continue. Once false, it stays false."""
         with self._lock:
             return not self._over.is_set() and _now() < self._deadline
 
@@ -82,7 +85,7 @@ class Lease:
         self._renew_at = sent + ttl_ms / 3000  # rule 2
 
     def _renew(self):
-        # Short waits, because a long one would not count a suspend.
+        # Wait in short steps, because a wait does not count the time of a suspend.
         while not self._over.wait(_PAUSE) and self.is_held():
             sent = _now()
             if sent < self._renew_at:
@@ -90,9 +93,9 @@ class Lease:
             try:
                 result = self._nodes.call("Renew", pb.RenewRequest(leases=[self._ref])).results[0]
             except grpc.RpcError:
-                continue  # rule 2: an error is not a loss
+                continue  # Rule 2: an error does not lose the lease.
             with self._lock:
-                if result.HasField("live") and self.is_held():  # rule 1: a late answer revives nothing
+                if result.HasField("live") and self.is_held():  # Rule 1: a late response does not revive the lease.
                     self._confirm(sent, result.live.ttl_ms)
                 else:
                     self._over.set()
@@ -100,7 +103,7 @@ class Lease:
     def _release(self):
         self._over.set()
         self._renewer.join()
-        while _now() < self._deadline:  # after that it ends by itself
+        while _now() < self._deadline:  # After the safe deadline, let the lease expire.
             try:
                 self._nodes.call("Release", pb.ReleaseRequest(lease=self._ref))
                 return
@@ -110,7 +113,7 @@ class Lease:
 
 @contextlib.contextmanager
 def acquire(endpoints, domain, ttl_ms, wait_ms):
-    """Gives a Lease that a thread renews until the `with` block is left. Raises NotGranted.
+    """Yields a Lease that a thread renews until the `with` block ends. Raises NotGranted.
 
     endpoints: "host:port" of every node. ttl_ms: 3 000 or more. wait_ms: how long to stay in the domain's queue.
     """
@@ -122,7 +125,7 @@ def acquire(endpoints, domain, ttl_ms, wait_ms):
         try:
             lease = _await_grant(nodes, request)
         except BaseException:
-            # A call without an answer may have been granted. If no node answers this (rule 3), that lease expires.
+            # A call without a response may have been granted (rule 3). If the withdrawal fails too, that lease expires.
             for _ in endpoints:
                 with contextlib.suppress(grpc.RpcError):
                     nodes.call("Withdraw", pb.WithdrawRequest(domain=domain, request_id=request.request_id))
@@ -137,7 +140,7 @@ def acquire(endpoints, domain, ttl_ms, wait_ms):
 def _await_grant(nodes, request):
     give_up = _now() + request.wait_ms / 1000 + _PATIENCE
     last_error = "none"
-    while (sent := _now()) < give_up:  # rule 1: the clock first, then the call
+    while (sent := _now()) < give_up:  # Rule 1: read the clock before the call.
         try:
             answer = nodes.call("Acquire", request)
         except grpc.RpcError as error:
@@ -146,14 +149,14 @@ def _await_grant(nodes, request):
             if "fencepost-reason" in trailers and "retry-delay-ms" not in trailers:
                 raise NotGranted(last_error) from error
             time.sleep(max(_PAUSE, int(trailers.get("retry-delay-ms", 0)) / 1000))
-            continue  # rule 3: with the same request_id
+            continue  # Rule 3: retry with the same request_id.
         outcome = answer.WhichOneof("outcome")
         if outcome == "granted":
-            # A grant that is due for renewal already is asked for again, which confirms it anew.
+            # If the grant is already due for renewal, repeat the call, which renews it.
             if _now() < sent + answer.granted.ttl_ms / 3000:
                 return Lease(nodes, answer, sent)
         elif outcome == "ended":
-            request.request_id = str(uuid.uuid4())  # that request is over, and no work was begun under it
+            request.request_id = str(uuid.uuid4())  # That request has ended, and no work began under it.
         elif outcome != "queued":
             raise NotGranted(" ".join(str(answer.not_granted).split()))
     raise NotGranted(f"the time is over; last error: {last_error}")

@@ -1,4 +1,4 @@
-"""Takes the lease of DOMAIN and writes STEPS rows to the ledger under it, one a second."""
+"""Acquires the lease on DOMAIN and writes STEPS rows to the ledger, one a second."""
 
 import contextlib
 import os
@@ -17,9 +17,9 @@ STALE = "FT001"
 
 @contextlib.contextmanager
 def guarded(db, lease):
-    """A transaction that fails with STALE when the database has seen a greater token (rule 5)."""
+    """Opens a transaction that fails with STALE if the database has seen a higher token (rule 5)."""
     with db, db.cursor() as cursor:
-        # One statement, so that a worker that stops here never keeps the fence locked without a time limit.
+        # Use one statement, so that a paused worker never holds the fence's lock without a time limit.
         cursor.execute(
             "select fencing.advance(%s, %s, %s, %s), fencing.limit_transaction(%s)",
             (lease.domain, lease.token, lease.issuer, lease.incarnation, TTL_MS),
@@ -28,15 +28,15 @@ def guarded(db, lease):
 
 
 def work(db, lease, steps):
-    """Whether every step was written."""
+    """Returns whether every step was written."""
     try:
         with guarded(db, lease):
-            pass  # shuts predecessors out before anything is read
+            pass  # Raise the fence before any read, to lock out earlier holders.
         for step in range(1, steps + 1):
             if not lease.is_held():
                 return False
             print(f"step {step} under token {lease.token}")
-            time.sleep(1)  # your work; a pause can come after any look at the lease, so the database decides
+            time.sleep(1)  # Your work. A pause can follow any check of the lease, so the database decides.
             with guarded(db, lease) as cursor:
                 cursor.execute(
                     "insert into ledger (domain, token, worker, step) values (%s, %s, 'python', %s)",
@@ -51,7 +51,7 @@ def work(db, lease, steps):
 
 
 def main(args):
-    """Gives the exit code."""
+    """Returns the exit code."""
     if len(args) != 2 or not args[1].isdecimal():
         print("usage: worker.py DOMAIN STEPS", file=sys.stderr)
         return 2

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes the lease of DOMAIN and writes STEPS rows to the ledger under it, one a second.
+# Acquires the lease on DOMAIN and writes STEPS rows to the ledger, one a second.
 set -euo pipefail
 # shellcheck source-path=SCRIPTDIR
 source "$(dirname "$0")/lease.sh"
@@ -7,11 +7,11 @@ source "$(dirname "$0")/lease.sh"
 TTL_MS=6000
 WAIT_MS=600000
 
-# guarded SQL [PSQL_OPTION...]: one transaction, which fails when the database has seen a greater token (rule 5).
+# guarded SQL [PSQL_OPTION...] runs one transaction, which fails if the database has seen a higher token (rule 5).
 # Any other error ends the script.
 guarded() {
   local error
-  # Token and time limit in one statement, so that a worker that stops here never keeps the fence locked for good.
+  # Use one statement for token and time limit, so that a paused worker never holds the fence's lock indefinitely.
   error=$(psql -X --single-transaction -v ON_ERROR_STOP=1 -v VERBOSITY=verbose "${@:2}" -v domain="$FENCING_DOMAIN" \
     -v token="$FENCING_TOKEN" -v issuer="fencepost:$FENCING_CLUSTER" -v incarnation="$FENCING_INCARNATION" -f - \
     <<<"select fencing.advance(:'domain', :'token', :'issuer', :'incarnation'), fencing.limit_transaction($TTL_MS); $1" \
@@ -24,14 +24,14 @@ guarded() {
   return 1
 }
 
-# work STEPS: whether every step was written.
+# work STEPS succeeds if every step was written.
 work() {
   local step
-  guarded '' || return 1 # shuts predecessors out before anything is read
+  guarded '' || return 1 # Raise the fence before any read, to lock out earlier holders.
   for ((step = 1; step <= 10#$1; step++)); do
     lease_is_held || return 1
     echo "step $step under token $FENCING_TOKEN"
-    sleep 1 # your work; a pause can come after any look at the lease, so the database decides
+    sleep 1 # Your work. A pause can follow any check of the lease, so the database decides.
     guarded "insert into ledger (domain, token, worker, step) values (:'domain', :'token', 'shell', :step)" \
       -v step="$step" || return 1
   done

@@ -1,4 +1,4 @@
-/** Takes the lease of DOMAIN and writes STEPS rows to the ledger under it, one a second. */
+/** Acquires the lease on DOMAIN and writes STEPS rows to the ledger, one a second. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, FencepostError, type Lease } from 'fencepost';
 import { type Outcome, postgresFence } from 'fencepost/guard/postgres';
@@ -33,26 +33,27 @@ try {
   await Promise.all([client.close(), pool.end()]);
 }
 
-/** Whether every step was written. */
+/** Returns whether every step was written. */
 async function work(lease: Lease): Promise<boolean> {
-  if (!applied(lease, await fence.open(lease))) return false; // shuts predecessors out before anything is read
+  // Raise the fence before any read, to lock out earlier holders.
+  if (!applied(lease, await fence.open(lease))) return false;
   for (let step = 1; step <= Number(steps); step++) {
     if (!(await stillHeld(lease))) return false;
     console.log(`step ${step} under token ${String(lease.token)}`);
-    await sleep(1_000); // your work; a pause can come after any look at the lease, so the database decides
+    await sleep(1_000); // Your work. A pause can follow any check of the lease, so the database decides.
     const outcome = await fence.run(lease, (tx) => tx.query(INSERT, [lease.domain, lease.token, step]));
     if (!applied(lease, outcome)) return false;
   }
   return true;
 }
 
-/** After a short stall a lease is neither held nor lost, until the next renewal or its deadline decides. */
+/** After a short pause a lease is in jeopardy. This waits until the next renewal or the safe deadline decides. */
 async function stillHeld(lease: Lease): Promise<boolean> {
   while (lease.state === 'jeopardy') await sleep(50);
   return lease.isHeld();
 }
 
-/** False when the database has seen a greater token. Throws when it wrote nothing for another reason. */
+/** Returns false if the database has seen a higher token. Throws if it rejected the write for another reason. */
 function applied(lease: Lease, outcome: Outcome<unknown>): boolean {
   if (outcome.status === 'applied') return true;
   if (outcome.status !== 'stale') throw new Error(`nothing was written: ${outcome.status}`, { cause: outcome });
