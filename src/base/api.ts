@@ -1,21 +1,20 @@
 /**
- * The public API as plain data: what `proto/fencepost/v1` says, with checked names, without bytes. The server, the
- * replica and the client speak of calls in these types; `wire/public.ts` maps them to bytes. Comments in the proto
- * files are the reference; here stands only what differs.
+ * The public API of `proto/fencepost/v1` as validated plain data. The server, the replica and the client use these
+ * types, and `wire/public` converts them to and from bytes. The comments in the proto files are the reference.
  *
- * Tokens and revisions are safe integers here; the public TypeScript client shows them as `bigint`.
+ * Tokens and revisions are safe integers here. The public TypeScript client exposes them as `bigint`.
  */
 import type { Domain, DirectoryId, Incarnation, NodeId, RequestId } from './ids.js';
 import type { Revision } from './revision.js';
 import type { LimitsChange, SharedLimits } from './shared-limits.js';
 
-/** Names one lease; the pair is unique for ever. */
+/** Identifies one lease. No other lease ever has the same domain and token. */
 export interface LeaseRef {
   readonly domain: Domain;
   readonly token: Revision;
 }
 
-/** Sorted by key, keys unique: one order on every replica. */
+/** Key-value pairs with unique keys, sorted by key so that every replica has the same order. */
 export type Metadata = readonly (readonly [key: string, value: string])[];
 
 /** A lease as clients see it. */
@@ -28,7 +27,18 @@ export interface LeaseView {
   readonly grantedAtUnixMs: number;
 }
 
-/** Why a lease, or a request, is over. */
+/**
+ * The reason why a lease or a request ended.
+ *
+ * - `unspecified`: the cluster no longer has a record of the reason.
+ * - `expired`: the lease was not renewed within its TTL.
+ * - `released`: the holder released the lease.
+ * - `withdrawn`: the client withdrew the request.
+ * - `force_released`: an operator ended the lease.
+ * - `earlier_history`: the token is older than this incarnation of the cluster.
+ * - `never_granted`: the token was never granted for this domain.
+ * - `left_queue`: the request was removed from the queue because its client stopped polling or its wait ran out.
+ */
 export type EndReason =
   | 'unspecified'
   | 'expired'
@@ -44,35 +54,38 @@ export interface EndedView {
   /** Undefined if the request was withdrawn before a grant. */
   readonly lease: LeaseRef | undefined;
   readonly reason: EndReason;
-  /** For `force_released`: who did it. */
+  /** For `force_released`: the principal that ended the lease. */
   readonly by: string;
-  /** For `force_released`: the text that was given. */
+  /** For `force_released`: the operator's note. */
   readonly note: string;
-  /** The live lease's token in this domain, 0 if none. */
+  /** The token of the domain's live lease, or 0 if the domain is free. */
   readonly currentToken: Revision;
 }
 
-/** `linearizable` includes everything acknowledged before the call; `local` is what the answering node has applied. */
+/**
+ * The consistency of a read. A `linearizable` read includes every change that was acknowledged before the call. A
+ * `local` read returns the applied state of the responding node, which may be stale.
+ */
 export type Freshness = 'linearizable' | 'local';
 
-/** Asks for a lease. Checked: every field within its limits, defaults filled in. */
+/** Requests a lease. Every field has been validated, and defaults have been filled in. */
 export interface AcquireCall {
   readonly type: 'acquire';
   readonly domain: Domain;
   readonly requestId: RequestId;
   readonly holder: string;
   readonly ttlMs: number;
-  /** How long it may be queued in all; 0: not at all. */
+  /** The total time that the request may spend in the queue. With 0 the request is never queued. */
   readonly waitMs: number;
   readonly metadata: Metadata;
   /** How long the domain stays closed if this lease expires. */
   readonly coolDownMs: number;
-  /** 1: exclusive; n > 1: one of n slots. */
+  /** 1 for an exclusive lease; n > 1 for one slot of a semaphore with n slots. */
   readonly slots: number;
-  /** The greatest revision the client knew when it made the id; 0 when it did not say (the entry node fills it in). */
+  /** The highest revision that the client knew when it created the id. If it is 0, the receiving node fills it in. */
   readonly seenRevision: Revision;
 }
-/** Keeps 1–1 000 leases. */
+/** Renews 1–1 000 leases. */
 export interface RenewCall {
   readonly type: 'renew';
   readonly leases: readonly LeaseRef[];
@@ -82,36 +95,36 @@ export interface ReleaseCall {
   readonly type: 'release';
   readonly lease: LeaseRef;
 }
-/** Undoes an Acquire of unknown outcome. */
+/** Undoes an Acquire whose outcome is unknown. */
 export interface WithdrawCall {
   readonly type: 'withdraw';
   readonly domain: Domain;
   readonly requestId: RequestId;
 }
-/** Asks about a token; no guard. */
+/** Checks whether a token is current. The check is not a guard: the lease may end right after it. */
 export interface VerifyCall {
   readonly type: 'verify';
   readonly lease: LeaseRef;
   readonly freshness: Freshness;
 }
-/** Asks for one domain. */
+/** Reads one domain. */
 export interface GetCall {
   readonly type: 'get';
   readonly domain: Domain;
   readonly freshness: Freshness;
 }
-/** Asks for a page of domains. */
+/** Reads a page of domains. */
 export interface ListCall {
   readonly type: 'list';
-  /** Byte prefix; '' for all. */
+  /** A byte prefix of the domain names; '' matches every domain. */
   readonly prefix: string;
   /** 1–1 000. */
   readonly pageSize: number;
-  /** The last name of the page before; '' for the first page. */
+  /** The last name of the previous page; '' for the first page. */
   readonly after: string;
   readonly freshness: Freshness;
 }
-/** Ends a lease whoever holds it. */
+/** Ends a lease, regardless of its holder. */
 export interface ForceReleaseCall {
   readonly type: 'forceRelease';
   readonly domain: Domain;
@@ -119,43 +132,46 @@ export interface ForceReleaseCall {
   /** 1–500 bytes. */
   readonly note: string;
 }
-/** Sets the replicated limits that `change` names, at least one, each in its range. */
+/** Sets one or more replicated limits. Each value has been checked against its range. */
 export interface ChangeLimitsCall {
   readonly type: 'changeLimits';
   readonly change: LimitsChange;
 }
-/** What shall become of the members. `peerAddress`: `host:port`. */
+/** A membership change. `peerAddress` is `host:port`. */
 export type MemberChange =
-  /** A new member that learns. */
+  /** Adds a learner. */
   | { readonly type: 'add'; readonly node: NodeId; readonly peerAddress: string }
-  /** One that learns shall vote. */
+  /** Promotes a learner to a voter. */
   | { readonly type: 'promote'; readonly node: NodeId }
   | { readonly type: 'remove'; readonly node: NodeId }
-  /** Its data directory is lost: it goes on with a new one, where it was if no address is given. */
+  /** Replaces a member's lost data directory with a new one. Without an address the member keeps its current one. */
   | { readonly type: 'replace'; readonly node: NodeId; readonly peerAddress: string | undefined }
   | { readonly type: 'setAddress'; readonly node: NodeId; readonly peerAddress: string };
-/** Does the next steps of a change that can be done now; safe to repeat. */
+/** Advances a membership change as far as is possible now. The call is safe to repeat. */
 export interface ChangeMembersCall {
   readonly type: 'changeMembers';
   readonly change: MemberChange;
-  /** Also when the cluster may stand still by it. */
+  /** Applies the change even if the cluster may lose quorum. */
   readonly force: boolean;
 }
-/** Hands leadership over; `to` undefined means the voter that is furthest ahead. */
+/** Transfers leadership to `to`, or to the most up-to-date voter if `to` is undefined. */
 export interface TransferLeadershipCall {
   readonly type: 'transferLeadership';
   readonly to: NodeId | undefined;
 }
-/** What this node knows; never forwarded, needs no leader. */
+/** Reads this node's status. The call is never forwarded and needs no leader. */
 export interface GetStatusCall {
   readonly type: 'getStatus';
 }
-/** A digest of this node's state; never forwarded, needs no leader. */
+/** Reads a digest of this node's state. The call is never forwarded and needs no leader. */
 export interface GetStateHashCall {
   readonly type: 'getStateHash';
 }
 
-/** The closed list of what may be forwarded to the leader (S6). */
+/**
+ * The calls that a node may forward to the leader. The leader builds each log command itself, so a peer cannot submit
+ * an internal command such as Expire.
+ */
 export type ForwardableCall =
   | AcquireCall
   | RenewCall
@@ -168,127 +184,139 @@ export type ForwardableCall =
   | TransferLeadershipCall
   | ChangeLimitsCall
   | ChangeMembersCall;
-/** Every call that a node takes. */
+/** Every call that a node accepts. */
 export type Call = ForwardableCall | GetStatusCall | GetStateHashCall;
 
-/** What became of an Acquire. */
+/** The response to an Acquire. */
 export interface AcquireAnswer {
   readonly type: 'acquire';
   readonly requestId: RequestId;
   readonly outcome:
     | { readonly type: 'granted'; readonly lease: LeaseView }
-    /** `position` 1 is next; `current` is unset during a cool-down. */
+    /** `position` 1 is the head of the queue. `current` is undefined during a cool-down. */
     | { readonly type: 'queued'; readonly position: number; readonly current: LeaseView | undefined }
     | NotGranted
     | { readonly type: 'ended'; readonly ended: EndedView };
 }
-/** Why a lease was not granted. */
+/**
+ * The reason why a lease was not granted.
+ *
+ * - `held`: another holder has the domain, and the request did not ask to wait.
+ * - `wait_over`: the wait time ran out.
+ * - `queue_full`: the domain's queue has reached its limit.
+ * - `cool_down`: the domain is in the cool-down that follows an expiry.
+ * - `slots_differ`: the name is already in use with a different number of slots.
+ * - `recovering`: the cluster has frozen grants after its bootstrap (`--hold-ms`).
+ */
 export type NotGrantedReason = 'held' | 'wait_over' | 'queue_full' | 'cool_down' | 'slots_differ' | 'recovering';
-/** Not granted, and not queued. */
+/** The request was neither granted nor queued. */
 export interface NotGranted {
   readonly type: 'notGranted';
   readonly reason: NotGrantedReason;
-  /** A lease in the way. */
+  /** A lease that blocks the request. */
   readonly current: LeaseView | undefined;
   readonly queueLength: number;
-  /** As the leader measures it; 0 when there is none. */
+  /** The remaining cool-down on the leader's clock, or 0 if there is none. */
   readonly coolDownLeftMs: number;
 }
-/** One lease of a Renew or a Verify. */
+/** The result for one lease of a Renew or a Verify. */
 export type LeaseState =
   { readonly type: 'live'; readonly ttlMs: number } | { readonly type: 'ended'; readonly ended: EndedView };
-/** As many results as were asked for, in order. */
+/** The response to a Renew: one result for each lease, in the order of the request. */
 export interface RenewAnswer {
   readonly type: 'renew';
   readonly results: readonly LeaseState[];
 }
-/** `ended` says how it had ended, when `released` is false. */
+/** The response to a Release. If `released` is false, `ended` says how the lease had already ended. */
 export interface ReleaseAnswer {
   readonly type: 'release';
   readonly released: boolean;
   readonly ended: EndedView | undefined;
 }
-/** Afterwards the request holds nothing and waits for nothing. */
+/** The response to a Withdraw. The request now has no lease and is not queued. */
 export interface WithdrawAnswer {
   readonly type: 'withdraw';
 }
-/** Current or not. */
+/** The response to a Verify. */
 export interface VerifyAnswer {
   readonly type: 'verify';
   readonly outcome: LeaseState;
 }
-/** The state of one domain, slot or counting name. */
+/** The state of one domain, slot or semaphore. */
 export interface DomainView {
   readonly domain: Domain;
   readonly lease: LeaseView | undefined;
-  /** Time to expiry if no renewal comes, as the leader measures it; 0 from other nodes. */
+  /** The time until expiry without a renewal, on the leader's clock. Other nodes report 0. */
   readonly leftMs: number;
   readonly queueLength: number;
-  /** As the leader measures it; 0 from other nodes. Of a counting name without a free slot: until the first one opens. */
+  /**
+   * The remaining cool-down on the leader's clock. Other nodes report 0. For a semaphore without a free slot, this is
+   * the time until the first slot opens.
+   */
   readonly coolDownLeftMs: number;
 }
-/** One domain, with who waits for it. */
+/** The response to a Get: one domain and its waiters. */
 export interface GetAnswer extends DomainView {
   readonly type: 'get';
-  /** The first {@link SHOWN_WAITERS} of them. */
+  /** The first {@link SHOWN_WAITERS} waiters. */
   readonly waiters: readonly WaiterView[];
 }
-/** Domains in byte order of their names. */
+/** The response to a List: domains in the byte order of their names. */
 export interface ListAnswer {
   readonly type: 'list';
   readonly domains: readonly DomainView[];
-  /** What `after` of the next page is; '' on the last one. */
+  /** The `after` value for the next page; '' on the last page. */
   readonly next: string;
 }
-/** Waiters that a Get shows. */
+/** The maximum number of waiters that a Get returns. */
 export const SHOWN_WAITERS = 100;
-/** A queued request, without its id, which is a bearer secret (S6). */
+/** A queued request. Its id is left out, because any caller that knows the id could claim or withdraw the request. */
 export interface WaiterView {
   readonly holder: string;
   readonly metadata: Metadata;
   readonly queuedAtUnixMs: number;
 }
-/** Ended, or not live. */
+/** The response to a ForceRelease. `released` is false if the lease was not live. */
 export interface ForceReleaseAnswer {
   readonly type: 'forceRelease';
   readonly released: boolean;
   readonly currentToken: Revision;
 }
-/** The limits before the change, and from it on. */
+/** The limits before and after the change. */
 export interface ChangeLimitsAnswer {
   readonly type: 'changeLimits';
   readonly before: SharedLimits;
   readonly after: SharedLimits;
 }
-/** How far a change of the members is. */
+/** The progress of a membership change. */
 export interface ChangeMembersAnswer {
   readonly type: 'changeMembers';
-  /** False: repeat the call to go on. */
+  /** If false, the caller repeats the call to continue the change. */
   readonly done: boolean;
-  /** One line for people. */
+  /** One human-readable line. */
   readonly progress: string;
-  /** As the leader sees them. */
+  /** The members as the leader sees them. */
   readonly members: readonly MemberView[];
 }
-/** Handed over. */
+/** The response to a completed leadership transfer. */
 export interface TransferLeadershipAnswer {
   readonly type: 'transferLeadership';
   readonly leader: NodeId;
 }
-/** A node's part in the cluster. */
+/** A node's Raft role, or `stopped` if the node takes no part in consensus. */
 export type RoleView = 'follower' | 'candidate' | 'leader' | 'stopped';
-/** A member as the answering node sees it. */
+/** A member as the responding node sees it. */
 export interface MemberView {
   readonly node: NodeId;
   readonly directory: DirectoryId | undefined;
   readonly peerAddress: string;
   readonly voter: boolean;
-  /** From the leader only. */
+  /** Only the leader reports this. */
   readonly reachable: boolean;
-  /** Entries it lacks; from the leader only. */
+  /** The number of log entries that the member lacks. Only the leader reports this. */
   readonly lag: number;
 }
-/** One node's view. */
+/** One node's view of the cluster. */
 export interface GetStatusAnswer {
   readonly type: 'getStatus';
   readonly node: NodeId;
@@ -301,12 +329,15 @@ export interface GetStatusAnswer {
   readonly committedRevision: Revision;
   readonly appliedRevision: Revision;
   readonly members: readonly MemberView[];
-  /** What is wrong, one line each, with the next step. */
+  /** One line for each current problem, with the next step. */
   readonly alarms: readonly string[];
-  /** In force at `appliedRevision`; undefined before the node has formed or joined, and from a server older than this field. */
+  /**
+   * The limits at `appliedRevision`. Undefined before the node has bootstrapped or joined a cluster, and if the server
+   * is older than this field.
+   */
   readonly limits: SharedLimits | undefined;
 }
-/** A digest. */
+/** The digest of a node's state at `revision`. */
 export interface GetStateHashAnswer {
   readonly type: 'getStateHash';
   readonly node: NodeId;
@@ -314,7 +345,7 @@ export interface GetStateHashAnswer {
   /** 16 hex digits. */
   readonly hash: string;
 }
-/** Every answer; its `type` is that of its call. */
+/** Every response. Its `type` equals the `type` of its call. */
 export type Answer =
   | AcquireAnswer
   | RenewAnswer
@@ -330,15 +361,15 @@ export type Answer =
   | GetStatusAnswer
   | GetStateHashAnswer;
 
-/** Comes with every answer. */
+/** Accompanies every response. */
 export interface Header {
   readonly cluster: string;
-  /** Empty before the node has formed or joined. */
+  /** Empty before the node has bootstrapped or joined a cluster. */
   readonly incarnation: Incarnation | '';
-  /** The revision up to which the answering state had been applied. */
+  /** The applied revision of the state that produced the response. */
   readonly revision: Revision;
-  /** The node that took the call. */
+  /** The node that received the call from the client. */
   readonly node: NodeId;
-  /** Who leads, as far as the answering node knows. */
+  /** The leader, as far as the responding node knows. */
   readonly leader: NodeId | undefined;
 }

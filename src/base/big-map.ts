@@ -1,27 +1,26 @@
-/**
- * A map for up to millions of texts. A `Map` that is full moves all its entries into one of twice the size, at once: for
- * the 1 048 577th that takes 0.4 s (measured), and maps that grow in step do it in the same turn of the event loop. Here
- * the entries are spread over many maps by a hash of their keys, so that each such step is short and they come at
- * different times.
- */
-
-/** Maps of one that is large. */
+/** The number of parts of a {@link BigMap} after it has split. */
 export const PARTS = 256;
-/** One map does for so many: less to look after while there is nothing to gain. */
+/** A {@link BigMap} splits above this size. A single `Map` has less overhead below it. */
 export const SPLIT_ABOVE = 16_384;
 
-/** As a `Map`, but for the order in which its entries come, which means nothing. */
+/**
+ * A map for up to millions of string keys, with no defined iteration order.
+ *
+ * A full `Map` rehashes all of its entries at once. At a million entries that stalls the event loop for a large part of
+ * an election timeout, and maps that grow together rehash in the same turn. This class spreads its entries over many
+ * maps by key hash, so each rehash is short and the rehashes happen at different times.
+ */
 export class BigMap<Key extends string, Value> {
-  /** One, or {@link PARTS}. */
+  /** One map before the split, {@link PARTS} maps after it. */
   readonly #parts: Map<Key, Value>[] = [new Map<Key, Value>()];
   #size = 0;
 
-  /** How many entries there are. */
+  /** The number of entries. */
   get size(): number {
     return this.#size;
   }
 
-  /** The number of entries of each of its maps. */
+  /** The number of entries in each part. */
   get partSizes(): readonly number[] {
     return this.#parts.map((part) => part.size);
   }
@@ -43,7 +42,7 @@ export class BigMap<Key extends string, Value> {
     return this;
   }
 
-  /** Whether there was one. */
+  /** Returns whether the key was present. */
   delete(key: Key): boolean {
     const deleted = this.#partOf(key).delete(key);
     if (deleted) this.#size--;
@@ -51,19 +50,19 @@ export class BigMap<Key extends string, Value> {
   }
 
   /**
-   * An entry that is there from before the first is taken until its turn comes at least once; one that is deleted before
-   * its turn does not come; one that is added meanwhile may come.
+   * Iterates over the entries, and tolerates changes between steps. An entry that stays in the map is visited at least
+   * once. An entry that is deleted before its turn is not visited. An entry that is added may or may not be visited.
    */
   *entries(): Generator<[Key, Value], undefined> {
     for (const part of this.#parts) yield* part;
   }
 
-  /** As {@link entries}. */
+  /** Iterates over the keys, with the guarantees of {@link entries}. */
   *keys(): Generator<Key, undefined> {
     for (const part of this.#parts) yield* part.keys();
   }
 
-  /** As {@link entries}. */
+  /** Iterates over the values, with the guarantees of {@link entries}. */
   *values(): Generator<Value, undefined> {
     for (const part of this.#parts) yield* part.values();
   }
@@ -75,11 +74,11 @@ export class BigMap<Key extends string, Value> {
   #partOf(key: Key): Map<Key, Value> {
     const [first] = this.#parts;
     const part = this.#parts.length === 1 ? first : this.#parts[hashOf(key) % PARTS];
-    if (part === undefined) throw new RangeError('a map has lost a part');
+    if (part === undefined) throw new RangeError('a part of the map is missing');
     return part;
   }
 
-  /** The first part stays, so that whoever is walking it goes on with what is left there, and then through the others. */
+  /** Keeps the first part, so that a running iterator finishes that part and then continues with the new ones. */
   #split(): void {
     const [first] = this.#parts;
     while (this.#parts.length < PARTS) this.#parts.push(new Map<Key, Value>());
@@ -93,8 +92,8 @@ export class BigMap<Key extends string, Value> {
 }
 
 /**
- * Of all the text's units, four at a time: one by one it took longer than the look into the map (measured). The low bits are
- * mixed with the others, which are better.
+ * Hashes every UTF-16 code unit, four at a time: one at a time took longer than the map lookup itself. The high bits of
+ * each product are better distributed, so they are mixed into the low bits.
  */
 function hashOf(text: string): number {
   const { length } = text;

@@ -30,7 +30,7 @@ type Queue = Map<PooledSocket, number>;
 
 /**
  * Caps the connections of one port, because each takes a file descriptor that LevelDB may need. A full port evicts the
- * least useful connection for a new one; otherwise leaked connections would lock out everyone else.
+ * least useful connection for a new one; otherwise leaked connections would lock out all other clients.
  */
 export class ConnectionPool {
   readonly limits: PoolLimits;

@@ -1,18 +1,18 @@
 /**
- * Checksums in pure code: CRC-32C over bytes for what lies on disk, and a 64-bit digest whose values can be added
- * and subtracted in any order, for the sum over a state's records (design 6) and for the state hash.
+ * Checksums without Node.js APIs. CRC-32C protects bytes on disk. The 64-bit digests can be added and subtracted in any
+ * order, so the sum over a snapshot's records and the state hash can be updated incrementally.
  */
 
-/** 64 bits as two unsigned halves; cheaper than a bigint on the hot path. */
+/** 64 bits as two unsigned 32-bit words, which is cheaper than a bigint on the hot path. */
 export interface Digest {
   readonly high: number;
   readonly low: number;
 }
 
-/** The digest of nothing; neutral for {@link addDigest}. */
+/** The neutral element of {@link addDigest}. */
 export const ZERO_DIGEST: Digest = { high: 0, low: 0 };
 
-// Indexed loops: iterating a typed array is many times slower, and these run over every byte written or sent.
+// These loops see every byte that is written or sent. They use indexes, because `for...of` is many times slower.
 
 const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte;
@@ -23,14 +23,14 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
 /** Two lower-case hex digits for each byte. */
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 
-/** CRC-32C (Castagnoli) of `bytes`, continued from `seed` (the CRC of what went before). Unsigned 32 bits. */
+/** Returns the unsigned CRC-32C (Castagnoli) of `bytes`. To continue a checksum, pass the previous CRC as `seed`. */
 export function crc32c(bytes: Uint8Array, seed = 0): number {
   let crc = ~seed;
   for (let at = 0; at < bytes.length; at++) crc = (TABLE[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
   return ~crc >>> 0;
 }
 
-/** A 64-bit digest of `bytes`, mixed well enough that sums of digests do not cancel by accident. Not for secrets. */
+/** Returns a 64-bit digest, mixed well enough that sums of digests do not cancel by accident. Not cryptographic. */
 export function digestBytes(bytes: Uint8Array): Digest {
   let a = 0x811c9dc5 ^ bytes.length;
   let b = 0x9747b28c ^ bytes.length;
@@ -42,7 +42,7 @@ export function digestBytes(bytes: Uint8Array): Digest {
   return { high: mix(a ^ (b >>> 15)), low: mix(b ^ (a >>> 13)) };
 }
 
-/** As {@link digestBytes}, over the UTF-16 code units of `text`: no bytes have to be made of it first. */
+/** Like {@link digestBytes}, over the UTF-16 code units of `text`, so the string need not be encoded first. */
 export function digestString(text: string): Digest {
   let a = 0x811c9dc5 ^ text.length;
   let b = 0x9747b28c ^ text.length;
@@ -55,8 +55,9 @@ export function digestString(text: string): Digest {
 }
 
 /**
- * As {@link digestBytes}, of plain data: texts, integers from 0 to 2^53 − 1, truth values, lists, and objects, in whatever
- * order their fields are. Each value brings its kind and length, so that none can look like the end of another.
+ * Like {@link digestBytes}, over plain data: strings, integers from 0 to 2^53 − 1, booleans, arrays and objects. The
+ * order of an object's fields does not matter. Each value is prefixed with its kind and length, so the boundaries
+ * between values are unambiguous.
  */
 export function digestValue(value: unknown): Digest {
   const halves = { a: 0x811c9dc5 | 0, b: 0x9747b28c | 0 };
@@ -112,17 +113,17 @@ export function subtractDigest(left: Digest, right: Digest): Digest {
   return { high: (left.high - right.high - (low < 0 ? 1 : 0)) >>> 0, low: low >>> 0 };
 }
 
-/** True when both are the same 64 bits. */
+/** Whether two digests are equal. */
 export function sameDigest(left: Digest, right: Digest): boolean {
   return left.high === right.high && left.low === right.low;
 }
 
-/** 16 lower-case hex digits. */
+/** Formats a digest as 16 lower-case hex digits. */
 export function digestText(digest: Digest): string {
   return halfText(digest.high) + halfText(digest.low);
 }
 
-/** By bytes: numbers above 2^31 would be made text as fractions are, many times slower. */
+/** Formats byte by byte. Above 2^31, `toString(16)` takes the floating-point path, which is many times slower. */
 function halfText(half: number): string {
   return (
     (HEX[half >>> 24] ?? '') +

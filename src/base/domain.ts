@@ -1,19 +1,19 @@
 import type { Domain } from './ids.js';
 
-/** Greatest length of a domain in bytes. Domains are ASCII, so this is also the number of characters. */
+/** The maximum length of a domain in bytes. Domains are ASCII, so this is also the number of characters. */
 export const MAX_DOMAIN_BYTES = 255;
 
-/** Greatest number of slots of a counting name. */
+/** The maximum number of slots of a semaphore. */
 export const MAX_SLOTS = 1_000;
-/** Greatest length of a counting name in bytes: its slots have eight more at most. */
+/** The maximum length of a semaphore's name in bytes. Eight bytes are reserved for the `#k` suffix of its slots. */
 export const MAX_COUNTING_NAME_BYTES = MAX_DOMAIN_BYTES - 8;
 
 const SLOT = /^([^#]*)#(0|[1-9][0-9]{0,2})$/;
 const SEGMENTS = /^[A-Za-z0-9._~:@+=-]+(?:\/[A-Za-z0-9._~:@+=-]+)*$/;
 
 /**
- * What is wrong with `text` as the name of a domain, or undefined when nothing is.
- * 1–255 bytes, segments of `[A-Za-z0-9._~:@+=-]` separated by single `/`; `#` is reserved for slots (design 1).
+ * Validates a domain name. Returns the problem, or undefined if the name is valid. A name has 1–255 bytes, in segments
+ * of `[A-Za-z0-9._~:@+=-]` separated by single slashes. `#` is reserved for slots, so a name never collides with one.
  */
 export function domainFault(text: string): string | undefined {
   if (text.length === 0) return 'must not be empty';
@@ -23,16 +23,16 @@ export function domainFault(text: string): string | undefined {
 }
 
 /**
- * What is wrong with `text` as the prefix of a quota, or undefined when some domain can begin so; '' is that of all. It has
- * no `#`: slots count with their name.
+ * Validates the prefix of a quota. Returns the problem, or undefined if a domain can start with `text`. The empty
+ * prefix matches every domain. A prefix has no `#`, because slots count towards the name of their semaphore.
  */
 export function prefixFault(text: string): string | undefined {
   if (text === '') return undefined;
-  // A prefix ends anywhere, also behind a slash: with one more letter it has to be a domain.
+  // A prefix may end with a slash. It is valid if one more letter makes it a domain.
   return domainFault(text.length < MAX_DOMAIN_BYTES && text.endsWith('/') ? `${text}x` : text);
 }
 
-/** As {@link domainFault} for what a lease may be of: a domain, or a slot `name#k` of a counting name (F12). */
+/** Like {@link domainProblem}, but also accepts a semaphore's slot, `name#k`. */
 export function leasedDomainFault(text: string): string | undefined {
   const slot = text.includes('#') ? SLOT.exec(text) : undefined;
   if (slot?.[1] === undefined) return domainFault(text);
@@ -42,14 +42,14 @@ export function leasedDomainFault(text: string): string | undefined {
   return domainFault(slot[1]);
 }
 
-/** The name and number of a slot; undefined for a domain that is none. */
+/** Returns the semaphore name and the number of a slot, or undefined if `domain` is not a slot. */
 export function slotOf(domain: Domain): { readonly name: Domain; readonly number: number } | undefined {
   const mark = domain.indexOf('#');
   if (mark < 0) return undefined;
   return { name: domain.slice(0, mark) as Domain, number: Number(domain.slice(mark + 1)) };
 }
 
-/** What is waited for where `domain` is leased: itself, or the counting name of a slot. */
+/** Returns the name that waiters queue for: the semaphore's name for a slot, and otherwise the domain itself. */
 export function nameOf(domain: Domain): Domain {
   return slotOf(domain)?.name ?? domain;
 }

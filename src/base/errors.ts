@@ -1,21 +1,21 @@
 /**
- * The one table of errors that a client can meet. `fencepost-reason` in the trailing metadata is the key; a reason is
- * never renamed or reused. Answers such as "held" or "that lease is over" are not errors and not here.
+ * The errors that the server can return to a client. The key is the `fencepost-reason` trailer, and a key is never
+ * renamed or reused. Results such as "held" or "the lease has ended" are ordinary responses, not errors.
  */
 
-/** What a caller may conclude about the effect of a call that failed. */
+/** The effect of a failed call. `not-done`: the call had no effect. `unknown`: the call may have taken effect. */
 export type Outcome = 'not-done' | 'unknown';
 
 interface Row {
   /** gRPC status code. */
   readonly code: number;
-  /** May the same call (same request id) be sent again with a chance of success? */
+  /** Whether the same call, with the same request id, may succeed if it is sent again. */
   readonly retryable: boolean;
-  /** The outcome unless the place that raises the error knows better. */
+  /** The default outcome. The code that raises the error may override it. */
   readonly outcome: Outcome;
-  /** How long to wait before the next try, in milliseconds; 0 when a retry cannot help. */
+  /** The delay before a retry, in milliseconds; 0 if a retry cannot help. */
   readonly retryDelayMs: number;
-  /** What the caller or the operator does about it. */
+  /** The next step for the caller or the operator. */
   readonly remedy: string;
 }
 
@@ -27,7 +27,10 @@ const FAILED_PRECONDITION = 9;
 const INTERNAL = 13;
 const UNAVAILABLE = 14;
 
-/** Reason → facts. Printed in docs/errors.md; `test/base/errors-doc.test.ts` holds the two together. */
+/**
+ * Every error that the server can return, by reason: its gRPC status code, whether a retry may help, its default
+ * outcome, the retry delay in milliseconds, and the remedy. The table in `docs/errors.md` is generated from this one.
+ */
 export const ERRORS = {
   INVALID_REQUEST: {
     code: INVALID_ARGUMENT,
@@ -41,7 +44,7 @@ export const ERRORS = {
     retryable: false,
     outcome: 'not-done',
     retryDelayMs: 0,
-    remedy: 'The request id was used before with other contents. Take a new id for each attempt to own.',
+    remedy: 'The request id was already used with different parameters. Use a new id for each attempt to acquire.',
   },
   REQUEST_TOO_OLD: {
     code: FAILED_PRECONDITION,
@@ -49,7 +52,7 @@ export const ERRORS = {
     outcome: 'unknown',
     retryDelayMs: 0,
     remedy:
-      'The record of this request may have been forgotten. If this id was never sent before, take a new id with seen_revision = the trailer fencepost-revision; else withdraw it first.',
+      'The record of this request may have been evicted. If the id was sent before, withdraw it first. Then use a new id, with seen_revision set to the fencepost-revision trailer.',
   },
   NO_LEADER: {
     code: UNAVAILABLE,
@@ -57,28 +60,28 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 200,
     remedy:
-      'The node knows no leader: repeat the call, on another node. If it lasts, see that a majority of the nodes runs.',
+      'The node knows no leader. Retry on another node. If the error persists, check that a majority of the nodes is running.',
   },
   LEADER_CHANGED: {
     code: UNAVAILABLE,
     retryable: true,
     outcome: 'unknown',
     retryDelayMs: 50,
-    remedy: 'The leader changed while the call was under way: repeat it with the same request id.',
+    remedy: 'The leader changed while the call was in flight. Retry with the same request id.',
   },
   SHUTTING_DOWN: {
     code: UNAVAILABLE,
     retryable: true,
     outcome: 'unknown',
     retryDelayMs: 50,
-    remedy: 'The node is stopping: repeat the call on another node.',
+    remedy: 'The node is shutting down. Retry on another node.',
   },
   TOO_MANY_HELD_CALLS: {
     code: UNAVAILABLE,
     retryable: true,
     outcome: 'not-done',
     retryDelayMs: 500,
-    remedy: 'The node has no leader and holds as many calls as it may: repeat later, on another node.',
+    remedy: 'The node has no leader, and too many calls are already waiting for one. Retry later on another node.',
   },
   NODE_BEHIND: {
     code: UNAVAILABLE,
@@ -86,21 +89,21 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 500,
     remedy:
-      'The node has not applied the revision at which the watch starts: watch from another node. If all say so, it is of another cluster or history: List, then watch from there.',
+      'The node has not applied the start revision of the watch. Watch from another node. If every node returns this error, the revision belongs to another cluster or incarnation: call List, then watch from its revision.',
   },
   OVERLOADED: {
     code: RESOURCE_EXHAUSTED,
     retryable: true,
     outcome: 'not-done',
     retryDelayMs: 100,
-    remedy: 'A node has too much work or too many unread responses: repeat later and send less.',
+    remedy: 'A node has too much work or too many unread responses. Retry later and reduce the load.',
   },
   QUOTA_EXCEEDED: {
     code: RESOURCE_EXHAUSTED,
     retryable: true,
     outcome: 'not-done',
     retryDelayMs: 1_000,
-    remedy: 'The quota that the message names is used up: release what is not needed, or have the limit raised.',
+    remedy: 'The quota that the message names is exhausted. Release unneeded leases, or raise the limit.',
   },
   DISK_FULL: {
     code: RESOURCE_EXHAUSTED,
@@ -108,28 +111,28 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 5_000,
     remedy:
-      'Less than the disk floor is free on the leader or on a majority of members: new leases are refused, renewals and releases go on. Free space; it clears itself.',
+      'Free disk space is below the minimum on the leader or on a majority of the members. New leases are rejected; renewals and releases continue. Free some space, and the error clears by itself.',
   },
   TIMED_OUT: {
     code: DEADLINE_EXCEEDED,
     retryable: true,
     outcome: 'unknown',
     retryDelayMs: 50,
-    remedy: 'The call ended at its deadline without an answer: repeat it with the same request id.',
+    remedy: 'The call reached its deadline without a response. Retry with the same request id.',
   },
   NOT_A_VOTER: {
     code: FAILED_PRECONDITION,
     retryable: false,
     outcome: 'not-done',
     retryDelayMs: 0,
-    remedy: 'Leadership can be handed to a voter only: name one that `fencepost status` lists as voter.',
+    remedy: 'Leadership can be transferred only to a voter. Name a node that `fencepost status` lists as a voter.',
   },
   UNKNOWN_MEMBER: {
     code: NOT_FOUND,
     retryable: false,
     outcome: 'not-done',
     retryDelayMs: 0,
-    remedy: 'No member has this name: `fencepost status` lists them.',
+    remedy: 'No member has this name. `fencepost status` lists the members.',
   },
   WOULD_LOSE_QUORUM: {
     code: FAILED_PRECONDITION,
@@ -137,14 +140,14 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 0,
     remedy:
-      'After this change the leader would hear from fewer than a majority of the voters, and the cluster would stand still: start the missing members first, or force it.',
+      'After this change the leader could not reach a majority of the voters, so the cluster would be unavailable. Start the missing members first, or force the change.',
   },
   MEMBER_REFUSED: {
     code: FAILED_PRECONDITION,
     retryable: false,
     outcome: 'not-done',
     retryDelayMs: 0,
-    remedy: 'The change cannot be made as asked: the message says why and what to do.',
+    remedy: 'The membership change cannot be made as requested. The message gives the reason and the next step.',
   },
   TRANSFER_FAILED: {
     code: UNAVAILABLE,
@@ -152,38 +155,39 @@ export const ERRORS = {
     outcome: 'unknown',
     retryDelayMs: 1_000,
     remedy:
-      'Leadership was not handed over within an election time-out: see that the target is reachable and caught up, then repeat.',
+      'The leadership transfer did not finish within an election timeout. Check that the target is reachable and caught up, then retry.',
   },
   NOT_FORMED: {
     code: UNAVAILABLE,
     retryable: true,
     outcome: 'not-done',
     retryDelayMs: 1_000,
-    remedy: 'This node has not formed or joined a cluster yet: `fencepost status` and its log say what it waits for.',
+    remedy:
+      'This node has not bootstrapped or joined a cluster yet. `fencepost status` and the log of the node give the reason.',
   },
   INTERNAL: {
     code: INTERNAL,
     retryable: false,
     outcome: 'unknown',
     retryDelayMs: 0,
-    remedy: 'A defect of Fencepost: report it with the log of the node that answered.',
+    remedy: 'This is a bug in Fencepost. Report it with the log of the node that responded.',
   },
 } as const satisfies Record<string, Row>;
 
-/** Stable upper-case name of an error. */
+/** The stable, upper-case name of a server error: a key of {@link ERRORS}. */
 export type Reason = keyof typeof ERRORS;
 
-/** An error as it travels: between rooms, over a forward stream and to the client. */
+/** An error as plain data, as it travels between modules, between nodes and to the client. */
 export interface Failure {
   readonly reason: Reason;
-  /** For people: names the thing, the limit and the next step. */
+  /** A message for people that names the subject, the limit and the next step. */
   readonly message: string;
   readonly outcome: Outcome;
-  /** Trailer `fencepost-revision` (only REQUEST_TOO_OLD): a revision that a new id may carry as seen. */
+  /** For REQUEST_TOO_OLD only: a `seen_revision` for a new request id. Sent as the `fencepost-revision` trailer. */
   readonly revision?: number;
 }
 
-/** A failure with the table's outcome, unless `more` says otherwise. */
+/** Creates a failure. Its outcome comes from {@link ERRORS} unless `more` overrides it. */
 export function failure(reason: Reason, message: string, more: { outcome?: Outcome; revision?: number } = {}): Failure {
   const { outcome } = ERRORS[reason];
   return { reason, message, outcome, ...more };

@@ -1,11 +1,11 @@
-/** Why a connection failed between TCP and its first answer, in words for people; for clients and members alike. */
+/** Explains why a connection failed between the TCP connect and the first response. Clients and nodes both use it. */
 
-/** How the text of every failed handshake begins. */
+/** The prefix of every message about a failed TLS handshake. */
 export const HANDSHAKE_FAILED = 'TLS handshake failed: ';
-const UNTRUSTED = 'its certificate is of no authority that is trusted here; compare the CA file with its issuer';
-const NO_TLS = 'the other end speaks no TLS; give certificates to both ends, or to neither';
+const UNTRUSTED = 'its certificate is not from a trusted CA; compare the CA file with its issuer';
+const NO_TLS = 'the other end does not use TLS; give certificates to both ends, or to neither';
 
-/** By the code that Node.js gives the error. "Its" is the other end. */
+/** Explanations by Node.js error code. "It" is the other end of the connection. */
 const REASONS: Readonly<Record<string, string>> = {
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
   UNABLE_TO_GET_ISSUER_CERT: UNTRUSTED,
@@ -13,42 +13,42 @@ const REASONS: Readonly<Record<string, string>> = {
   SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
   DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
   CERT_SIGNATURE_FAILURE: UNTRUSTED,
-  CERT_HAS_EXPIRED: 'its certificate, or that of an authority above it, has expired; renew it',
+  CERT_HAS_EXPIRED: 'its certificate, or a CA certificate in its chain, has expired; renew it',
   CERT_NOT_YET_VALID: 'its certificate is not valid yet; compare the clocks',
-  INVALID_PURPOSE: 'its certificate is not for this use; who connects needs clientAuth, who listens serverAuth',
-  ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: 'it showed no certificate, and this port demands one',
-  ERR_SSL_UNSUPPORTED_PROTOCOL: 'it speaks nothing as new as TLS 1.2',
+  INVALID_PURPOSE: 'its certificate has the wrong key usage; a client needs clientAuth, and a server needs serverAuth',
+  ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: 'it presented no certificate, and this port requires one',
+  ERR_SSL_UNSUPPORTED_PROTOCOL: 'it does not support TLS 1.2 or later',
   ERR_SSL_WRONG_VERSION_NUMBER: NO_TLS,
   ERR_SSL_PACKET_LENGTH_TOO_LONG: NO_TLS,
   ERR_SSL_HTTP_REQUEST: NO_TLS,
 };
 
-/** An error of a TLS socket. Those of OpenSSL have a `reason`, and a message that is full of its source lines. */
+/** An error of a TLS socket. OpenSSL errors have a short `reason`; their `message` is full of source locations. */
 export interface TlsError {
   readonly message: string;
   readonly code?: string | undefined;
   readonly reason?: string;
 }
 
-/** What the error of a handshake means, and the next step where one is known. */
+/** Explains a handshake error, with the next step where one is known. */
 export function handshakeReason({ code, reason, message }: TlsError): string {
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
-    return `its certificate is not for the host that was dialled (${reason ?? message}); issue one that names it`;
+    return `its certificate does not match the host that was dialled (${reason ?? message}); issue one that names the host`;
   return REASONS[code ?? ''] ?? reason ?? message;
 }
 
-/** The error to hand to grpc-js, which keeps nothing but its text: {@link handshakeFaultIn} finds it again. */
+/** Creates the error to pass to grpc-js, which keeps only the message. {@link handshakeProblemIn} extracts it again. */
 export function handshakeError(error: TlsError): Error {
   return new Error(`${HANDSHAKE_FAILED}${handshakeReason(error)}`);
 }
 
-/** The fault of a handshake in the details of a gRPC status; undefined when they tell of something else. */
+/** Extracts a handshake problem from the details of a gRPC status. Returns undefined for any other failure. */
 export function handshakeFaultIn(details: string): string | undefined {
   const last = /^No connection established\. Last error: (.*?)(?:\. Resolution note:.*)?$/s.exec(details)?.[1] ?? '';
   if (last.includes(HANDSHAKE_FAILED)) return last.slice(last.indexOf(HANDSHAKE_FAILED));
-  // In TLS 1.3 the caller's certificate is judged after the caller has finished: it hears an alert, or just the end.
-  if (last.includes('alert certificate required')) return `${HANDSHAKE_FAILED}the node demands a client certificate`;
+  // TLS 1.3 verifies the client's certificate after the client has finished, so the client sees an alert or a close.
+  if (last.includes('alert certificate required')) return `${HANDSHAKE_FAILED}the node requires a client certificate`;
   return /Failed to connect|closed before|Protocol error|ECONNRESET|EPIPE/.test(last)
-    ? 'the connection broke before any answer; a node that demands TLS, or refuses this certificate, says so in its log'
+    ? 'the connection broke before any response; a node that requires TLS, or rejects this certificate, says so in its log'
     : undefined;
 }

@@ -1,74 +1,80 @@
-/** Every limit and default of the product, in one place, with its unit in its name (design 8 and 13). */
+/** Limits and defaults that several modules share. The name of a constant includes its unit. */
 
-/** Milliseconds between two ticks of the core. */
+/** The interval between two ticks of the Raft core. */
 export const TICK_MS = 10;
-/** Milliseconds between a leader's heartbeats. */
+/** The interval between a leader's heartbeats. */
 export const HEARTBEAT_MS = 100;
-/** Least election time-out in milliseconds; the actual one is drawn between this and {@link ELECTION_MAX_MS}. */
+/** The minimum election timeout. Each timeout is drawn at random between this and {@link ELECTION_MAX_MS}. */
 export const ELECTION_MIN_MS = 500;
-/** Greatest election time-out in milliseconds. */
+/** The maximum election timeout. */
 export const ELECTION_MAX_MS = 1_000;
 
-/** Default TTL of a lease in milliseconds. */
+/** The default TTL of a lease. */
 export const DEFAULT_TTL_MS = 15_000;
-/** Greatest TTL: a day. */
+/** The maximum TTL: one day. */
 export const MAX_TTL_MS = 86_400_000;
-/** Bytes of a holder's name in UTF-8. */
+/** The maximum size of a holder's name in UTF-8. */
 export const MAX_HOLDER_BYTES = 255;
-/** Bytes of a lease's metadata in UTF-8, keys and values together. */
+/** The maximum size of a lease's metadata in UTF-8, keys and values together. */
 export const MAX_METADATA_BYTES = 4_096;
-/** Bytes of a force-release's note in UTF-8. */
+/** The maximum size of a force-release note in UTF-8. */
 export const MAX_NOTE_BYTES = 500;
-/** Leases that one Renew may name. */
+/** The maximum number of leases in one Renew. */
 export const MAX_RENEW_LEASES = 1_000;
 
-/** Domains of a List's page at most … */
+/** The maximum number of domains in a List page. */
 export const MAX_PAGE_SIZE = 1_000;
-/** … and when the call does not say. */
+/** The number of domains in a List page if the call sets no page size. */
 export const DEFAULT_PAGE_SIZE = 100;
 /** A List page also ends at this size, well below the 4 MiB that stock gRPC clients and other nodes accept. */
 export const MAX_PAGE_BYTES = 1024 * 1024;
 
-/** Deadline of a client's call that set none, in milliseconds. */
+/** The deadline of a call for which the client set none. */
 export const DEFAULT_CALL_MS = 30_000;
-/** Greatest deadline that a node honours; a longer one is cut to this. */
+/** The longest deadline that a node honours. A longer one is shortened to this. */
 export const MAX_CALL_MS = 3_600_000;
-/** Calls that a node without a leader holds at once. */
+/** The maximum number of calls that a node parks while it has no leader. */
 export const MAX_HELD_CALLS = 10_000;
-/** How long a node without a leader holds a call: twice the greatest election time-out. */
+/** How long a node without a leader parks a call: twice the maximum election timeout. */
 export const HOLD_WITHOUT_LEADER_MS = 2 * ELECTION_MAX_MS;
-/** A held call is answered this long before its deadline, so that the answer still arrives. */
+/** A node responds to a waiting call this long before its deadline, so that the response arrives in time. */
 export const ANSWER_BEFORE_DEADLINE_MS = 250;
 
-/** One Acquire that is queued is held for at most this, half its TTL, and until shortly before its deadline (design 8). */
+/** The longest long poll of a queued Acquire. The poll also ends after half the TTL, or shortly before the deadline. */
 export const MAX_HOLD_MS = 20_000;
-/** A waiter whom nobody has called for during this leaves the queue. */
+/** A waiter leaves the queue after this long without an open call. */
 export const WAITER_GRACE_MS = 5_000;
 /**
  * Disconnected waiters that one log entry may skip in one queue. The entry lists their ids and must fit into a message
- * between nodes, however long queues may be. The waiter behind them gets the lease, which expires if it is gone too.
+ * between nodes, however long queues may be. The next waiter gets the lease, which expires if that waiter is gone too.
  */
 export const MAX_SKIPPED_WAITERS = 10_000;
-/** Greatest time in a queue: a day. */
+/** The maximum time in a queue: one day. */
 export const MAX_WAIT_MS = 86_400_000;
-/** Greatest cool-down. */
+/** The maximum cool-down: ten minutes. */
 export const MAX_COOL_DOWN_MS = 600_000;
 
-/** Waiters of one domain. Replicated, as are the next four: set by Genesis; `shared-limits.ts` has those that may change. */
+/**
+ * The default limit on the waiters of one domain. This limit and the next four are replicated state, first set by the
+ * Genesis record. `shared-limits.ts` lists the ones that an operator can change later.
+ */
 export const MAX_QUEUE = 1_000;
-/** Leases of one principal, together with its waiters. */
+/** The default limit on one principal's leases and waiters together. */
 export const MAX_LEASES_PER_PRINCIPAL = 1_000_000;
-/** Waiters of one principal. */
+/** The default limit on one principal's waiters. */
 export const MAX_WAITERS_PER_PRINCIPAL = 100_000;
-/** Names whose slots are counted; they are never forgotten. One principal may begin no more than are left for others. */
+/**
+ * The maximum number of semaphores. Their names are never forgotten, so one principal may create no more of them than
+ * remain for the other principals.
+ */
 export const MAX_COUNTING_NAMES = 10_000;
-/** Finished requests that the state keeps at least (design 7, F6). Replicated: set by Genesis. */
+/** The minimum number of finished requests that the state remembers, in order to recognise a retried request id. */
 export const FINISHED_REQUESTS = 65_536;
-/** Prefixes with a quota: each lease and each waiter is held against all of them. */
+/** The maximum number of prefix quotas. Every lease and every waiter is checked against all of them. */
 export const MAX_PREFIX_QUOTAS = 100;
-/** Greatest value that a quota may have. */
+/** The maximum value of a quota. */
 export const MAX_QUOTA = 1_000_000_000;
-/** What the state machine of a new cluster is limited by, unless it is configured otherwise. */
+/** The default limits of a new cluster's state machine. */
 export const STATE_LIMITS = {
   finishedRequests: FINISHED_REQUESTS,
   queue: MAX_QUEUE,
@@ -77,64 +83,64 @@ export const STATE_LIMITS = {
   countingNames: MAX_COUNTING_NAMES,
   prefixes: [],
 } as const;
-/** Bytes of payload that a leader may have appended and not yet committed before it refuses client commands. */
+/** A leader rejects client commands above this much uncommitted payload. */
 export const MAX_UNCOMMITTED_BYTES = 16 * 1024 * 1024;
 /**
- * The part of {@link MAX_UNCOMMITTED_BYTES} and {@link MAX_HELD_CALLS} that acquires may fill: under overload they are
- * refused first, so that what keeps and ends leases still finds room (design 7).
+ * The share of {@link MAX_UNCOMMITTED_BYTES} and {@link MAX_PARKED_CALLS} that acquires may use. Under overload,
+ * acquires are rejected first, which leaves room for renewals and releases.
  */
 export const ACQUIRE_SHARE = 0.75;
-/** Of the leases, the waiters and the cool-downs that a new leader finds, it takes up so many of each in one tick: some milliseconds of work. */
+/** A new leader starts this many timers per tick for each of leases, waiters and cool-downs: a few ms of work. */
 export const TIMED_PER_TICK = 5_000;
-/** What each kind of paced work may cost in one step, in about microseconds. See `replica/paced.ts`. */
+/** The budget of each kind of paced work in one step, in approximate microseconds. See `replica/requests/pacing.ts`. */
 export const STEP_BUDGET = 15_000;
-/** Entries that may be committed and not yet applied before a leader refuses client commands. */
+/** A leader rejects client commands above this many committed but unapplied entries. */
 export const MAX_UNAPPLIED_ENTRIES = 50_000;
-/** Bytes of entries in one append message. */
+/** The maximum payload of one append message. A single larger entry is still sent. */
 export const MAX_APPEND_BYTES = 256 * 1024;
-/** Append messages that may be under way to one follower. */
+/** The maximum number of append messages in flight to one follower. */
 export const MAX_INFLIGHT_APPENDS = 64;
-/** Bytes of entries that may be under way to one follower. */
+/** The maximum payload in flight to one follower. */
 export const MAX_INFLIGHT_BYTES = 4 * 1024 * 1024;
-/** Bytes of an internal command (Expire, Checkpoint, Void) before it is split. */
+/** An internal command (Expire, Checkpoint, ClearCheckpoint) is split at this size. */
 export const MAX_INTERNAL_COMMAND_BYTES = 64 * 1024;
 
-/** A cut of the state is due at this many bytes of changed records … */
+/** A snapshot is due when the changed records reach this size. */
 export const CUT_BYTES = 256 * 1024;
-/** … or this many milliseconds after the first change since the last cut. */
+/** A snapshot is also due this long after the first change since the previous snapshot. */
 export const CUT_MS = 1_000;
-/** Bytes of log kept behind a cut for slow followers; more than that and they get a snapshot. */
+/** The log that is kept before a snapshot for slow followers. A follower that lags further gets a snapshot. */
 export const LOG_KEEP_BYTES = 8 * 1024 * 1024;
-/** Bytes of log kept for the oldest snapshot being sent; more than that ends the transfer. */
+/** The log that is kept for the oldest snapshot transfer. A transfer that needs more is aborted. */
 export const LOG_KEEP_TRANSFER_BYTES = 256 * 1024 * 1024;
-/** Bytes of one chunk of a snapshot. A node encodes or decodes a chunk in one step. */
+/** The size of one snapshot chunk. A node encodes or decodes a chunk in one step. */
 export const SNAPSHOT_CHUNK_BYTES = 128 * 1024;
 
-/** A watcher hears at least "nothing happened" this often, in milliseconds; the API promises it every 10 s. */
+/** A watcher gets a progress message at least this often. The API promises one every 10 s. */
 export const WATCH_PROGRESS_MS = 5_000;
-/** A watch whose start a node has not applied after this many milliseconds is ended: the node lags, or the start is none. */
+/** A watch fails if the node has not applied its start revision after this long. */
 export const WATCH_AHEAD_MS = 10_000;
-/** What a node's watchers are limited by. */
+/** The limits on a node's watchers. */
 export const WATCH_LIMITS = {
-  /** Encoded bytes of recent changes that a node keeps, once for all watchers: who falls behind further is told `compacted`. */
+  /** The encoded size of the event buffer that all watchers share. A watcher that lags further gets `compacted`. */
   ringBytes: 16 * 1024 * 1024,
-  /** Bytes of changes in one message; one is under way to each watcher. A single revision may have more … */
+  /** The usual size of a message; each watcher has one in flight. The events of a single revision may exceed it. */
   batchBytes: 32 * 1024,
-  /** … and comes in several messages if it has more than this: stock clients refuse messages of 4 MiB. */
+  /** One revision's events are split into messages of this size, because stock gRPC clients reject 4 MiB. */
   messageBytes: 1024 * 1024,
-  /** Watchers of one node, until their streams are closed … */
+  /** The maximum number of watchers on one node. A watcher counts until its stream is closed. */
   watchers: 5_000,
-  /** … and of one principal at one node. */
+  /** The maximum number of one principal's watchers on one node. */
   watchersPerPrincipal: 1_000,
 } as const;
 
-/** Bytes of a `host:port`: a DNS name of 253 characters, a colon and a port. */
+/** The maximum size of a `host:port`: a DNS name of 253 characters, a colon and a port. */
 export const MAX_ADDRESS_BYTES = 259;
-/** Members of a cluster, those that learn among them: more make every grant slower and nothing safer. */
+/** The maximum number of members, learners included. More members would slow every grant for no gain in safety. */
 export const MAX_MEMBERS = 7;
-/** A change of the members that has to wait for something is held for this long, then answered with how far it is. */
+/** A membership change that has to wait is long-polled for this long. The response then reports its progress. */
 export const MEMBER_CHANGE_HOLD_MS = 1_000;
-/** A member that learns may vote once it lacks no more entries than this: what a busy cluster writes in a tenth of a second. */
+/** A learner may be promoted once it lags by at most this many entries: about 0.1 s of a busy cluster's writes. */
 export const CAUGHT_UP_ENTRIES = 1_000;
 
 /** The lowest memory quota of a node. Its buffers and open calls are sized from the quota too, and need this much. */
@@ -144,22 +150,22 @@ export const WATCH_HISTORY_HEAP_BYTES = 48 * 1024 * 1024;
 /** The heap that the log behind the last snapshot may take, or the memory quota if that is lower. */
 export const LOG_KEEP_HEAP_BYTES = 24 * 1024 * 1024;
 
-/** A disk with less than this free makes new acquires fail (design 6). */
+/** New acquires are rejected while free disk space is below this. */
 export const DISK_FLOOR_BYTES = 512 * 1024 * 1024;
 
-/** Forming refuses members whose wall clocks differ by more than this. */
+/** Bootstrap fails if the members' wall clocks differ by more than this. */
 export const MAX_FORMING_CLOCK_SPREAD_MS = 10_000;
-/** Forming refuses a clock later than the build date by more than this (20 years). */
+/** Bootstrap fails if the wall clock is more than this (20 years) after the build date. */
 export const MAX_CLOCK_AFTER_BUILD_MS = 20 * 365.25 * 86_400_000;
-/** A floor may lie ahead of the clock by at most this (10 years), in microseconds. */
+/** A floor may be at most this far (10 years) ahead of the clock, so that revisions remain safe integers. */
 export const MAX_FLOOR_AHEAD_US = 10 * 365.25 * 86_400_000_000;
-/** A leader whose next revision comes within this of the clock warns (one hour), in microseconds. */
+/** A leader may warn when its next revision comes within this (one hour) of the wall clock. */
 export const MIN_REVISION_HEADROOM_US = 3_600_000_000;
 
-/** Rate error of clocks that the contract allows, as a fraction (contract 3). */
+/** The clock rate error that the expiry guarantee tolerates, as a fraction. See `docs/guarantees.md`. */
 export const CLOCK_DRIFT = 0.01;
-/** Added by the leader to a lease's time, in milliseconds (design 7, Time). */
+/** The leader adds this margin to a lease's TTL before it expires the lease. */
 export const EXPIRY_MARGIN_MS = 100;
 
-/** No clock that reads earlier than this release can be right (forming refuses): 2026-12-01, milliseconds since 1970. */
+/** The date of this release, 2026-12-01. An earlier wall clock must be wrong, so bootstrap rejects it. */
 export const BUILD_DATE_UNIX_MS = 1_796_083_200_000;

@@ -1,17 +1,17 @@
 /**
- * A small seeded generator (splitmix32). Its whole state is one number, so it can be part of a pure state, and equal
- * seeds give equal runs. Not for secrets.
+ * A small seeded random number generator (splitmix32). Its state is one number, so it can be part of a deterministic
+ * state machine. Equal seeds give equal sequences. Not cryptographic.
  */
 export interface Random {
   state: number;
 }
 
-/** A generator whose stream is fixed by `seed` (32 bits are used). */
+/** Creates a generator from the low 32 bits of `seed`. */
 export function createRandom(seed: number): Random {
   return { state: seed >>> 0 };
 }
 
-/** The next 32 bits, as an unsigned integer. */
+/** Returns the next 32 bits as an unsigned integer. */
 export function nextUint32(random: Random): number {
   random.state = (random.state + 0x9e3779b9) >>> 0;
   let z = random.state;
@@ -20,7 +20,7 @@ export function nextUint32(random: Random): number {
   return (z ^ (z >>> 15)) >>> 0;
 }
 
-/** A uniform integer from `low` to `high`, both included. */
+/** Returns a uniformly distributed integer from `low` to `high`, inclusive. */
 export function nextInt(random: Random, low: number, high: number): number {
   return low + Math.floor((nextUint32(random) / 2 ** 32) * (high - low + 1));
 }

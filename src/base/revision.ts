@@ -2,26 +2,26 @@ import { assert } from './assert.js';
 import type { Brand } from './ids.js';
 
 /**
- * A position in the history of a cluster name: positive safe integer of 16 digits. The revision of the entry that
- * granted a lease is its fencing token. `ZERO_REVISION` stands for "none".
+ * A position in a cluster's log that keeps rising across incarnations: a positive safe integer of 16 digits. A lease's
+ * fencing token is the revision of the entry that granted it. `ZERO_REVISION` means "none".
  */
 export type Revision = Brand<number, 'Revision'>;
 
-/** Less than every revision. */
+/** Lower than every revision. */
 export const ZERO_REVISION = 0 as Revision;
 
-/** Where a history's revisions begin (design 3, F2). */
+/** Maps the Raft indexes of one incarnation to revisions. */
 export interface History {
-  /** `max(clock, floor)` at forming, in microseconds since 1970. */
+  /** `max(clock, floor)` at bootstrap, in microseconds since 1970. */
   readonly base: Revision;
-  /** The Raft index at which the history begins; its snapshot, so the first entry is `start + 1`. */
+  /** The Raft index of the incarnation's initial snapshot. The first entry has index `start + 1`. */
   readonly start: number;
 }
 
-/** `base + (index − start)`. The only place where an index becomes a revision. */
+/** Returns `base + (index − start)`. No other function converts an index to a revision. */
 export function revisionAt(history: History, index: number): Revision {
   const revision = history.base + (index - history.start);
-  assert(index >= history.start, () => `index ${index} lies before the history's start ${history.start}`);
+  assert(index >= history.start, () => `index ${index} is before the incarnation's start ${history.start}`);
   assert(Number.isSafeInteger(revision), () => `revision ${revision} of index ${index} is not a safe integer`);
   return revision as Revision;
 }

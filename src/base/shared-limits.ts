@@ -1,17 +1,18 @@
 /**
- * The limits that all members share because they are replicated state (design 8): their names as operators know them,
- * what each may be, and what is wrong with a list of prefixes. The configuration, the API and the command line use this.
+ * The limits that are replicated state, so that all members share them: their public names, their ranges, and the
+ * validation of prefix quotas. The configuration, the API and the command line all use this module.
  */
 import { prefixFault } from './domain.js';
 import { MAX_PREFIX_QUOTAS, MAX_QUOTA } from './limits.js';
 
 /**
- * A quota for all domains and counting names that begin with `prefix`, as bytes, with their slots. Waiters do not count as
- * leases here: a hand-over takes the place of the lease before. The calls of waiters of a domain that came free while
- * nobody called for it may lead beyond the lease quota, by one for each such domain.
+ * A quota for all domains and semaphores whose names start with the bytes of `prefix`, slots included.
+ *
+ * Waiters do not count as leases here, because a handoff replaces the previous lease. The lease quota can therefore be
+ * exceeded, by one for each domain that became free while all of its waiters were disconnected and one of them returns.
  */
 export interface PrefixQuota {
-  /** See `prefixFault`. */
+  /** A prefix that `prefixProblem` accepts. */
   readonly prefix: string;
   /** 0–{@link MAX_QUOTA}. */
   readonly leases: number;
@@ -19,45 +20,45 @@ export interface PrefixQuota {
   readonly waiters: number;
 }
 
-/** The limits in force. */
+/** The current replicated limits. */
 export interface SharedLimits {
-  /** Requests that may wait for one domain or name. */
+  /** The maximum number of waiters for one domain or semaphore. */
   readonly queueLimit: number;
-  /** Leases that one principal may hold, with its waiting requests. */
+  /** The maximum number of one principal's leases and waiters together. */
   readonly leasesPerPrincipal: number;
-  /** Requests of one principal that may wait. */
+  /** The maximum number of one principal's waiters. */
   readonly waitersPerPrincipal: number;
-  /** What all principals together may have below a prefix; at most {@link MAX_PREFIX_QUOTAS}, each prefix once. */
+  /** Quotas for all principals together, by prefix. At most {@link MAX_PREFIX_QUOTAS}, with distinct prefixes. */
   readonly prefixQuotas: readonly PrefixQuota[];
 }
 
-/** Another value for some of them; what is left out stays. A list of prefixes takes the place of the whole list. */
+/** New values for some limits. An omitted limit is unchanged. A list of prefix quotas replaces the whole list. */
 export type LimitsChange = Partial<SharedLimits>;
 
-/** Those of {@link SharedLimits} that are numbers, in the order of the documentation, with the least and the greatest value. */
+/** The range of each numeric limit of {@link SharedLimits}, in the order of the documentation. */
 export const LIMIT_RANGES = {
   queueLimit: { least: 0, most: MAX_QUOTA },
   leasesPerPrincipal: { least: 1, most: MAX_QUOTA },
   waitersPerPrincipal: { least: 0, most: MAX_QUOTA },
 } as const satisfies Record<Exclude<keyof SharedLimits, 'prefixQuotas'>, { least: number; most: number }>;
 
-/** The names of {@link LIMIT_RANGES}, in its order. */
+/** The keys of {@link LIMIT_RANGES}, in order. */
 export const LIMIT_NAMES = Object.keys(LIMIT_RANGES) as readonly (keyof typeof LIMIT_RANGES)[];
 
-/** What a prefix of a quota must be, as the end of a sentence. */
+/** The rule for a quota's prefix, to follow a field name in a message. */
 export const PREFIX_RULE =
   'must be the beginning of a domain: at most 255 bytes of [A-Za-z0-9._~:@+=-] with single slashes between segments';
 
-/** What a list of prefixes must be, as the end of a sentence. */
-export const PREFIX_COUNT_RULE = `must have at most ${MAX_PREFIX_QUOTAS} prefixes: every lease is held against each`;
+/** The rule for the length of a quota list, to follow a field name in a message. */
+export const PREFIX_COUNT_RULE = `must have at most ${MAX_PREFIX_QUOTAS} prefixes (every lease is checked against each)`;
 
-/** Each prefix that stands in the list more than once. */
+/** Returns the prefixes that occur more than once. */
 export function repeatedPrefixes(quotas: readonly PrefixQuota[]): readonly string[] {
   const prefixes = quotas.map(({ prefix }) => prefix);
   return [...new Set(prefixes.filter((prefix, at) => prefixes.indexOf(prefix) !== at))];
 }
 
-/** What is wrong with a list of quotas, each fault beginning with `field` and the place in it. */
+/** Validates a list of quotas. Each returned problem starts with `field` and, where it applies, the list index. */
 export function quotaFaults(field: string, quotas: readonly PrefixQuota[]): string[] {
   if (quotas.length > MAX_PREFIX_QUOTAS) return [`${field} ${PREFIX_COUNT_RULE}, not ${quotas.length}`];
   const faults: string[] = [];

@@ -1,9 +1,9 @@
 /**
- * UTF-8 without Node or DOM classes, because the pure rooms have neither. Short names are the common case, and there
- * this is faster than `TextEncoder` too.
+ * UTF-8 encoding without Node.js or DOM classes, which the deterministic modules cannot use. For short names, the
+ * common case, it is also faster than `TextEncoder`.
  */
 
-/** The number of bytes that {@link encodeUtf8} makes of `text`. */
+/** Returns the number of bytes that {@link encodeUtf8} produces for `text`. */
 export function utf8Length(text: string): number {
   let bytes = 0;
   for (let i = 0; i < text.length; i++) {

@@ -1,29 +1,29 @@
-/** Watching, as plain data: what `Watch` in `proto/fencepost/v1/lease.proto` says. The comments there are the reference. */
+/** The `Watch` call as plain data. The comments in `proto/fencepost/v1/lease.proto` are the reference. */
 import type { EndedView, LeaseRef, LeaseView } from './api.js';
 import type { Domain } from './ids.js';
 import type { Revision } from './revision.js';
 
-/** Asks for changes. Checked. */
+/** A validated request for watch events. */
 export interface WatchCall {
-  /** Byte prefix of the names; '' for all. */
+  /** A byte prefix of the domain names; '' matches every domain. */
   readonly prefix: string;
   /** The first revision of interest; 0 means from now on. */
   readonly startRevision: Revision;
 }
 
-/** One change, at the revision that made it. */
+/** One watch event, with the revision that caused it. */
 export type ChangeView = { readonly revision: Revision } & (
   | { readonly type: 'granted'; readonly lease: LeaseView }
-  /** `currentToken`: the token under which the domain lives on after this very revision, 0 if nobody was handed it. */
+  /** `currentToken` is the token of the domain's lease after this same revision, or 0 if there was no handoff. */
   | { readonly type: 'ended'; readonly ended: EndedView & { readonly lease: LeaseRef } }
-  /** The number of waiters of a domain, or of a counting name, is now `queueLength`. */
+  /** The number of waiters for a domain or semaphore is now `queueLength`. */
   | { readonly type: 'queueChanged'; readonly domain: Domain; readonly queueLength: number }
 );
 
-/** One message of a watch; the revision in its header says up to where the watcher then knows everything. */
+/** One message of a watch. After it, the watcher has every event up to the revision in the message's header. */
 export type WatchNews =
-  /** Oldest first, at least one. */
+  /** At least one event, oldest first. */
   | { readonly type: 'events'; readonly events: readonly ChangeView[] }
   | { readonly type: 'progress' }
-  /** The last message: what was asked for lies before `oldest`, the oldest revision that can be asked for. */
+  /** The final message: the requested revision is before `oldest`, the oldest revision that is still available. */
   | { readonly type: 'compacted'; readonly oldest: Revision };
