@@ -4,11 +4,11 @@ import { entriesIn, lastIndexOf, payloadBytes, termAt } from './log.js';
 import { quorumValue } from './quorum.js';
 import { emit, type Leading, type Raft } from './state.js';
 
-/** Raises the commit index, never lowers it, and releases the bytes that the leader charged. */
+/** Raises the commit index, and never lowers it. A leader also releases the committed bytes from its quota. */
 export function raiseCommit(raft: Raft, index: number): void {
   if (index <= raft.commit) return;
   const last = lastIndexOf(raft.log);
-  assert(index <= last, () => `entry ${index} would be committed, the log ends at ${last}`);
+  assert(index <= last, () => `cannot commit entry ${index}: the log ends at ${last}`);
   const { role } = raft;
   if (role.type === 'leader') {
     role.uncommittedBytes -= payloadBytes(entriesIn(raft.log, raft.commit, index));
@@ -22,8 +22,9 @@ export function raiseCommit(raft: Raft, index: number): void {
 }
 
 /**
- * Commits what a majority of every half has durable: this member counts with what its own disk has completed (P7).
- * Only an entry of the own term commits by counting; those before it follow (paper 5.4.2, R4).
+ * Commits the entries that are durable on a majority of every voter set. The leader counts itself only up to its last
+ * completed write. Only an entry of the current term commits by counting replicas; earlier entries commit with it
+ * (Raft paper §5.4.2).
  */
 export function advanceCommit(raft: Raft, leading: Leading): void {
   const index = quorumValue(inForce(raft.configurations).halves, (voter) =>

@@ -10,18 +10,18 @@ import { becomeFollower, isSticky, restartTimer } from './role.js';
 import { emit, type Raft, send } from './state.js';
 import type { Member, NotMember, PreVote, PreVoteReply, TimeoutNow, Vote, VoteReply } from './types.js';
 
-/** Early campaigns are at least so many greatest election time-outs apart (S1). */
+/** The minimum gap between early campaigns, in maximum election timeouts. It limits the harm of false alarms. */
 const EARLY_EVERY = 10;
 
-/** One tick of a member that does not lead: campaigns when the time-out, or an early campaign, is due. */
+/** Advances the timers of a follower or candidate. Campaigns when the election timeout or an early campaign is due. */
 export function tickElection(raft: Raft): void {
   const { timer, early } = raft;
-  assert(raft.role.type !== 'leader', 'a leader does not stand for election');
+  assert(raft.role.type !== 'leader', 'a leader ticked its election timer');
   timer.elapsed++;
   if (timer.elapsed >= timer.timeout) {
     if (mayCampaign(raft)) askPreVotes(raft, false);
     else {
-      // The leader is gone all the same; it is tried again with the next tick.
+      // The leader has timed out even though this node cannot campaign. A voter tries again on the next tick.
       becomeFollower(raft, raft.hard.term, undefined);
       if (!raft.expelled && !mayBeNeeded(raft)) askWhetherListed(raft);
     }
@@ -35,9 +35,9 @@ export function tickElection(raft: Raft): void {
 }
 
 /**
- * Not by who does not count (M6: a voter of the outgoing half does, and so does who is removed, until that is committed),
- * who was told that it is no member, whose disk stalls (P15), who has a committed configuration unapplied, or who is
- * installing a snapshot (M14).
+ * Whether this node may start an election. It must be a voter; outgoing voters of a joint configuration count, and so
+ * does a node whose removal is not yet committed. It must not campaign after the leader has reported its removal, while
+ * its disk is stalled, while a committed configuration is unapplied, or while it installs a snapshot.
  */
 export function mayCampaign(raft: Raft): boolean {
   if (raft.role.type === 'leader' || raft.expelled || raft.stalled || isInstalling(raft)) return false;
@@ -45,12 +45,15 @@ export function mayCampaign(raft: Raft): boolean {
   return raft.applied >= configurationFor(raft.configurations, raft.commit).index;
 }
 
-/** Whose log ends with its own removal may have the longest one: then nobody else can win (thesis 4.2.2). */
+/**
+ * A node whose removal is uncommitted may have the most up-to-date log and be the only electable candidate, so it must
+ * still campaign (Raft thesis §4.2.2).
+ */
 function mayBeNeeded(raft: Raft): boolean {
   return openConfigurations(raft.configurations, raft.commit).some((each) => isVoter(each, raft.key));
 }
 
-/** Asks who would vote. An early one leaves the normal time-out running, so a lost one goes on with it (S1). */
+/** Starts a pre-vote. An early campaign leaves the election timer running, so losing it delays no regular election. */
 function askPreVotes(raft: Raft, early: boolean): void {
   if (!early) restartTimer(raft);
   const { term, attempt } = sendPreVotes(raft);
@@ -60,8 +63,8 @@ function askPreVotes(raft: Raft, early: boolean): void {
 }
 
 /**
- * Who does not count and hears no leader may have been removed without hearing of that, too: it asks like a candidate,
- * counts no answer, and a leader that does not list it says so (S3).
+ * A non-voter that hears from no leader may have been removed without learning of it. It sends pre-votes but counts no
+ * replies. A leader that does not list the node responds with `notMember`.
  */
 function askWhetherListed(raft: Raft): void {
   restartTimer(raft);
@@ -78,9 +81,12 @@ function sendPreVotes(raft: Raft): { readonly term: number; readonly attempt: nu
   return { term, attempt };
 }
 
-/** Stands for election in the next term. The requests leave, and the own vote counts, when that vote is durable (P3). */
+/**
+ * Starts an election in the next term. The requests are sent, and this node's own vote is counted, only once that vote
+ * is durable. Otherwise the node could crash and vote a second time in the same term.
+ */
 function askVotes(raft: Raft, transfer: boolean): void {
-  assert(mayCampaign(raft), 'a member that may not campaign asks for votes');
+  assert(mayCampaign(raft), 'a member that may not campaign requested votes');
   const { self } = raft.options;
   const term = raft.hard.term + 1;
   becomeFollower(raft, term, undefined);
@@ -95,7 +101,7 @@ function askVotes(raft: Raft, transfer: boolean): void {
   sendWhenDurable(raft, { type: 'voteReply', from: self, to: self, term, granted: true, attempt });
 }
 
-/** Goes on if the campaign is won, follows if it is lost. */
+/** Tallies the votes. A won campaign moves to its next stage, and a lost one returns to follower. */
 function decide(raft: Raft): void {
   const { role } = raft;
   assert(role.type === 'candidate', 'only a candidate counts votes');
@@ -111,8 +117,9 @@ function otherVoters(raft: Raft): readonly Listed[] {
 }
 
 /**
- * A leader, whose configuration is the newest, tells a pair that it does not list; everybody else answers everybody (S3).
- * Not before the configuration that dropped it is committed: until then it may be the only one that can win.
+ * On a leader, sends `notMember` to an unlisted sender and returns true. Only the leader may do this, because only its
+ * configuration is known to be the newest. A follower with an outdated configuration could turn away the only electable
+ * candidate. For the same reason the leader waits until the removal is committed.
  */
 function refuseUnlisted(raft: Raft, from: Member): boolean {
   if (raft.role.type !== 'leader') return false;
@@ -121,7 +128,7 @@ function refuseUnlisted(raft: Raft, from: Member): boolean {
   return true;
 }
 
-/** Says whether this member would vote; changes nothing (thesis 9.6). */
+/** Replies whether this member would grant its vote, without changing any state (Raft thesis §9.6). */
 export function onPreVote(raft: Raft, message: PreVote): void {
   if (refuseUnlisted(raft, message.from)) return;
   const { term } = raft.hard;
@@ -132,7 +139,10 @@ export function onPreVote(raft: Raft, message: PreVote): void {
   else sendWhenTermDurable(raft, { ...reply, term });
 }
 
-/** Counts an answer to the campaign under way (R7). A refusal with a higher term moves the asker there, or old terms loop (E3). */
+/**
+ * Counts a reply to the current pre-vote, and ignores replies to earlier attempts. A rejection with a higher term moves
+ * this node to that term. Otherwise the node could ask for an outdated term forever.
+ */
 export function onPreVoteReply(raft: Raft, message: PreVoteReply): void {
   const { role } = raft;
   if (role.type !== 'candidate') return;
@@ -145,7 +155,10 @@ export function onPreVoteReply(raft: Raft, message: PreVoteReply): void {
   count(raft, role.votes, message);
 }
 
-/** Votes at most once a term, for a log at least as long as its own, and not against a leader it hears (paper 5.2, 5.4.1). */
+/**
+ * Grants at most one vote per term, and only to a candidate whose log is at least as up to date (Raft paper §5.2,
+ * §5.4.1). A node that has recently heard from a leader ignores a higher term, except in a leadership transfer.
+ */
 export function onVote(raft: Raft, message: Vote): void {
   if (refuseUnlisted(raft, message.from)) return;
   if (message.term > raft.hard.term) {
@@ -158,7 +171,7 @@ export function onVote(raft: Raft, message: Vote): void {
   if (message.term === hard.term && mayVoteFor(raft, to) && isUpToDate(message.last, lastPosition(raft.log))) {
     becomeFollower(raft, hard.term, undefined);
     if (hard.vote === undefined) setHard(raft, { term: hard.term, vote: to });
-    // A real vote puts off the own campaign; a pre-vote does not (E5).
+    // Granting a vote postpones this node's own campaign, which would disrupt the candidate. A pre-vote does not.
     raft.timer.elapsed = 0;
     sendWhenDurable(raft, { ...reply, granted: true });
   } else sendWhenTermDurable(raft, { ...reply, granted: false });
@@ -170,7 +183,7 @@ function mayVoteFor(raft: Raft, candidate: Member): boolean {
   return vote === undefined || sameMember(vote, candidate);
 }
 
-/** Counts an answer of the present term to the campaign under way (R7). */
+/** Counts a reply to the current election. Replies from other terms or attempts are ignored. */
 export function onVoteReply(raft: Raft, message: VoteReply): void {
   const { role } = raft;
   if (role.type !== 'candidate' || role.stage !== 'real') return;
@@ -186,16 +199,16 @@ function count(raft: Raft, votes: Map<string, boolean>, { from, granted }: PreVo
   decide(raft);
 }
 
-/** The leader hands over: campaigns at once, without pre-vote. A late one, of an old term, does nothing (E9). */
+/** Campaigns at once, without a pre-vote, for a leadership transfer. A late message from an older term is ignored. */
 export function onTimeoutNow(raft: Raft, message: TimeoutNow): void {
   if (message.term !== raft.hard.term || raft.role.type !== 'follower') return;
   if (!sameMember(raft.leader, message.from) || !mayCampaign(raft)) return;
   askVotes(raft, true);
 }
 
-/** The leader does not list this pair: stops campaigning until a leader speaks to it as to a member. */
+/** Handles a leader's report that this member is unlisted. The member stops campaigning until a leader contacts it. */
 export function onNotMember(raft: Raft, message: NotMember): void {
-  // One of an older term may know less than this member, and who has a leader is a member again.
+  // A leader of an older term may have an outdated configuration. A node that follows a leader is a member again.
   if (message.term < raft.hard.term || raft.leader !== undefined) return;
   raft.expelled = true;
   if (raft.role.type === 'candidate') becomeFollower(raft, raft.hard.term, undefined);
@@ -203,8 +216,9 @@ export function onNotMember(raft: Raft, message: NotMember): void {
 }
 
 /**
- * The leader's process is gone, as this member itself has seen (S1): pre-votes and votes are judged as after a
- * time-out, and a campaign begins after a short random delay, so that two observers do not split the votes.
+ * Handles this member's own observation that the leader's process has exited. Leader stickiness ends for both pre-votes
+ * and votes, as after a timeout. An early campaign starts after a short random delay: all followers see the exit at the
+ * same moment, and would otherwise split the vote.
  */
 export function onPeerDown(raft: Raft, leader: Member, term: number): void {
   if (raft.role.type !== 'follower' || term !== raft.hard.term || raft.leader === undefined) return;
@@ -216,7 +230,10 @@ export function onPeerDown(raft: Raft, leader: Member, term: number): void {
   early.dueAt = raft.ticks + nextInt(raft.random, 0, Math.floor(options.electionMinTicks / 4));
 }
 
-/** A disk or loop that stalls must not lead, nor campaign until it is over (P15). */
+/**
+ * A node whose disk or event loop is stalled steps down, and does not campaign until the stall ends. A leader with a
+ * hung disk could otherwise stay in office through its heartbeats.
+ */
 export function onStalled(raft: Raft, stalled: boolean): void {
   raft.stalled = stalled;
   if (stalled && raft.role.type !== 'follower') becomeFollower(raft, raft.hard.term, undefined);

@@ -8,12 +8,12 @@ import { settleHandover } from './transfer.js';
 import type { Effect } from './types.js';
 
 /**
- * What a batch of inputs adds up to: at most one write, the next confirmation round, and what each follower may have.
- * Called once after each batch. The write comes first, so that the disk works while messages are encoded; the leader
- * does not wait for it (research 1.3).
+ * Returns the batched effects of the preceding steps: at most one write, the next ReadIndex round, and the appends for
+ * each follower. The caller invokes it once after each batch of inputs. The write comes first, so that the disk works
+ * while messages are encoded. The leader replicates without waiting for its own write (Raft thesis §10.2.1).
  */
 export function settle(raft: Raft): Effect[] {
-  assert(raft.effects.length === 0, 'effects of an earlier step were not taken');
+  assert(raft.effects.length === 0, 'effects of an earlier step were not collected');
   if (raft.role.type === 'leader') settleMembership(raft, raft.role);
   settleWrite(raft);
   if (raft.role.type === 'leader') {

@@ -7,20 +7,23 @@ import { hearLeader } from './role.js';
 import { emit, type Raft } from './state.js';
 import type { Append, AppendReply, Heartbeat, HeartbeatReply, InstallSnapshot, Position } from './types.js';
 
-/** Takes the entries if they fit, and answers with the last index that this message proved (paper 5.3, R1, R2). */
+/**
+ * Appends the entries if the log contains `prev` (Raft paper §5.3). The follower acknowledges and commits only up to
+ * the last index that this message matched, because later entries may come from another leader.
+ */
 export function onAppend(raft: Raft, message: Append): void {
   hearLeader(raft, message.from);
   const { prev, entries } = message;
   if (!areConsecutive(prev, entries, message.term)) return;
   const hint = conflictHint(raft, prev);
   if (hint !== undefined) {
-    // Waits like a proof, so that `durable` never seems to fall (S7).
+    // A conflict waits for the disk like an acknowledgement. Otherwise the leader could see `durable` fall.
     sendWhenDurable(raft, appendReply(raft, message, { type: 'conflict', hint }));
     return;
   }
   const first = firstUnknown(raft.log, prev, entries);
   const news = entries.slice(first - prev.index - 1);
-  // Only a real conflict cuts: entries behind the last one of this message stay.
+  // Only a real conflict truncates the log. A late duplicate must not remove entries that were acknowledged since.
   if (news.length > 0 && first <= lastIndexOf(raft.log)) cutLog(raft, first);
   for (const entry of news) {
     appendEntry(raft.log, entry);
@@ -31,27 +34,36 @@ export function onAppend(raft: Raft, message: Append): void {
   sendWhenDurable(raft, appendReply(raft, message, { type: 'proved', index: proved }));
 }
 
-/** Where to try next, when the log does not hold `prev`; undefined when it does. What lies before the anchor is committed and so the same. */
+/**
+ * Returns the position at which the leader should retry, or undefined if the log contains `prev`. Entries before the
+ * compaction point are committed, so they always match.
+ */
 function conflictHint(raft: Raft, prev: Position): Position | undefined {
   const { log, commit } = raft;
   if (prev.index < log.anchor.index || termAt(log, prev.index) === prev.term) return undefined;
   assert(
     prev.index > commit,
-    () => `the leader has another entry at ${prev.index}, at or below the commit index ${commit}`,
+    () => `the leader has a different entry at ${prev.index}, at or below the commit index ${commit}`,
   );
   const index = Math.max(commit, lastAtOrBelow(log, prev.index, prev.term));
   return { index, term: termAt(log, index) ?? 0 };
 }
 
-/** Keeps following; the commit index cannot exceed what the leader knows to be here. Needs no disk (research 5.4). */
+/**
+ * Handles a heartbeat. The leader caps `commit` at this follower's match index. The reply waits only for the term to be
+ * durable, so ReadIndex rounds do not wait for log writes.
+ */
 export function onHeartbeat(raft: Raft, message: Heartbeat): void {
   hearLeader(raft, message.from);
-  // Beyond the end only if this log got shorter than it was (S7): then nothing is known about what it holds.
+  // `commit` exceeds the log only if this node was rolled back. Its entries may then differ from the leader's.
   if (message.commit <= lastIndexOf(raft.log)) raiseCommit(raft, message.commit);
   sendWhenTermDurable(raft, heartbeatReply(raft, message, message.round));
 }
 
-/** Decides on a staged snapshot. One that the log already covers must not cut it (S1 of the scenarios). */
+/**
+ * Installs or rejects a fully staged snapshot. A snapshot that the log already covers is not installed, because that
+ * would discard later entries that this node has acknowledged.
+ */
 export function onInstallSnapshot(raft: Raft, message: InstallSnapshot): void {
   hearLeader(raft, message.from);
   const { meta } = message;
@@ -72,9 +84,12 @@ export function onInstallSnapshot(raft: Raft, message: InstallSnapshot): void {
   sendWhenDurable(raft, appendReply(raft, message, { type: 'proved', index: meta.index }));
 }
 
-/** Tells the leader of an older term that its term is over; without it a member with a higher term stays outside (E1). */
+/**
+ * Replies to a leader of an older term with the current term, which makes it step down. Without this reply, a member
+ * with a higher term could never rejoin, because leader stickiness rejects its pre-votes.
+ */
 export function answerPast(raft: Raft, message: Append | Heartbeat | InstallSnapshot): void {
-  assert(message.term < raft.hard.term, () => `a message of term ${message.term} is not of the past`);
+  assert(message.term < raft.hard.term, () => `a message of term ${message.term} is not from an older term`);
   if (message.type === 'heartbeat') {
     sendWhenTermDurable(raft, heartbeatReply(raft, message, 0));
     return;

@@ -3,14 +3,14 @@ import { encodeUtf8 } from '../base/utf8.js';
 import type { Raft } from './state.js';
 
 /**
- * Digest of everything that influences what the core does next, as 16 hex digits. Equal runs give equal chains of it;
- * a difference is a leak of chance, time or order (research 3.2).
+ * Returns a digest of the core's whole state, as 16 hex digits. Two runs with the same seed and inputs must produce the
+ * same sequence of digests. A difference reveals nondeterminism from randomness, time or iteration order.
  */
 export function hashState(raft: Raft): string {
   return digestText(digestBytes(encodeUtf8(canonical(raft))));
 }
 
-/** One text for one state: keys of objects sorted, maps in order of key, bytes as their digest. */
+/** Serialises a value canonically: object fields and map entries sorted by key, and bytes as their digest. */
 function canonical(value: unknown): string {
   if (value instanceof Uint8Array) return `#${value.length}:${digestText(digestBytes(value))}`;
   if (value instanceof Map) return canonical([...value].sort(([left], [right]) => (left < right ? -1 : 1)));

@@ -12,10 +12,10 @@ import type { Entry, Input } from './types.js';
 
 const EMPTY = new Uint8Array(0);
 
-/** Takes over the term that it won, and opens it with a no-op: only entries of the own term commit by counting. */
+/** Becomes leader and appends a no-op, because only an entry of the current term can commit by counting replicas. */
 export function becomeLeader(raft: Raft): void {
   const { role, log, options } = raft;
-  assert(role.type === 'candidate' && role.stage === 'real', () => `a ${role.type} becomes leader`);
+  assert(role.type === 'candidate' && role.stage === 'real', () => `a ${role.type} became leader without an election`);
   assert(
     sameMember(raft.hard.vote, options.self),
     () => `the leader of term ${raft.hard.term} has not voted for itself`,
@@ -36,13 +36,16 @@ export function becomeLeader(raft: Raft): void {
   appendOwn(raft, leading, { kind: 'noop', payload: EMPTY });
 }
 
-/** One tick of a leader: steps down when it has not heard a quorum within a least election time-out (E8), else keeps its followers. */
+/**
+ * Advances the leader's timers and sends heartbeats. Check-quorum: the leader steps down if it has not heard from a
+ * quorum within the minimum election timeout. A leader that can send but not receive would otherwise block elections.
+ */
 export function tickLeader(raft: Raft, leading: Leading): void {
   const { electionMinTicks, heartbeatTicks } = raft.options;
   const heard = quorumValue(inForce(raft.configurations).halves, (voter) =>
     voter === raft.key ? raft.ticks : (leading.peers.get(voter)?.heardAt ?? 0),
   );
-  assert(heard <= raft.ticks, () => `a quorum was heard at tick ${heard}, now is ${raft.ticks}`);
+  assert(heard <= raft.ticks, () => `a quorum was heard at tick ${heard}, after the current tick ${raft.ticks}`);
   if (raft.ticks - heard >= electionMinTicks) {
     becomeFollower(raft, raft.hard.term, undefined);
     return;
@@ -52,7 +55,7 @@ export function tickLeader(raft: Raft, leading: Leading): void {
   if (leading.heartbeatElapsed >= heartbeatTicks) sendHeartbeats(raft, leading);
 }
 
-/** Appends a command, if this member leads and has room for it. Answers with `proposed` or `rejected`. */
+/** Appends a command if this member is the leader and is within its limits. Emits `proposed` or `rejected`. */
 export function propose(raft: Raft, input: Extract<Input, { type: 'propose' }>): void {
   const { role, options } = raft;
   const bytes = input.payload.length;
@@ -76,7 +79,7 @@ export function propose(raft: Raft, input: Extract<Input, { type: 'propose' }>):
   }
 }
 
-/** Appends an entry of the term that this member leads; returns its index. Not subject to the limits of {@link propose}. */
+/** Appends an entry of the current term and returns its index. The limits of {@link propose} do not apply. */
 export function appendOwn(raft: Raft, leading: Leading, body: Omit<Entry, 'index' | 'term'>): number {
   const entry = { index: lastIndexOf(raft.log) + 1, term: raft.hard.term, ...body };
   appendEntry(raft.log, entry);

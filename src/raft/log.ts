@@ -1,37 +1,40 @@
 import { assert } from '../base/assert.js';
 import type { Entry, Position } from './types.js';
 
-/** The log from the anchor on, in memory; only the cuts of the state bound it. */
+/** The in-memory log after the compaction point. Only compaction after a snapshot limits its size. */
 export interface Log {
-  /** The position before the first kept entry. Committed. */
+  /** The position just before the first retained entry. It is always committed. */
   anchor: Position;
-  /** Consecutive from `anchor.index + 1`. */
+  /** Consecutive entries, from `compactionPoint.index + 1`. */
   entries: Entry[];
 }
 
-/** Index of the last entry; the anchor's when there is none. */
+/** Returns the index of the last entry, or of the compaction point if the log is empty. */
 export function lastIndexOf(log: Log): number {
   return log.anchor.index + log.entries.length;
 }
 
-/** Index and term of the last entry. */
+/** Returns the index and term of the last entry, or the compaction point if the log is empty. */
 export function lastPosition(log: Log): Position {
   const last = log.entries.at(-1);
   return last === undefined ? log.anchor : { index: last.index, term: last.term };
 }
 
-/** The entry at `index`, undefined outside the kept log. */
+/** Returns the entry at `index`, or undefined if it is compacted or beyond the end. */
 export function entryAt(log: Log, index: number): Entry | undefined {
   const at = index - log.anchor.index - 1;
   return at < 0 ? undefined : log.entries[at];
 }
 
-/** The term at `index`, the anchor's included; undefined when compacted or beyond the end (R10: never 0 instead). */
+/**
+ * Returns the term at `index`, which may be the compaction point. An index that is compacted or beyond the end gives
+ * undefined, never 0, so a caller cannot mistake it for a real term.
+ */
 export function termAt(log: Log, index: number): number | undefined {
   return index === log.anchor.index ? log.anchor.term : entryAt(log, index)?.term;
 }
 
-/** True when a log that ends at `other` holds at least as much as one that ends at `own` (paper 5.4.1): term first, then index. */
+/** Whether a log that ends at `other` is at least as up to date as one that ends at `own` (Raft paper §5.4.1). */
 export function isUpToDate(other: Position, own: Position): boolean {
   return other.term > own.term || (other.term === own.term && other.index >= own.index);
 }
@@ -44,26 +47,29 @@ export function appendEntry(log: Log, entry: Entry): void {
   log.entries.push(entry);
 }
 
-/** Removes the entries at and above `from`. Never a committed one: that would be a lost write. */
+/** Removes the entries at and after `from`. Removing a committed entry would lose a write, so it fails an assertion. */
 export function cutEntries(log: Log, from: number, commit: number): void {
-  assert(from > commit, () => `the log would be cut at ${from}, at or below the commit index ${commit}`);
-  assert(from > log.anchor.index, () => `the log would be cut at ${from}, at or below its anchor ${log.anchor.index}`);
+  assert(from > commit, () => `cannot truncate the log at ${from}, at or below the commit index ${commit}`);
+  assert(
+    from > log.anchor.index,
+    () => `cannot truncate the log at ${from}, at or below the compaction point ${log.anchor.index}`,
+  );
   log.entries.length = Math.max(0, from - log.anchor.index - 1);
 }
 
-/** Entries after `after` up to and including `to`. */
+/** Returns the entries after `after`, up to and including `to`. */
 export function entriesIn(log: Log, after: number, to: number): readonly Entry[] {
   assert(
     after >= log.anchor.index,
-    () => `entries after ${after} were asked for, the log begins after ${log.anchor.index}`,
+    () => `entries after ${after} were requested, but the log begins after ${log.anchor.index}`,
   );
-  assert(to <= lastIndexOf(log), () => `entries up to ${to} were asked for, the log ends at ${lastIndexOf(log)}`);
+  assert(to <= lastIndexOf(log), () => `entries up to ${to} were requested, but the log ends at ${lastIndexOf(log)}`);
   return log.entries.slice(after - log.anchor.index, Math.max(after, to) - log.anchor.index);
 }
 
-/** Entries from `first` on with at most `maxBytes` of payload; one entry always fits. */
+/** Returns the entries from `first` that fit into `maxBytes` of payload. The first entry is always included. */
 export function entriesWithin(log: Log, first: number, maxBytes: number): readonly Entry[] {
-  assert(first > log.anchor.index, () => `entry ${first} was asked for, the log begins after ${log.anchor.index}`);
+  assert(first > log.anchor.index, () => `entry ${first} was requested, but the log begins after ${log.anchor.index}`);
   const begin = first - log.anchor.index - 1;
   let end = begin;
   let bytes = 0;
@@ -75,19 +81,19 @@ export function entriesWithin(log: Log, first: number, maxBytes: number): readon
   return log.entries.slice(begin, end);
 }
 
-/** Bytes of payload in `entries`: the one size that windows and quotas charge and release (R14). */
+/** Sums the payload sizes. Windows and quotas charge and release this same measure, so they cannot leak. */
 export function payloadBytes(entries: readonly Entry[]): number {
   return entries.reduce((sum, entry) => sum + entry.payload.length, 0);
 }
 
-/** The greatest index at or below `index` with a term at or below `term`; the anchor's index when all above it is greater. */
+/** Returns the highest index up to `index` whose term is at most `term`. The search stops at the compaction point. */
 export function lastAtOrBelow(log: Log, index: number, term: number): number {
   let at = Math.min(index, lastIndexOf(log));
   while (at > log.anchor.index && (termAt(log, at) ?? 0) > term) at--;
   return at;
 }
 
-/** True when the entries can follow `prev` in a message of `term`: consecutive, terms rising from `prev`'s to at most `term` (R9). */
+/** Whether the entries follow `prev` without a gap, with terms that never fall and never exceed `term`. */
 export function areConsecutive(prev: Position, entries: readonly Entry[], term: number): boolean {
   let last = prev;
   for (const entry of entries) {
@@ -97,26 +103,26 @@ export function areConsecutive(prev: Position, entries: readonly Entry[], term: 
   return last.term <= term;
 }
 
-/** Index of the first entry that this log does not hold with the same term; past the last of `entries` when it holds all. */
+/** Returns the index of the first entry that the log lacks or has with another term, or the index after `entries`. */
 export function firstUnknown(log: Log, prev: Position, entries: readonly Entry[]): number {
   const known = entries.find((entry) => entry.index > log.anchor.index && termAt(log, entry.index) !== entry.term);
   return known?.index ?? prev.index + entries.length + 1;
 }
 
-/** Forgets the entries up to and including `index`, which becomes the anchor. */
+/** Discards the entries up to and including `index`, which becomes the compaction point. */
 export function compactLog(log: Log, index: number): void {
   if (index <= log.anchor.index) return;
   const term = termAt(log, index);
-  assert(term !== undefined, () => `the log cannot be compacted to ${index}, it ends at ${lastIndexOf(log)}`);
+  assert(term !== undefined, () => `cannot compact the log to ${index}: it ends at ${lastIndexOf(log)}`);
   log.entries.splice(0, index - log.anchor.index);
   log.anchor = { index, term };
 }
 
-/** Drops everything: the log begins after a snapshot at `anchor`. */
+/** Discards all entries and restarts the log after a snapshot's position. */
 export function resetLog(log: Log, anchor: Position): void {
   assert(
     anchor.index > log.anchor.index,
-    () => `a snapshot at ${anchor.index} lies behind the anchor ${log.anchor.index}`,
+    () => `the snapshot at ${anchor.index} is not after the compaction point ${log.anchor.index}`,
   );
   log.entries = [];
   log.anchor = { index: anchor.index, term: anchor.term };

@@ -1,11 +1,11 @@
 import type { Configuration, Member, MemberKey } from './types.js';
 
-/** The one string that stands for a (node, directory) pair in maps and tallies (F10). Neither part can hold a `/`. */
+/** Returns the key of a (node, directory) pair for maps and tallies. Neither part can contain a slash. */
 export function keyOf(member: Member): MemberKey {
   return `${member.node}/${member.directory}` as MemberKey;
 }
 
-/** True when both are the same pair; the same node with another directory is another member. */
+/** Whether both are the same pair. The same node with a different directory is a different member. */
 export function sameMember(left: Member | undefined, right: Member | undefined): boolean {
   return left?.node === right?.node && left?.directory === right?.directory;
 }
@@ -14,11 +14,11 @@ export function sameMember(left: Member | undefined, right: Member | undefined):
 export interface Listed {
   readonly member: Member;
   readonly key: MemberKey;
-  /** Counts in at least one half. */
+  /** Whether the member is an incoming or an outgoing voter. */
   readonly voter: boolean;
 }
 
-/** Everybody whom `configuration` lists, each pair once, sorted by key: one order on every member. */
+/** Lists each member of `configuration` once, sorted by key so that the order is the same on every node. */
 export function listMembers(configuration: Configuration): readonly Listed[] {
   const found = new Map<MemberKey, Listed>();
   for (const member of [...configuration.voters, ...configuration.outgoing]) {
@@ -27,7 +27,7 @@ export function listMembers(configuration: Configuration): readonly Listed[] {
   }
   for (const member of configuration.learners) {
     const key = keyOf(member);
-    // A voter of the outgoing half may be a learner already: until the change ends it counts (M6).
+    // An outgoing voter may already be listed as a learner. It remains a voter until the joint configuration ends.
     if (!found.has(key)) found.set(key, { member, key, voter: false });
   }
   return [...found.values()].sort((left, right) => (left.key < right.key ? -1 : 1));

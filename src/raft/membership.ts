@@ -1,6 +1,7 @@
 /**
- * Changes of the members by joint consensus (paper 6, thesis 4.3). A joint configuration is in force when appended; the
- * leader leaves it by itself once it is committed, and a leader that no longer counts then hands over.
+ * Membership changes by joint consensus (Raft paper §6, thesis §4.3). A joint configuration takes effect when it is
+ * appended. The leader leaves it automatically once it is committed. A leader that is no longer a voter then transfers
+ * its leadership.
  */
 import { inForce, type InForce, isVoter } from './configuration.js';
 import { appendOwn } from './leader.js';
@@ -12,7 +13,7 @@ import { emit, type Leading, type Raft } from './state.js';
 import { startHandover } from './transfer.js';
 import type { Configuration, Member, Rejection, Roster } from './types.js';
 
-/** Appends the first entry of a change, if one may begin. Answers with `proposed` or `rejected`. */
+/** Appends the first entry of a membership change, if a change may start. Emits `proposed` or `rejected`. */
 export function reconfigure(raft: Raft, to: Roster): void {
   const { role } = raft;
   if (role.type !== 'leader') {
@@ -30,15 +31,16 @@ export function reconfigure(raft: Raft, to: Roster): void {
 }
 
 /**
- * Leaves a joint configuration that is committed (M4: not before, and not before an entry of the own term), and hands
- * over once this member does not count any more (M7: not before the change has ended).
+ * Advances a membership change once its configuration and an entry of the current term are committed. Leaving a joint
+ * configuration earlier would let the old and the new voters elect separate leaders. A leader that is no longer a voter
+ * transfers leadership only after the final configuration has committed, so that the change is not left unfinished.
  */
 export function settleMembership(raft: Raft, leading: Leading): void {
   const current = inForce(raft.configurations);
   if (current.index > raft.commit || raft.commit < leading.termStart || leading.handover !== undefined) return;
   if (isJoint(current)) {
     append(raft, leading, { ...current.configuration, outgoing: [] });
-    // The only answer that a round waited for may have been that of a member that has gone.
+    // A pending ReadIndex round may have been waiting only for a voter that has just been removed.
     confirmRounds(raft, leading);
   } else if (!isVoter(current, raft.key)) startHandover(raft, undefined);
 }
@@ -46,7 +48,7 @@ export function settleMembership(raft: Raft, leading: Leading): void {
 function reasonAgainst(raft: Raft, leading: Leading): Rejection | undefined {
   const current = inForce(raft.configurations);
   if (leading.handover !== undefined) return 'transferring';
-  // Otherwise two leaders could each have begun a change whose quorums do not meet (M1).
+  // Otherwise two leaders could each start a change, and the quorums of the two changes might not overlap.
   if (raft.commit < leading.termStart) return 'ownTermNotCommitted';
   return current.index > raft.commit || isJoint(current) ? 'reconfiguring' : undefined;
 }

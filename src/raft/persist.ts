@@ -4,7 +4,7 @@ import { cutEntries, entriesIn, lastIndexOf, resetLog } from './log.js';
 import { emit, type Persistence, type Raft, send } from './state.js';
 import type { HardState, Message, SnapshotMeta } from './types.js';
 
-/** Nothing under way and nothing waiting: everything that was restored is durable. */
+/** Creates the state of an idle disk, on which everything that was restored is durable. */
 export function createPersistence(lastIndex: number, term: number): Persistence {
   return {
     seq: 0,
@@ -19,16 +19,19 @@ export function createPersistence(lastIndex: number, term: number): Persistence 
   };
 }
 
-/** Sets term and vote together (P2). A term never falls, and a vote stands as long as its term (P1). */
+/** Sets the term and the vote, which are written atomically. The term never falls, and a vote lasts its whole term. */
 export function setHard(raft: Raft, hard: HardState): void {
   const old = raft.hard;
-  assert(hard.term >= old.term, () => `term ${hard.term} comes after term ${old.term}`);
-  assert(hard.term > old.term || old.vote === undefined, () => `a second vote in term ${hard.term}`);
+  assert(hard.term >= old.term, () => `the term cannot fall from ${old.term} to ${hard.term}`);
+  assert(hard.term > old.term || old.vote === undefined, () => `cannot vote twice in term ${hard.term}`);
   raft.hard = hard;
   raft.persistence.hardChanged = true;
 }
 
-/** Cuts the log at `from`. What was durable there no longer counts, now and when the write under way completes (P8, P9). */
+/**
+ * Truncates the log at `from`. The removed entries stop counting as durable, and so do their copies in the write in
+ * flight. Otherwise that write's completion would vouch for replacement entries that are not on disk yet.
+ */
 export function cutLog(raft: Raft, from: number): void {
   const { persistence } = raft;
   cutEntries(raft.log, from, raft.commit);
@@ -36,16 +39,16 @@ export function cutLog(raft: Raft, from: number): void {
   persistence.stable = Math.min(persistence.stable, from - 1);
   if (persistence.underWay !== undefined) persistence.underWay.end = Math.min(persistence.underWay.end, from - 1);
   if (from > persistence.handedTo) return;
-  // The disk has, or will have, entries at and above `from`: the next write removes them first.
+  // The disk has, or will have, entries at and after `from`. The next write removes them first.
   persistence.handedTo = from - 1;
   persistence.cutFrom = Math.min(persistence.cutFrom ?? from, from);
 }
 
-/** Switches to a staged snapshot: it replaces the log, the configurations and every cut that waits. */
+/** Switches to a staged snapshot. It replaces the log, the configurations and any pending truncation. */
 export function installSnapshot(raft: Raft, meta: SnapshotMeta): void {
   const { persistence } = raft;
   assert(meta.index > raft.commit, () => `a snapshot at ${meta.index} would undo the commit index ${raft.commit}`);
-  assert(!isInstalling(raft), () => `a snapshot at ${meta.index} comes while another one is being installed`);
+  assert(!isInstalling(raft), () => `a snapshot at ${meta.index} arrived while another one is being installed`);
   resetLog(raft.log, meta);
   raft.configurations = startConfigurations(meta);
   raft.snapshot = meta;
@@ -57,18 +60,18 @@ export function installSnapshot(raft: Raft, meta: SnapshotMeta): void {
   persistence.install = meta;
 }
 
-/** True from the acceptance of a snapshot until its switch is durable. */
+/** True from the acceptance of a snapshot until the switch to it is durable. */
 export function isInstalling(raft: Raft): boolean {
   return raft.persistence.install !== undefined || raft.persistence.underWay?.install === true;
 }
 
-/** True when something waits for the next write. */
+/** Whether any change is waiting for the next write. */
 function isGathered(raft: Raft): boolean {
   const { hardChanged, cutFrom, install, handedTo } = raft.persistence;
   return hardChanged || cutFrom !== undefined || install !== undefined || lastIndexOf(raft.log) > handedTo;
 }
 
-/** Emits the next write if something waits for it and none is under way. */
+/** Emits the next write if changes are pending and no write is in flight. */
 export function settleWrite(raft: Raft): void {
   const { persistence, log } = raft;
   if (persistence.underWay !== undefined || !isGathered(raft)) return;
@@ -76,7 +79,7 @@ export function settleWrite(raft: Raft): void {
   const { cutFrom, install, handedTo } = persistence;
   assert(
     cutFrom === undefined || cutFrom === handedTo + 1,
-    () => `cut at ${cutFrom ?? 0}, but entries follow ${handedTo}`,
+    () => `the truncation at ${cutFrom ?? 0} does not follow the last submitted entry ${handedTo}`,
   );
   persistence.seq++;
   persistence.underWay = { seq: persistence.seq, term: raft.hard.term, install: install !== undefined, end };
@@ -88,11 +91,14 @@ export function settleWrite(raft: Raft): void {
   persistence.install = undefined;
 }
 
-/** Takes note that write `seq` is durable; returns the messages that may leave now, in the order in which they were made. */
+/** Records that write `seq` is durable. Returns the messages that were waiting for it, in their original order. */
 export function completeWrite(raft: Raft, seq: number): readonly Message[] {
   const { persistence } = raft;
   const { underWay, held } = persistence;
-  assert(underWay?.seq === seq, () => `write ${seq} is reported durable, under way is ${underWay?.seq ?? 'none'}`);
+  assert(
+    underWay?.seq === seq,
+    () => `write ${seq} is reported durable, but the write in flight is ${underWay?.seq ?? 'none'}`,
+  );
   persistence.underWay = undefined;
   assert(
     underWay.end <= lastIndexOf(raft.log),
@@ -106,8 +112,8 @@ export function completeWrite(raft: Raft, seq: number): readonly Message[] {
 }
 
 /**
- * Sends a message that speaks of durable state: at once when all that was decided before it is durable, else with the
- * write that makes it so (P3, P6).
+ * Sends a message that vouches for durable state. The message waits until all earlier changes are durable, so a crash
+ * cannot revoke a vote or an acknowledgement that another node has already counted.
  */
 export function sendWhenDurable(raft: Raft, message: Message): void {
   const { persistence } = raft;
@@ -116,20 +122,20 @@ export function sendWhenDurable(raft: Raft, message: Message): void {
   else persistence.held.push({ needs, term: raft.hard.term, message });
 }
 
-/** Sends a message that speaks of nothing durable but the term. */
+/** Sends a message that vouches only for the current term, as soon as that term is durable. */
 export function sendWhenTermDurable(raft: Raft, message: Message): void {
   if (raft.persistence.durableTerm === raft.hard.term) send(raft, message);
   else sendWhenDurable(raft, message);
 }
 
-/** An append reply tells the state of the disk when it leaves, not when it was made. */
+/** Updates an append reply, so that it reports the state of the disk at the time of sending. */
 function refreshed(raft: Raft, message: Message): Message {
   if (message.type !== 'appendReply') return message;
   const { stable } = raft.persistence;
   const { type, from, to, term, request, result } = message;
   assert(
     result.type === 'conflict' || result.index <= stable,
-    () => `entry ${result.type === 'proved' ? result.index : 0} would be acknowledged, durable is ${stable}`,
+    () => `cannot acknowledge entry ${result.type === 'proved' ? result.index : 0}: the durable log ends at ${stable}`,
   );
   return { type, from, to, term, request, result, durable: stable, diskLow: raft.diskLow };
 }

@@ -2,20 +2,23 @@ import { assert } from '../base/assert.js';
 import type { Listed } from './member.js';
 import type { Member, MemberKey } from './types.js';
 
-/** An append under way in state `replicate`. */
+/** An append that is in flight in the `replicate` state. */
 export interface Inflight {
-  /** Index of its last entry. */
+  /** The index of the append's last entry. */
   readonly end: number;
   readonly bytes: number;
 }
 
-/** How a follower is fed. */
+/** The replication state of a follower. */
 export type Flow =
-  /** Where its log agrees is not known: one append, then wait for its reply or for a heartbeat reply. */
+  /** The matching index is unknown. The leader sends one append, then waits for its reply or a heartbeat reply. */
   | { readonly type: 'probe'; readonly request: number; readonly waiting: boolean; readonly sentAt: number }
-  /** Appends leave without waiting, within the windows. */
+  /** Appends are pipelined, within the count and byte windows. */
   | { readonly type: 'replicate'; readonly inflight: Inflight[]; bytes: number }
-  /** The entries it needs are compacted: a cut at `index` is on its way. `sentAt`: the tick at which all of it was staged. */
+  /**
+   * The follower needs compacted entries, so the snapshot at `index` is being sent. `sentAt` is the tick at which the
+   * follower had staged all of it.
+   */
   | {
       readonly type: 'snapshot';
       readonly index: number;
@@ -23,35 +26,35 @@ export type Flow =
       readonly sentAt: number | undefined;
     };
 
-/** What a leader knows of one other member, in one term. Thrown away when it steps down (R8). */
+/** A leader's record of another member. It is discarded when the leader steps down, so it never spans two terms. */
 export interface Peer {
   readonly member: Member;
   readonly key: MemberKey;
   voter: boolean;
   flow: Flow;
-  /** The last index proved to be durable there. Never falls. */
+  /** The highest index that the member has acknowledged as durable. It never falls. */
   match: number;
   /** The next index to send. */
   next: number;
-  /** Number of the newest append or snapshot. */
+  /** The request number of the latest append or snapshot. */
   request: number;
-  /** A conflict reply to an older request says nothing: the flow has changed since, or a later request was proved. */
+  /** Conflict replies to requests below this number are stale: the state has changed, or a later request matched. */
   since: number;
-  /** The commit index that the newest append carried. */
+  /** The commit index in the latest append. */
   sentCommit: number;
-  /** Tick of the newest append. */
+  /** The tick of the latest append. */
   sentAt: number;
-  /** Tick of the last reply in this term; at first that of the election. */
+  /** The tick of the latest reply in this term. It starts as the tick at which this record was created. */
   heardAt: number;
-  /** The newest confirmation round that it answered. */
+  /** The latest ReadIndex round that the member has acknowledged. */
   round: number;
   diskLow: boolean;
-  /** A reply to any request above `request` must show a log at least up to `match` (S7). */
+  /** A reply to any request after `request` must report a log that reaches `match`, or the member was rolled back. */
   proof: { match: number; request: number };
   shrunk: boolean;
 }
 
-/** A member of whom nothing is known but that it is listed; `next` is the first guess. */
+/** Creates the record of a member whose log is unknown. Probing starts at `next`. */
 export function createPeer(listed: Listed, next: number, tick: number): Peer {
   return {
     ...listed,
@@ -70,7 +73,7 @@ export function createPeer(listed: Listed, next: number, tick: number): Peer {
   };
 }
 
-/** Enters a flow with everything that counted in the old one forgotten (R14). */
+/** Enters a replication state. The old state's in-flight counts are dropped, so the windows cannot leak. */
 function enter(peer: Peer, flow: Flow, next: number): void {
   assert(next > peer.match, () => `next ${next} of ${peer.key} is not above its match ${peer.match}`);
   peer.flow = flow;
@@ -78,17 +81,17 @@ function enter(peer: Peer, flow: Flow, next: number): void {
   peer.since = peer.request + 1;
 }
 
-/** Sends one append at a time from `next` on. With `paused` it waits for a sign of life first. */
+/** Starts probing from `next`. If `paused`, the first probe waits for a heartbeat reply. */
 export function becomeProbe(peer: Peer, next: number, tick: number, paused: boolean): void {
   enter(peer, { type: 'probe', request: 0, waiting: paused, sentAt: tick }, next);
 }
 
-/** Sends ahead from the first entry that is not proved. */
+/** Starts pipelining from the first unacknowledged entry. */
 export function becomeReplicate(peer: Peer): void {
   enter(peer, { type: 'replicate', inflight: [], bytes: 0 }, peer.match + 1);
 }
 
-/** Waits for a snapshot at `index`, which takes a request number of its own. */
+/** Starts waiting for the snapshot at `index`, which gets its own request number. */
 export function becomeSnapshot(peer: Peer, index: number): void {
   assert(index > peer.match, () => `a snapshot at ${index} does not help ${peer.key}, whose match is ${peer.match}`);
   peer.request++;
@@ -96,17 +99,17 @@ export function becomeSnapshot(peer: Peer, index: number): void {
   peer.since = peer.request;
 }
 
-/** Bytes that may still leave in state `replicate`; 0 when a window is full. */
+/** Returns the bytes that may still be sent in the `replicate` state, or 0 if either window is full. */
 export function windowLeft(
   flow: Extract<Flow, { type: 'replicate' }>,
   limits: { readonly maxInflightAppends: number; readonly maxInflightBytes: number },
 ): number {
-  assert(flow.inflight.length <= limits.maxInflightAppends, () => `${flow.inflight.length} appends are under way`);
+  assert(flow.inflight.length <= limits.maxInflightAppends, () => `${flow.inflight.length} appends are in flight`);
   if (flow.inflight.length === limits.maxInflightAppends) return 0;
   return Math.max(0, limits.maxInflightBytes - flow.bytes);
 }
 
-/** Notes that `index` is durable there, and frees what it covers. */
+/** Records that the member has acknowledged `index`, and releases the in-flight appends up to it. */
 export function raiseMatch(peer: Peer, index: number): void {
   peer.match = Math.max(peer.match, index);
   peer.next = Math.max(peer.next, peer.match + 1);
@@ -115,5 +118,5 @@ export function raiseMatch(peer: Peer, index: number): void {
   while (flow.inflight[0] !== undefined && flow.inflight[0].end <= peer.match) {
     flow.bytes -= flow.inflight.shift()?.bytes ?? 0;
   }
-  assert(flow.inflight.length > 0 || flow.bytes === 0, () => `${flow.bytes} bytes are under way in no append`);
+  assert(flow.inflight.length > 0 || flow.bytes === 0, () => `${flow.bytes} bytes are in flight, but no append is`);
 }

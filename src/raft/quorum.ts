@@ -2,10 +2,10 @@ import { assert } from '../base/assert.js';
 import { keyOf } from './member.js';
 import type { Configuration, MemberKey } from './types.js';
 
-/** The voters of each half that counts: one half, or two while the configuration is joint. */
+/** The voter sets that each need a majority: one set, or the incoming and outgoing sets of a joint configuration. */
 export type Halves = readonly (readonly MemberKey[])[];
 
-/** The halves of `configuration`. Learners are in none. */
+/** Returns the voter sets of `configuration`. Learners belong to none. */
 export function halvesOf(configuration: Configuration): Halves {
   assert(configuration.voters.length > 0, 'a configuration must have at least one voter');
   const halves = [configuration.voters, configuration.outgoing].filter((half) => half.length > 0);
@@ -16,23 +16,24 @@ export function halvesOf(configuration: Configuration): Halves {
 }
 
 /**
- * The one quorum function: the greatest value that a majority of *every* half has reached. Votes, commit,
- * confirmation rounds and check-quorum all ask it, so none can count over the union, count learners or count a member
- * that the configuration does not list (M3, M11, F10, R6). `valueOf` is asked for listed voters only.
+ * Returns the highest value that a majority of every voter set has reached. `valueOf` is called only for listed voters.
+ *
+ * Elections, commits, ReadIndex rounds and check-quorum all use this function. None of them can therefore count a
+ * learner, count an unlisted directory, or take a majority of the union of the sets.
  */
 export function quorumValue(halves: Halves, valueOf: (voter: MemberKey) => number): number {
-  assert(halves.length > 0, 'a quorum of no voters was asked for');
+  assert(halves.length > 0, 'a quorum needs at least one voter set');
   let reached = Infinity;
   for (const half of halves) {
     const values = half.map(valueOf).sort((left, right) => right - left);
     const ofMajority = values[Math.floor(values.length / 2)];
-    assert(ofMajority !== undefined, 'a half of a configuration has no voters');
+    assert(ofMajority !== undefined, 'a voter set is empty');
     reached = Math.min(reached, ofMajority);
   }
   return reached;
 }
 
-/** How an election stands: `lost` when those who have not answered could no longer turn it. */
+/** Returns the state of an election. It is `lost` when the outstanding votes can no longer win it. */
 export function countVotes(halves: Halves, votes: ReadonlyMap<MemberKey, boolean>): 'won' | 'lost' | 'open' {
   if (quorumValue(halves, (voter) => (votes.get(voter) === true ? 1 : 0)) === 1) return 'won';
   return quorumValue(halves, (voter) => (votes.get(voter) === false ? 0 : 1)) === 0 ? 'lost' : 'open';

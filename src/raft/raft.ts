@@ -1,4 +1,7 @@
-/** The consensus core: made from what the disk holds, then driven by `step` and `settle`. `view.ts` reads it. */
+/**
+ * The Raft core. It is created from the state on disk, driven by `step` and `flush`, and read through `view.ts`.
+ * `docs/internals/raft.md` describes its rules.
+ */
 import { assert } from '../base/assert.js';
 import { crc32c } from '../base/digest.js';
 import { createRandom } from '../base/random.js';
@@ -17,8 +20,8 @@ export type { Raft } from './state.js';
 export { step } from './step.js';
 
 /**
- * A follower with the state that the disk holds. Everything else is forgotten: a crash must not matter, so a leader
- * never resumes its term (P5), and nothing above the newest cut counts as committed until a leader says so.
+ * Creates a follower from the state on disk. No other state survives a restart. A former leader never resumes its term,
+ * because it may have sent entries that it has lost. The commit index starts at the snapshot until a leader raises it.
  */
 export function createRaft(options: RaftOptions, restored: Restored): Raft {
   checkOptions(options);
@@ -30,14 +33,14 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
     if (entry.index > snapshot.index) adopt(configurations, entry);
   }
   const last = lastPosition(log);
-  assert(hard.term >= last.term, () => `term ${hard.term} was restored with a log that ends in term ${last.term} (P4)`);
+  assert(hard.term >= last.term, () => `term ${hard.term} was restored with a log that ends in term ${last.term}`);
   assert(
     termAt(log, snapshot.index) === snapshot.term,
     () =>
-      `the cut at ${snapshot.index}, term ${snapshot.term}, is not in the restored log from ${log.anchor.index} to ${last.index}`,
+      `the snapshot at ${snapshot.index}, term ${snapshot.term}, is not in the restored log from ${log.anchor.index} to ${last.index}`,
   );
   const key = keyOf(options.self);
-  // Members that were given one seed must still draw different time-outs (E6).
+  // Members with the same seed must still draw different timeouts, or they would split the vote forever.
   const random = createRandom(options.seed ^ crc32c(encodeUtf8(key)));
   return {
     options,
@@ -63,9 +66,9 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
   };
 }
 
-/** The entries after `fromExclusive` up to and including `toInclusive`, for whoever applies them. Both must be in the kept log. */
+/** Returns the entries after `fromExclusive`, up to `toInclusive`, for applying. The range must not be compacted. */
 export function entriesBetween(raft: Raft, fromExclusive: number, toInclusive: number): readonly Entry[] {
-  assert(fromExclusive <= toInclusive, () => `entries after ${fromExclusive} up to ${toInclusive} were asked for`);
+  assert(fromExclusive <= toInclusive, () => `invalid range: entries after ${fromExclusive} up to ${toInclusive}`);
   return entriesIn(raft.log, fromExclusive, toInclusive);
 }
 
@@ -75,7 +78,7 @@ function checkOptions(options: RaftOptions): void {
   assert(electionMinTicks > heartbeatTicks, () => `electionMinTicks ${electionMinTicks} must exceed ${heartbeatTicks}`);
   assert(
     electionMaxTicks >= electionMinTicks,
-    () => `electionMaxTicks ${electionMaxTicks} must reach ${electionMinTicks}`,
+    () => `electionMaxTicks ${electionMaxTicks} must be at least ${electionMinTicks}`,
   );
   assert(options.maxInflightAppends >= 1 && options.maxInflightBytes >= 1, 'the windows must let one append through');
   assert(options.maxAppendBytes >= 1, 'an append must have room for an entry');

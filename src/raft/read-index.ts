@@ -6,9 +6,9 @@ import { emit, type Leading, type Raft, send } from './state.js';
 import type { HeartbeatReply } from './types.js';
 
 /**
- * Joins the next confirmation round. Never the one under way: it was sent before this request came, so an answer to it
- * proves nothing about the time after (RD2, RD3). Without a committed entry of the own term the leader does not know
- * what is committed (RD1).
+ * Joins the next ReadIndex round (Raft thesis §6.4). A request never joins the round in flight: that round was sent
+ * before the request arrived, so its replies cannot show that this node still led afterwards. A leader rejects the
+ * request until it has committed an entry of its own term, because until then its commit index may be stale.
  */
 export function requestRound(raft: Raft): void {
   const { role } = raft;
@@ -22,7 +22,7 @@ export function requestRound(raft: Raft): void {
   }
 }
 
-/** Starts the next round if somebody waits for it and none is under way. */
+/** Starts the next round if a request is waiting for it and no round is in flight. */
 export function settleRounds(raft: Raft, leading: Leading): void {
   const { rounds } = leading;
   if (!rounds.wanted || rounds.confirmed < rounds.issued) return;
@@ -32,11 +32,11 @@ export function settleRounds(raft: Raft, leading: Leading): void {
   confirmRounds(raft, leading);
 }
 
-/** Counts the answer of one member. Only answers of this term get here; the caller has checked. */
+/** Counts one member's heartbeat reply. The caller has checked that the reply belongs to the current term. */
 export function countRound(raft: Raft, leading: Leading, peer: Peer, message: HeartbeatReply): void {
   assert(
     message.term === raft.hard.term,
-    () => `a reply of term ${message.term} would confirm a round of ${raft.hard.term}`,
+    () => `a reply of term ${message.term} cannot confirm a round of term ${raft.hard.term}`,
   );
   if (message.round > leading.rounds.issued) return;
   peer.round = Math.max(peer.round, message.round);
@@ -44,21 +44,21 @@ export function countRound(raft: Raft, leading: Leading, peer: Peer, message: He
 }
 
 /**
- * Confirms what a quorum has answered: after each answer, and when those who count have changed. The leader counts itself
- * where it is a voter, at once: it knows that it has not voted in a higher term.
+ * Confirms the rounds that a quorum has acknowledged. It runs after each reply and when the voters change. A leader
+ * that is a voter counts itself at once, because it knows that it has not voted in a higher term.
  */
 export function confirmRounds(raft: Raft, leading: Leading): void {
   const { rounds } = leading;
   const answered = quorumValue(inForce(raft.configurations).halves, (voter) =>
     voter === raft.key ? rounds.issued : (leading.peers.get(voter)?.round ?? 0),
   );
-  assert(answered <= rounds.issued, () => `round ${answered} was answered, the newest is ${rounds.issued}`);
+  assert(answered <= rounds.issued, () => `round ${answered} was acknowledged, but the latest is ${rounds.issued}`);
   if (answered <= rounds.confirmed) return;
   rounds.confirmed = answered;
   emit(raft, { type: 'confirmed', round: answered });
 }
 
-/** Sends a heartbeat with the newest round to everybody; repeats a round whose messages were lost (RD5). */
+/** Sends a heartbeat to every member. Each carries the latest round, so a round whose messages were lost is retried. */
 export function sendHeartbeats(raft: Raft, leading: Leading): void {
   leading.heartbeatElapsed = 0;
   const { self: from } = raft.options;

@@ -7,13 +7,13 @@ import { becomeFollower } from './role.js';
 import type { Raft } from './state.js';
 import type { AppendReply, HeartbeatReply, Message, VoteReply } from './types.js';
 
-/** A message of another member: applies the rules about terms (paper 5.1), then hands it on. */
+/** Applies the term rules (Raft paper §5.1) to a message from another member, then dispatches the message. */
 export function receive(raft: Raft, message: Message): void {
-  // Meant for a directory that this node no longer has: to answer would count for a pair that is gone (F10).
+  // The message is for a directory that this node no longer has. This node must not act for that lost member.
   if (!sameMember(message.to, raft.options.self)) return;
   assert(!sameMember(message.from, raft.options.self), () => `a ${message.type} came from this member itself`);
   switch (message.type) {
-    // These may carry a term that nobody is in, or must not move this member by it.
+    // These messages handle terms themselves: their term may be hypothetical, or must not be adopted unconditionally.
     case 'preVote':
       onPreVote(raft, message);
       return;
@@ -51,7 +51,7 @@ export function receive(raft: Raft, message: Message): void {
 function receiveReply(raft: Raft, message: VoteReply | AppendReply | HeartbeatReply): void {
   if (message.term > raft.hard.term) becomeFollower(raft, message.term, undefined);
   const { role } = raft;
-  // A reply of an older term answers a role that is over (R8).
+  // A reply from an older term belongs to a campaign or leadership that has ended.
   if (message.term < raft.hard.term) return;
   if (message.type === 'voteReply') onVoteReply(raft, message);
   else if (role.type !== 'leader') return;

@@ -7,7 +7,7 @@ import { countRound } from './read-index.js';
 import { emit, type Leading, type Raft, send } from './state.js';
 import type { AppendReply, HeartbeatReply, Member, Position } from './types.js';
 
-/** Sends every follower what it may have now. */
+/** Sends each follower the appends that its replication state allows. */
 export function settleAppends(raft: Raft, leading: Leading): void {
   for (const peer of leading.peers.values()) feed(raft, peer);
 }
@@ -23,22 +23,22 @@ function feed(raft: Raft, peer: Peer): void {
       return;
     case 'replicate':
       for (let left = windowLeft(flow, raft.options); left > 0 && peer.next <= last;) {
-        // One entry always fits into an append, but only an empty window takes one that is too large for it.
+        // An append always carries at least one entry. An entry that exceeds the window waits until it is empty.
         const bytes = entryAt(raft.log, peer.next)?.payload.length ?? 0;
         if (flow.inflight.length > 0 && bytes > left) break;
         sendAppend(raft, peer, Math.min(left, raft.options.maxAppendBytes));
         left = peer.flow === flow ? windowLeft(flow, raft.options) : 0;
       }
-      // Everything has been sent: only the commit index is news.
+      // The follower has been sent every entry. An empty append carries the new commit index.
       if (peer.flow === flow && peer.next > last && peer.sentCommit < raft.commit) sendAppend(raft, peer, 0);
   }
 }
 
-/** Sends entries from `next` on; none with `maxBytes` 0. Turns to a snapshot if the one before is compacted (R10). */
+/** Sends entries from `next`, or none if `maxBytes` is 0. Sends a snapshot if the previous entry is compacted. */
 function sendAppend(raft: Raft, peer: Peer, maxBytes: number): void {
   const { log, commit } = raft;
   const last = lastIndexOf(log);
-  assert(peer.next <= last + 1, () => `next ${peer.next} of ${peer.key} lies beyond the end of the log ${last}`);
+  assert(peer.next <= last + 1, () => `next ${peer.next} of ${peer.key} is beyond the end of the log ${last}`);
   const prev = peer.next - 1;
   const prevTerm = termAt(log, prev);
   if (prevTerm === undefined) {
@@ -73,13 +73,13 @@ function sendSnapshot(raft: Raft, peer: Peer): void {
   const { snapshot: meta, log } = raft;
   assert(
     meta.index >= log.anchor.index,
-    () => `the newest cut ${meta.index} lies before the log's anchor ${log.anchor.index}`,
+    () => `the latest snapshot ${meta.index} is before the compaction point ${log.anchor.index}`,
   );
   becomeSnapshot(peer, meta.index);
   emit(raft, { type: 'sendSnapshot', to: peer.member, meta, request: peer.request });
 }
 
-/** A follower's answer of this term. From pairs that are not listed nothing counts (F10). */
+/** Handles an append reply of the current term. Replies from unlisted members are ignored. */
 export function onAppendReply(raft: Raft, leading: Leading, message: AppendReply): void {
   const peer = leading.peers.get(keyOf(message.from));
   if (peer === undefined || message.request > peer.request) return;
@@ -90,7 +90,10 @@ export function onAppendReply(raft: Raft, leading: Leading, message: AppendReply
   else onProved(raft, leading, peer, message.request, message.result.index);
 }
 
-/** Alarms when a member shows less than it proved before the answered request left (S7). */
+/**
+ * Emits `logShrank` if a member reports a shorter log than it had acknowledged before this request was sent. Such a
+ * member was rolled back to a copy of its directory. Replies to earlier requests may be reordered, so they are skipped.
+ */
 function watchLength(raft: Raft, peer: Peer, message: AppendReply): void {
   if (message.request <= peer.proof.request) return;
   const { match: acknowledged } = peer.proof;
@@ -105,30 +108,30 @@ function watchLength(raft: Raft, peer: Peer, message: AppendReply): void {
 function onProved(raft: Raft, leading: Leading, peer: Peer, request: number, index: number): void {
   assert(
     index <= lastIndexOf(raft.log),
-    () => `${peer.key} has entry ${index}, the leader's log ends at ${lastIndexOf(raft.log)}`,
+    () => `${peer.key} acknowledged entry ${index}, but the leader's log ends at ${lastIndexOf(raft.log)}`,
   );
   raiseMatch(peer, index);
   const { flow } = peer;
   const found = flow.type === 'probe' && request >= peer.since;
   const restored = flow.type === 'snapshot' && peer.match >= flow.index;
   if (found || restored) becomeReplicate(peer);
-  // What an older request met has been overtaken.
+  // This acknowledgement makes conflict replies to earlier requests stale.
   else if (flow.type === 'replicate') peer.since = Math.max(peer.since, request + 1);
   advanceCommit(raft, leading);
 }
 
-/** Goes back to where the logs may agree. A hint is never a match, and a late conflict says nothing (R8). */
+/** Probes from the last index at which the logs may agree. A hint never raises `match`. Stale replies are ignored. */
 function onConflict(raft: Raft, peer: Peer, request: number, hint: Position): void {
   const { flow, next } = peer;
   if (flow.type === 'snapshot' || request < peer.since) return;
   if (flow.type === 'probe' && request !== flow.request) return;
   const agreed = lastAtOrBelow(raft.log, hint.index, hint.term);
   const lower = Math.max(peer.match + 1, Math.min(agreed + 1, next - 1));
-  // A member that denies what it has proved is asked again only with a heartbeat, not at once and for ever.
+  // If `next` cannot go lower, the member denies an acknowledged entry. The probe is paused to avoid a busy loop.
   becomeProbe(peer, lower, raft.ticks, lower >= next);
 }
 
-/** A sign of life of this term: counts for check-quorum and rounds, and sets going what was lost. */
+/** Counts a heartbeat reply for check-quorum and ReadIndex, and restarts replication if messages may have been lost. */
 export function onHeartbeatReply(raft: Raft, leading: Leading, message: HeartbeatReply): void {
   const peer = leading.peers.get(keyOf(message.from));
   if (peer === undefined) return;
@@ -140,7 +143,7 @@ export function onHeartbeatReply(raft: Raft, leading: Leading, message: Heartbea
   if (flow.type === 'probe') {
     if (raft.ticks - flow.sentAt >= heartbeatTicks) peer.flow = { ...flow, waiting: false };
   } else if (flow.type === 'replicate') {
-    // Were appends lost, an empty one behind them finds the gap.
+    // If appends were lost, an empty append after them reveals the gap.
     const quiet = raft.ticks - peer.sentAt >= heartbeatTicks;
     if (quiet && peer.match < lastIndexOf(raft.log)) sendAppend(raft, peer, 0);
   } else if (flow.sentAt !== undefined && raft.ticks - flow.sentAt >= electionMinTicks) {
@@ -149,8 +152,8 @@ export function onHeartbeatReply(raft: Raft, leading: Leading, message: Heartbea
 }
 
 /**
- * The transfer of a snapshot ended. Staged: its answer follows. Failed: tries again after a sign of life; its index says
- * nothing then, for a transfer that reached nobody has read none of the snapshot.
+ * Handles the end of a snapshot transfer. After a success, the follower's append reply follows. After a failure, the
+ * leader retries on the next heartbeat reply. `index` is then ignored, because it is 0 if the transfer never connected.
  */
 export function onSnapshotSent(raft: Raft, to: Member, index: number, ok: boolean): void {
   if (raft.role.type !== 'leader') return;
@@ -160,7 +163,7 @@ export function onSnapshotSent(raft: Raft, to: Member, index: number, ok: boolea
   else becomeProbe(peer, peer.match + 1, raft.ticks, true);
 }
 
-/** What was under way to this member may be lost: sends from the last proof on, one append at a time. */
+/** Falls back to probing after the match index, because the appends in flight to this member may have been lost. */
 export function onUnreachable(raft: Raft, to: Member): void {
   if (raft.role.type !== 'leader') return;
   const peer = raft.role.peers.get(keyOf(to));

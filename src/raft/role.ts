@@ -5,23 +5,23 @@ import { setHard } from './persist.js';
 import type { Raft } from './state.js';
 import type { Member, RaftOptions } from './types.js';
 
-/** Draws an election time-out in ticks. Drawn anew for each attempt: equal or locked ones split votes (E6). */
+/** Draws an election timeout in ticks. Each attempt draws again, because equal timeouts would keep splitting votes. */
 export function drawTimeout(random: Random, options: RaftOptions): number {
   return nextInt(random, options.electionMinTicks, options.electionMaxTicks);
 }
 
-/** Starts the wait for the next campaign anew. */
+/** Restarts the election timer with a new random timeout. */
 export function restartTimer(raft: Raft): void {
   raft.timer.elapsed = 0;
   raft.timer.timeout = drawTimeout(raft.random, raft.options);
 }
 
 /**
- * Follows in `term`. A vote given in the present term stays (P1). A follower's election time-out goes on, so that a
- * candidate that cannot win does not hold up one that can.
+ * Becomes a follower in `term`. A vote in the current term is kept. Only a former leader restarts its election timer,
+ * so a candidate that cannot win does not delay a candidate that can.
  */
 export function becomeFollower(raft: Raft, term: number, leader: Member | undefined): void {
-  assert(term >= raft.hard.term, () => `a follower of term ${term} was of term ${raft.hard.term}`);
+  assert(term >= raft.hard.term, () => `cannot become a follower of term ${term} in term ${raft.hard.term}`);
   if (term > raft.hard.term) {
     setHard(raft, { term, vote: undefined });
     raft.timer.heardAt = undefined;
@@ -35,7 +35,7 @@ export function becomeFollower(raft: Raft, term: number, leader: Member | undefi
   raft.leader = leader;
 }
 
-/** Takes note of a message that only the leader of the present term sends. */
+/** Records a message from the leader of the current term. */
 export function hearLeader(raft: Raft, leader: Member): void {
   const { term } = raft.hard;
   assert(raft.role.type !== 'leader', () => `${leader.node} leads term ${term}, which this member leads`);
@@ -50,7 +50,7 @@ export function hearLeader(raft: Raft, leader: Member): void {
   raft.expelled = false;
 }
 
-/** Leader stickiness: a leader was heard within the least election time-out, or is this member itself. */
+/** Leader stickiness: true if this node is the leader, or has heard from one within the minimum election timeout. */
 export function isSticky(raft: Raft): boolean {
   if (raft.role.type === 'leader') return true;
   const { heardAt } = raft.timer;

@@ -4,137 +4,137 @@ import type { Log } from './log.js';
 import type { Peer } from './progress.js';
 import type { Effect, HardState, Member, MemberKey, Message, RaftOptions, SnapshotMeta } from './types.js';
 
-/** Follows, or waits to hear of a leader. */
+/** A follower, whether or not it knows a leader. */
 export interface Following {
   readonly type: 'follower';
 }
 
-/** Asks for votes. `pre` changes nothing durable; `real` has voted for itself in `term`. */
+/** A candidate. The `pre` stage changes no durable state. In the `real` stage it has voted for itself in `term`. */
 export interface Campaigning {
   readonly type: 'candidate';
   readonly stage: 'pre' | 'real';
-  /** The term that it would lead. */
+  /** The term that the candidate wants to lead. */
   readonly term: number;
   readonly attempt: number;
-  /** First answers only; counted for listed voters only. */
+  /** The first reply of each member. Only listed voters are counted. */
   readonly votes: Map<MemberKey, boolean>;
 }
 
-/** Confirmation rounds of one term (RD2). A round is under way while `confirmed < issued`. */
+/** The ReadIndex rounds of one term. A round is in flight while `confirmed < issued`. */
 export interface Rounds {
   issued: number;
   confirmed: number;
-  /** Somebody waits for `issued + 1`. */
+  /** Whether a request is waiting for round `issued + 1`. */
   wanted: boolean;
 }
 
-/** A hand-over that has begun. */
+/** A leadership transfer in progress. */
 export interface Handover {
   readonly to: Member;
   readonly key: MemberKey;
-  /** Tick at which it counts as failed. */
+  /** The tick at which the transfer is aborted. */
   readonly deadline: number;
-  /** `timeoutNow` has left. */
+  /** Whether `timeoutNow` has been sent. */
   sent: boolean;
 }
 
-/** Leads the present term. */
+/** The leader of the current term. */
 export interface Leading {
   readonly type: 'leader';
-  /** Everybody else who is listed, in order of key. */
+  /** All other listed members, in key order. */
   peers: ReadonlyMap<MemberKey, Peer>;
-  /** Index of the no-op that opened the term. */
+  /** The index of the term's no-op. */
   readonly termStart: number;
-  /** Payload of everything above the commit index. */
+  /** The payload size of all entries after the commit index. */
   uncommittedBytes: number;
   heartbeatElapsed: number;
   readonly rounds: Rounds;
   handover: Handover | undefined;
 }
 
-/** What a member is at present. */
+/** A member's current role, with the state of that role. */
 export type Role = Following | Campaigning | Leading;
 
 /** A message that waits until a write is durable. */
 export interface Held {
-  /** Number of that write. */
+  /** The sequence number of that write. */
   readonly needs: number;
-  /** The term in which it was made; in another one it is dropped (P9, P11). */
+  /** The term in which the message was created. A term change drops it, because the log may have been truncated. */
   readonly term: number;
   readonly message: Message;
 }
 
-/** The order of writes: one under way, what comes meanwhile gathers for the next. */
+/** The write pipeline. At most one write is in flight, and later changes accumulate for the next write. */
 export interface Persistence {
-  /** Number of the newest write. */
+  /** The sequence number of the latest write. */
   seq: number;
   underWay: { readonly seq: number; readonly term: number; readonly install: boolean; end: number } | undefined;
-  /** Up to here entries are durable or in the write under way; what lies above waits for the next one. */
+  /** Entries up to this index are durable or in the write in flight. Later entries wait for the next write. */
   handedTo: number;
-  /** Up to here entries are durable. */
+  /** Entries up to this index are durable. */
   stable: number;
-  /** The term of the newest completed write. */
+  /** The term in the latest completed write. */
   durableTerm: number;
-  /** Waiting for the next write: */
+  /** This field and the next two describe changes that wait for the next write. */
   hardChanged: boolean;
   cutFrom: number | undefined;
   install: SnapshotMeta | undefined;
   readonly held: Held[];
 }
 
-/** When to stand for election, in ticks. */
+/** The election timer, in ticks. */
 export interface Timer {
   elapsed: number;
   timeout: number;
-  /** Tick of the last message of the present term's leader; undefined: never, or its process is known to be gone. */
+  /** The tick of the current leader's last message. Undefined if there was none, or if its process has exited. */
   heardAt: number | undefined;
 }
 
-/** Early campaigns after `peerDown` (S1). */
+/** Schedules and rate-limits the early campaigns that follow `peerDown`. */
 export interface Early {
-  /** Tick at which one is due. */
+  /** The tick at which the next early campaign is due. */
   dueAt: number | undefined;
-  /** The leader's term of the newest one: one for each (leader, term). */
+  /** The dead leader's term at the last early campaign. Each term allows only one. */
   term: number | undefined;
-  /** Tick of the newest one. */
+  /** The tick of the last early campaign. */
   lastAt: number | undefined;
 }
 
-/** The whole state of one member's consensus core. Changed only by `step` and `settle`; everything in it is plain data. */
+/** The whole state of one member's Raft core, as plain data. Only `step` and `flush` change it. */
 export interface Raft {
   readonly options: RaftOptions;
   readonly key: MemberKey;
   readonly random: Random;
-  /** Made by the step under way; empty between steps. */
+  /** The effects of the current step. Empty between steps. */
   effects: Effect[];
   ticks: number;
   hard: HardState;
   role: Role;
-  /** Of the present term, when known. */
+  /** The leader of the current term, if known. */
   leader: Member | undefined;
   readonly log: Log;
   configurations: Configurations;
   commit: number;
   applied: number;
-  /** The newest durable cut, or the one that is being installed. */
+  /** The latest durable snapshot, or the snapshot that is being installed. */
   snapshot: SnapshotMeta;
   readonly persistence: Persistence;
   readonly timer: Timer;
   readonly early: Early;
-  /** Number of the newest campaign. */
+  /** The number of the latest campaign. */
   attempt: number;
-  /** A leader has said that this member is not listed; it does not campaign until a leader speaks to it again. */
+  /** A leader has reported that this member is unlisted. The member does not campaign until a leader contacts it. */
   expelled: boolean;
   stalled: boolean;
   diskLow: boolean;
 }
 
-/** Adds an effect to those of the step under way. */
+/** Adds an effect to the current step. */
 export function emit(raft: Raft, effect: Effect): void {
   raft.effects.push(effect);
 }
 
-/** Sends at once: for messages that say nothing that could be lost. */
+/** Sends a message at once. The message must not vouch for state that a crash could lose. */
 export function send(raft: Raft, message: Message): void {
   raft.effects.push({ type: 'send', message });
 }

@@ -14,15 +14,18 @@ import { type Raft, send } from './state.js';
 import { startHandover } from './transfer.js';
 import type { Effect, Input, SnapshotMeta } from './types.js';
 
-/** Takes one input and returns what follows from it at once; the rest comes with `settle`, after the batch. Synchronous and total. */
+/**
+ * Handles one input synchronously and returns its immediate effects. Every input is accepted in every role. Writes and
+ * appends are batched, and come from `flush`.
+ */
 export function step(raft: Raft, input: Input): Effect[] {
-  assert(raft.effects.length === 0, 'effects of an earlier step were not taken');
+  assert(raft.effects.length === 0, 'effects of an earlier step were not collected');
   const { role, hard, leader } = raft;
   dispatch(raft, input);
   const { effects } = raft;
   raft.effects = [];
   const changed = role.type !== raft.role.type || hard.term !== raft.hard.term || !sameMember(leader, raft.leader);
-  // First, so that whoever waits for the old role hears of its end before anything of the new one.
+  // `roleChanged` comes first, so the caller ends the old role's pending work before it sees effects of the new role.
   return changed ? [{ type: 'roleChanged' }, ...effects] : effects;
 }
 
@@ -52,8 +55,11 @@ function dispatch(raft: Raft, input: Input): void {
       onWritten(raft, input.seq);
       return;
     case 'applied':
-      assert(input.index <= raft.commit, () => `entry ${input.index} was applied, committed is ${raft.commit}`);
-      // A late report may come after a snapshot has set a greater one.
+      assert(
+        input.index <= raft.commit,
+        () => `entry ${input.index} was applied, but the commit index is ${raft.commit}`,
+      );
+      // A late report may arrive after an installed snapshot has raised the applied index.
       raft.applied = Math.max(raft.applied, input.index);
       return;
     case 'snapshotTaken':
@@ -62,7 +68,7 @@ function dispatch(raft: Raft, input: Input): void {
     case 'compact':
       assert(
         input.index <= raft.snapshot.index,
-        () => `the log would be compacted to ${input.index}, past the newest cut ${raft.snapshot.index}`,
+        () => `cannot compact the log to ${input.index}, past the latest snapshot ${raft.snapshot.index}`,
       );
       compactLog(raft.log, input.index);
       return;
@@ -83,7 +89,7 @@ function dispatch(raft: Raft, input: Input): void {
   }
 }
 
-/** Lets go what waited for the write. The own vote is one of the messages: it counts like any other, but only now. */
+/** Releases the messages that waited for a write. A candidate's vote for itself is one of them, and counts only now. */
 function onWritten(raft: Raft, seq: number): void {
   for (const message of completeWrite(raft, seq)) {
     if (!sameMember(message.to, raft.options.self)) {
@@ -98,12 +104,12 @@ function onWritten(raft: Raft, seq: number): void {
 
 function onSnapshotTaken(raft: Raft, meta: SnapshotMeta): void {
   if (meta.index <= raft.snapshot.index) return;
-  assert(meta.index <= raft.applied, () => `a cut at ${meta.index} lies above the applied index ${raft.applied}`);
+  assert(meta.index <= raft.applied, () => `the snapshot at ${meta.index} is above the applied index ${raft.applied}`);
   const { stable } = raft.persistence;
-  // Otherwise a crash would leave a table that is ahead of its log, and the member would refuse to start.
+  // Otherwise a crash could leave a snapshot that is ahead of the log, and the member could not start.
   assert(
     meta.index <= stable,
-    () => `a cut at ${meta.index} became durable before the log, which is durable up to ${stable}`,
+    () => `the snapshot at ${meta.index} became durable before the log, which is durable up to ${stable}`,
   );
   raft.snapshot = meta;
   trimConfigurations(raft.configurations, meta.index);

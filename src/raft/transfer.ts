@@ -6,7 +6,10 @@ import type { Peer } from './progress.js';
 import { emit, type Leading, type Raft, send } from './state.js';
 import type { Member } from './types.js';
 
-/** Begins to hand leadership to `to`, or to the voter furthest ahead. From here to its end proposals are refused (E9). */
+/**
+ * Starts a leadership transfer to `to`, or to the most up-to-date voter (Raft thesis §3.10). Proposals are rejected
+ * until the transfer ends, so that the target can catch up.
+ */
 export function startHandover(raft: Raft, to: Member | undefined): void {
   const { role } = raft;
   if (role.type !== 'leader') {
@@ -18,7 +21,7 @@ export function startHandover(raft: Raft, to: Member | undefined): void {
     return;
   }
   if (to !== undefined && keyOf(to) === raft.key) {
-    // Leadership is already where it shall be.
+    // The target is already the leader.
     emit(raft, { type: 'transferAborted' });
     return;
   }
@@ -31,18 +34,18 @@ export function startHandover(raft: Raft, to: Member | undefined): void {
   role.handover = { to: target.member, key: target.key, deadline, sent: false };
 }
 
-/** Sends `timeoutNow` once the target holds everything. */
+/** Sends `timeoutNow` once the target has acknowledged the whole log. */
 export function settleHandover(raft: Raft, leading: Leading): void {
   const { handover } = leading;
   if (handover === undefined || handover.sent) return;
   const target = leading.peers.get(handover.key);
-  assert(target !== undefined, () => `the target ${handover.key} of a hand-over is not listed`);
+  assert(target !== undefined, () => `the target ${handover.key} of a leadership transfer is not listed`);
   if (target.match < lastIndexOf(raft.log)) return;
   handover.sent = true;
   send(raft, { type: 'timeoutNow', from: raft.options.self, to: handover.to, term: raft.hard.term });
 }
 
-/** Gives up a hand-over that took a least election time-out: the leader serves again. */
+/** Aborts a transfer after the minimum election timeout. The leader then accepts proposals again. */
 export function tickHandover(raft: Raft, leading: Leading): void {
   if (leading.handover === undefined || raft.ticks < leading.handover.deadline) return;
   leading.handover = undefined;
@@ -53,7 +56,7 @@ function mayLead(raft: Raft, peer: Peer): boolean {
   return inForce(raft.configurations).configuration.voters.some((voter) => keyOf(voter) === peer.key);
 }
 
-/** Greatest match; of equals the one heard last, then the first by key. */
+/** Returns the voter with the highest match index. Ties go to the voter heard last, then to the first by key. */
 function furthestVoter(raft: Raft, leading: Leading): Peer | undefined {
   let best: Peer | undefined;
   for (const peer of leading.peers.values()) {

@@ -1,10 +1,13 @@
 /**
- * The vocabulary of the consensus core: what goes in, what comes out, what lies in the log. The core knows no domain,
- * lease, socket, clock or disk. Terms and indexes are safe integers ≥ 0; index 0 and term 0 mean "none".
+ * The inputs, effects, messages and log entries of the Raft core. The core knows nothing of leases, sockets, clocks or
+ * disks. Terms and indexes are non-negative safe integers; index 0 and term 0 mean "none".
  */
 import type { Brand, DirectoryId, NodeId } from '../base/ids.js';
 
-/** A voter or learner: the pair is the identity that is counted (design 5, F10). Never a node id alone. */
+/**
+ * A voter or learner. Its identity is the pair, never the node id alone. A node with a new directory has lost its votes
+ * and its log, so counting it as the old member could elect a leader that lacks committed entries.
+ */
 export interface Member {
   readonly node: NodeId;
   readonly directory: DirectoryId;
@@ -13,33 +16,33 @@ export interface Member {
 /** {@link Member} as one string, for maps and tallies: `node/directory`. */
 export type MemberKey = Brand<string, 'MemberKey'>;
 
-/** Where a node is found. Apart from identity: it may change while the member stays the same. */
+/** A node's address. It is not part of the member's identity, so it may change. */
 export interface MemberAddress {
   readonly node: NodeId;
-  /** `host:port` of its peer listener; resolved at every dial. */
+  /** The `host:port` of the node's peer listener. It is resolved on every connection. */
   readonly peerAddress: string;
 }
 
-/** Who is to be a member, and where each node is found: what a change of the members aims at. */
+/** The members and their addresses: the target of a membership change. */
 export interface Roster {
   readonly voters: readonly Member[];
   readonly learners: readonly Member[];
   /**
-   * One for each node, sorted by node; the core only keeps them. Empty until the first change: the members of a new
-   * cluster find each other by their configuration files.
+   * One address for each node, sorted by node id. The core only stores them. The list is empty until the first
+   * membership change, because the members of a new cluster take the addresses from their configuration files.
    */
   readonly addresses: readonly MemberAddress[];
 }
 
-/** Who counts. Joint while `outgoing` is not empty: then every quorum is one of `voters` and one of `outgoing`. */
+/** A Raft configuration. It is joint if `outgoing` is not empty; a quorum then needs a majority of both voter sets. */
 export interface Configuration extends Roster {
   readonly outgoing: readonly Member[];
 }
 
-/** `noop` opens a term; `command` is the state machine's; `configuration` is a {@link Configuration}, in force when appended. */
+/** A `noop` starts a term. A `command` is for the state machine. A `configuration` carries a {@link Configuration}. */
 export type EntryKind = 'noop' | 'command' | 'configuration';
 
-/** One entry of the log. The payload is opaque bytes, encoded once; the core looks into `configuration` only. */
+/** A log entry. The payload is opaque to the core and is encoded only once. */
 export interface Entry {
   readonly index: number;
   readonly term: number;
@@ -49,7 +52,7 @@ export interface Entry {
   readonly configuration?: Configuration;
 }
 
-/** What must be durable before a vote or an append is answered. */
+/** The state that must be durable before a node replies to a vote request or an append. */
 export interface HardState {
   readonly term: number;
   readonly vote: Member | undefined;
@@ -61,104 +64,109 @@ export interface Position {
   readonly term: number;
 }
 
-/** What a snapshot of the state machine stands for. */
+/** The log position and configuration of a snapshot. */
 export interface SnapshotMeta extends Position {
-  /** In force *at* `index`, both halves and learners (M8, M13). */
+  /** The configuration at `index`, not the latest one. It includes outgoing voters and learners. */
   readonly configuration: Configuration;
-  /** Index of the entry that set it; the history's start for the initial one. */
+  /** The index of the configuration entry. The initial configuration has the incarnation's start index. */
   readonly configurationIndex: number;
 }
 
 interface Envelope {
   readonly from: Member;
   readonly to: Member;
-  /** The sender's term; for a pre-vote the term it would campaign in. */
+  /** The sender's term. For a pre-vote, the term in which the sender would campaign. */
   readonly term: number;
 }
 
-/** Asks whether `to` would vote. Changes nothing durable on either side. */
+/** Asks whether `to` would grant its vote. It changes no durable state on either side. */
 export interface PreVote extends Envelope {
   readonly type: 'preVote';
   readonly last: Position;
-  /** Rises with every campaign of the sender; comes back in the reply (R7). */
+  /** Rises with each of the sender's campaigns. The reply echoes it, so late replies are not counted. */
   readonly attempt: number;
 }
-/** `term` is the asked term when granted, else the answering node's own. */
+/** If the pre-vote is granted, `term` is the requested term. Otherwise it is the replying node's term. */
 export interface PreVoteReply extends Envelope {
   readonly type: 'preVoteReply';
   readonly granted: boolean;
   readonly attempt: number;
 }
-/** Asks for a vote. */
+/** Requests a vote. */
 export interface Vote extends Envelope {
   readonly type: 'vote';
   readonly last: Position;
   readonly attempt: number;
-  /** True after a hand-over: stickiness does not apply. */
+  /** True in a leadership transfer, which overrides leader stickiness. */
   readonly transfer: boolean;
 }
-/** Leaves after the vote is durable. */
+/** The reply to a vote request. A granted vote is sent only after it is durable. */
 export interface VoteReply extends Envelope {
   readonly type: 'voteReply';
   readonly granted: boolean;
   readonly attempt: number;
 }
-/** Entries for a follower; empty as a probe. `entries[0].index === prev.index + 1`, consecutive. */
+/** Consecutive entries for a follower, starting at `prev.index + 1`. The list may be empty. */
 export interface Append extends Envelope {
   readonly type: 'append';
   readonly prev: Position;
   readonly entries: readonly Entry[];
   readonly commit: number;
-  /** Rises with every append to this follower in this term; comes back in the reply. */
+  /** Rises with each append to this follower in this term. The reply echoes it. */
   readonly request: number;
 }
-/** Leaves after what it says is durable. */
+/** The reply to an append or a snapshot. It is sent only after the state that it reports is durable. */
 export interface AppendReply extends Envelope {
   readonly type: 'appendReply';
   readonly request: number;
   readonly result:
     | {
         readonly type: 'proved';
-        /** The last index that the message proved; never simply the log's end. */ readonly index: number;
+        /** The last index that the request matched. The follower's log may be longer. */
+        readonly index: number;
       }
     | {
         readonly type: 'conflict';
-        /** Try with a previous entry at or below this; never a match. */ readonly hint: Position;
+        /** The leader should retry with a previous entry at or before this position. It is not a match. */
+        readonly hint: Position;
       };
-  /** The follower's log ends here (durable part); lets the leader notice a log that got shorter (S7). */
+  /** The end of the follower's durable log. The leader uses it to detect a rolled-back member. */
   readonly durable: number;
-  /** The follower's disk has less than the floor free (design 6). */
+  /** Whether the follower's free disk space is below the minimum. */
   readonly diskLow: boolean;
 }
-/** Keeps followers, carries the commit index and a confirmation round. `commit` ≤ the follower's match. */
+/** Maintains leadership, and carries the commit index and a ReadIndex round. `commit` ≤ the follower's match index. */
 export interface Heartbeat extends Envelope {
   readonly type: 'heartbeat';
   readonly commit: number;
-  /** The leader's newest round, a counter within its term (RD2). */
+  /** The leader's latest ReadIndex round, a counter within its term. */
   readonly round: number;
 }
-/** Needs no disk (research 5.4). */
+/** Acknowledges a heartbeat and its round. It does not wait for log writes. */
 export interface HeartbeatReply extends Envelope {
   readonly type: 'heartbeatReply';
   readonly round: number;
   readonly diskLow: boolean;
 }
-/** A whole snapshot has been staged at `to`, sent by `from` in `term`: may it be installed? Answered by an AppendReply. */
+/**
+ * Asks the core to install a snapshot from `from` that is fully staged. The receiving node creates this message itself
+ * after the last chunk. The reply is an {@link AppendReply}.
+ */
 export interface InstallSnapshot extends Envelope {
   readonly type: 'installSnapshot';
   readonly meta: SnapshotMeta;
   readonly request: number;
 }
-/** The hand-over: campaign now, without pre-vote. */
+/** Tells the target of a leadership transfer to campaign at once, without a pre-vote. */
 export interface TimeoutNow extends Envelope {
   readonly type: 'timeoutNow';
 }
-/** Sent by a leader only, to a node whose (node, directory) its configuration does not list (S3). That node stops campaigning. */
+/** A leader's report that its configuration does not list the receiver. The receiver stops campaigning. */
 export interface NotMember extends Envelope {
   readonly type: 'notMember';
 }
 
-/** What members say to each other. Frozen in tests. */
+/** Every message between members. Messages are immutable, and tests freeze them. */
 export type Message =
   | PreVote
   | PreVoteReply
@@ -172,43 +180,46 @@ export type Message =
   | TimeoutNow
   | NotMember;
 
-/** Fixed at creation. Ticks are the core's only time. */
+/** The core's fixed settings. The core measures time only in ticks. */
 export interface RaftOptions {
   readonly self: Member;
-  /** A leader sends a heartbeat every so many ticks. */
+  /** The interval between a leader's heartbeats. */
   readonly heartbeatTicks: number;
-  /** Least election time-out; also the check-quorum window and the stickiness window. Too small: elections under load. */
+  /**
+   * The minimum election timeout. It is also the window of check-quorum and of leader stickiness. Too low a value
+   * causes elections under load.
+   */
   readonly electionMinTicks: number;
-  /** Greatest election time-out. Too close to the least: split votes. */
+  /** The maximum election timeout. A value too close to the minimum causes split votes. */
   readonly electionMaxTicks: number;
-  /** Bytes of payload in one append; one entry always fits. */
+  /** The maximum payload of one append. A single larger entry is still sent. */
   readonly maxAppendBytes: number;
-  /** Appends under way to one follower. 1 makes the core wait for each reply. */
+  /** The maximum number of appends in flight to one follower. With 1, the leader waits for each reply. */
   readonly maxInflightAppends: number;
-  /** Bytes of payload under way to one follower. */
+  /** The maximum payload in flight to one follower. */
   readonly maxInflightBytes: number;
-  /** Bytes appended and not committed before commands are refused; exempt proposals never are (S9). */
+  /** Proposals that are not exempt are rejected above this much uncommitted payload. */
   readonly maxUncommittedBytes: number;
-  /** Entries committed and not applied before commands are refused. */
+  /** Proposals that are not exempt are rejected above this many committed but unapplied entries. */
   readonly maxUnappliedEntries: number;
-  /** Seeds the core's own random numbers. */
+  /** The seed of the core's random number generator. */
   readonly seed: number;
-  /** The payload of a configuration entry. Pure. */
+  /** Encodes the payload of a configuration entry. It must be a pure function. */
   readonly encodeConfiguration: (configuration: Configuration) => Uint8Array;
 }
 
-/** What the core starts from: the disk of a crashed node, or Genesis. */
+/** The core's initial state, read from disk or derived from the Genesis record. */
 export interface Restored {
   readonly hard: HardState;
-  /** The newest durable cut: what has been applied, and the configuration there. `snapshot.index ≥ anchor.index`. */
+  /** The latest durable snapshot. `snapshot.index ≥ compactionPoint.index`. */
   readonly snapshot: SnapshotMeta;
-  /** The position before the first kept entry. */
+  /** The position just before the first retained entry. */
   readonly anchor: Position;
-  /** Contiguous from `anchor.index + 1`; all durable. */
+  /** Consecutive durable entries, from `compactionPoint.index + 1`. */
   readonly entries: readonly Entry[];
 }
 
-/** Why a proposal, round or transfer was not taken. */
+/** The reason why a proposal, membership change, ReadIndex request or transfer was rejected. */
 export type Rejection =
   | 'notLeader'
   | 'termChanged'
@@ -219,52 +230,53 @@ export type Rejection =
   | 'notVoter'
   | 'reconfiguring';
 
-/** Everything that can happen to the core. */
+/** The inputs of the core. */
 export type Input =
   | { readonly type: 'tick' }
   | { readonly type: 'message'; readonly message: Message }
   | {
       readonly type: 'propose';
       readonly payload: Uint8Array;
-      /** Refuse unless leader of exactly this term (internal commands). */
+      /** Rejects the proposal unless this node leads exactly this term. Internal commands use it. */
       readonly onlyInTerm?: number;
-      /** Not subject to the limits: no-op, Expire, Void … (S9). */
+      /** Bypasses the load limits. Expire, ClearCheckpoint and similar commands must not fail under overload. */
       readonly exempt?: boolean;
     }
   /**
-   * Begins to change who is a member; answered as `propose` is. Voters change by a joint configuration, which the leader
-   * leaves by itself. One change at a time, and none before an entry of the own term is committed (M1).
+   * Starts a membership change, with the same effects as `propose`. Voters change through a joint configuration, which
+   * the leader leaves automatically. One change runs at a time, and only after an entry of the current term commits.
    */
   | { readonly type: 'reconfigure'; readonly to: Roster }
-  /** Starts or joins a confirmation round. */
+  /** Joins the next ReadIndex round. */
   | { readonly type: 'confirm' }
-  /** Hands leadership to `to`, or to the voter furthest ahead. */
+  /** Transfers leadership to `to`, or to the most up-to-date voter. */
   | { readonly type: 'transfer'; readonly to: Member | undefined }
-  /** The write with this number, and all before it, is durable. */
+  /** The write with this sequence number is durable, and so are all earlier writes. */
   | { readonly type: 'written'; readonly seq: number }
   /** The state machine has applied up to `index`. */
   | { readonly type: 'applied'; readonly index: number }
-  /** A cut at `meta` is durable and may be sent to followers. */
+  /** The snapshot at `meta` is durable and may be sent to followers. */
   | { readonly type: 'snapshotTaken'; readonly meta: SnapshotMeta }
-  /** Entries up to and including `index` are no longer kept. */
+  /** Discards the entries up to and including `index`. */
   | { readonly type: 'compact'; readonly index: number }
-  /** The transfer to a follower ended; `ok` only after it answered that all is staged. */
+  /** A snapshot transfer ended. `ok` is true only if the follower has reported that it staged every chunk. */
   | { readonly type: 'snapshotSent'; readonly to: Member; readonly index: number; readonly ok: boolean }
-  /** A stream to `to` ended: what was under way may be lost. */
+  /** A stream to `to` ended, so the messages in flight may be lost. */
   | { readonly type: 'unreachable'; readonly to: Member }
-  /** Own observation that the leader's process is gone (S1; the caller has checked conditions 1–3). */
+  /** This node has observed that the leader's process exited. See `replica/health/failure-detector.ts`. */
   | { readonly type: 'peerDown'; readonly leader: Member; readonly term: number }
-  /** The disk or the loop stalled beyond the election time-out: step down, no campaign until it is over (P15). */
+  /** The disk or the event loop has stalled beyond the election timeout, or the stall has ended. */
   | { readonly type: 'stalled'; readonly stalled: boolean }
-  /** Less than the floor is free on this node's disk. */
+  /** Whether this node's free disk space is below the minimum. */
   | { readonly type: 'diskLow'; readonly low: boolean };
 
 /**
- * What the caller does, in the order given.
+ * The outputs of the core. The caller performs them in order, under these rules:
  *
- * Durability contract: (1) `persist` writes are carried out one at a time, in order, each synced before its `written`.
- * (2) The core itself holds back every message that speaks of durable state until its write is durable, so `send` may
- * leave at once. (3) A failed write ends the process. (4) `committed` entries may be applied before they are durable here.
+ * 1. The caller performs `persist` writes one at a time and in order, and syncs each before it reports `written`.
+ * 2. The caller may perform `send` at once. The core holds back each message until the state it reports is durable.
+ * 3. A failed write ends the process.
+ * 4. The caller may apply `committed` entries before they are durable on this node.
  */
 export type Effect =
   | { readonly type: 'send'; readonly message: Message }
@@ -274,39 +286,39 @@ export type Effect =
     }
   /** Entries up to `index` are committed; read them with `entriesBetween`. */
   | { readonly type: 'committed'; readonly index: number }
-  /** Answer to `propose`, returned by the same step. */
+  /** The result of `propose` or `reconfigure`, from the same step. */
   | { readonly type: 'proposed'; readonly index: number; readonly term: number }
-  /** Answer to `confirm`, returned by the same step: wait for `confirmed` with a round at or above this. */
+  /** The result of `confirm`, from the same step. The caller waits for `confirmed` with this round or a later one. */
   | { readonly type: 'pendingRound'; readonly round: number }
-  /** Answer to `propose`, `confirm` or `transfer`, returned by the same step. */
+  /** The result of a failed `propose`, `reconfigure`, `confirm` or `transfer`, from the same step. */
   | { readonly type: 'rejected'; readonly reason: Rejection }
-  /** A quorum of every half answered a round sent after all requests that wait for ≤ `round`. Own term only. */
+  /** A quorum has acknowledged `round` in this term. It was sent after every request that waits for up to `round`. */
   | { readonly type: 'confirmed'; readonly round: number }
-  /** Role, term or leader changed. Rounds and proposals of a leader that steps down are void from here. */
+  /** The role, term or leader changed. A former leader must not rely on its pending rounds and proposals any more. */
   | { readonly type: 'roleChanged' }
-  /** Send the newest cut to this follower over the snapshot connection. */
+  /** Send the latest snapshot to this follower over a snapshot connection. */
   | { readonly type: 'sendSnapshot'; readonly to: Member; readonly meta: SnapshotMeta; readonly request: number }
-  /** The staged snapshot was accepted: the state machine is now at `meta`. Its switch is part of the next `persist`. */
+  /** The staged snapshot was accepted, so the state machine is now at `meta`. The next `persist` has the switch. */
   | { readonly type: 'restored'; readonly meta: SnapshotMeta }
-  /** The staged snapshot is not wanted. */
+  /** The staged snapshot will not be installed. */
   | { readonly type: 'snapshotRefused'; readonly meta: SnapshotMeta }
-  /** A transfer ended without a hand-over: the leader serves again. */
+  /** A leadership transfer ended without a new leader. This leader accepts proposals again. */
   | { readonly type: 'transferAborted' }
-  /** The leader says that this (node, directory) is not a member. */
+  /** The leader has reported that this (node, directory) pair is not a member. */
   | { readonly type: 'notMember'; readonly leader: Member }
-  /** This member's log is shorter than what it acknowledged in this term (S7): it must stop and be replaced. */
+  /** The log of `member` is shorter than it acknowledged in this term. An operator must stop and replace it. */
   | { readonly type: 'logShrank'; readonly member: Member; readonly acknowledged: number; readonly durable: number };
 
-/** One write to the log; at most one is under way, the core gathers what comes meanwhile into the next. */
+/** One atomic write to the log. At most one is in flight, and the core batches later changes into the next one. */
 export interface LogWrite {
-  /** 1, 2, 3 … */
+  /** The sequence number, starting at 1. */
   readonly seq: number;
-  /** Written with every write. */
+  /** Every write includes the hard state. */
   readonly hard: HardState;
-  /** Entries at or above this index are cut first; undefined when the write only appends. */
+  /** Entries at and after this index are removed first. Undefined if the write only appends. */
   readonly cutFrom: number | undefined;
-  /** Consecutive; begin at `cutFrom` or at the end of the log. */
+  /** Consecutive entries that start at `truncateFrom`, or at the end of the log. */
   readonly entries: readonly Entry[];
-  /** The staged snapshot to switch to, before `entries`; drops the whole log before it. */
+  /** The staged snapshot to switch to before `entries` are appended. The switch discards the whole previous log. */
   readonly install: SnapshotMeta | undefined;
 }

@@ -5,95 +5,95 @@ import * as persist from './persist.js';
 import type { Raft } from './state.js';
 import type { Configuration, Member } from './types.js';
 
-/** Index of the last entry, durable or not. */
+/** Returns the index of the last entry, whether or not it is durable. */
 export function lastIndex(raft: Raft): number {
   return lastIndexOf(raft.log);
 }
 
-/** Index up to which the log is durable here. A cut of the state must not lie above it. */
+/** Returns the index up to which the log is durable on this node. A durable snapshot must not exceed it. */
 export function stableIndex(raft: Raft): number {
   return raft.persistence.stable;
 }
 
 /**
- * Index up to which the log as it is now was handed to the disk: durable, or in the write under way. Falls when a
- * conflict cuts the log, though a write under way still holds what was cut. A cut of the state must not be handed over
- * above it (S2.4).
+ * Returns the index up to which the current log is durable or in the write in flight. A truncation lowers it, even if
+ * the write in flight still contains the removed entries. A snapshot must not be queued above this index; otherwise a
+ * crash could leave the snapshot ahead of the log.
  */
 export function handedIndex(raft: Raft): number {
   return raft.persistence.handedTo;
 }
 
-/** Index up to which entries are known to be committed. */
+/** Returns the index up to which entries are known to be committed. */
 export function commitIndex(raft: Raft): number {
   return raft.commit;
 }
 
-/** Bytes of payload that this leader has appended and that are not committed; 0 for who does not lead. */
+/** Returns the payload size of the leader's uncommitted entries, or 0 if this member is not the leader. */
 export function uncommittedBytes(raft: Raft): number {
   return raft.role.type === 'leader' ? raft.role.uncommittedBytes : 0;
 }
 
-/** Term of the entry at `index`; undefined when it is compacted or not there yet. */
+/** Returns the term at `index`, or undefined if that entry is compacted or beyond the end of the log. */
 export function termOf(raft: Raft, index: number): number | undefined {
   return termAt(raft.log, index);
 }
 
-/** What this member is; a pre-candidate is a candidate. */
+/** Returns this member's role. A pre-candidate counts as a candidate. */
 export function roleName(raft: Raft): 'follower' | 'candidate' | 'leader' {
   return raft.role.type;
 }
 
-/** The leader of the present term, if this member knows it. */
+/** Returns the leader of the current term, if this member knows it. */
 export function leaderOf(raft: Raft): Member | undefined {
   return raft.leader;
 }
 
-/** True while this member leads; whether it still does in the eyes of the others only a confirmation round tells. */
+/** Whether this member believes that it leads. Only a ReadIndex round shows that no newer leader exists. */
 export function isLeader(raft: Raft): boolean {
   return raft.role.type === 'leader';
 }
 
-/** True from the acceptance of a snapshot until its switch is durable. Until then nothing else may be staged. */
+/** True from the acceptance of a snapshot until the switch to it is durable. No other snapshot may be staged then. */
 export function isInstalling(raft: Raft): boolean {
   return persist.isInstalling(raft);
 }
 
-/** The configuration that the entry at `index` was under, and the index of the entry that set it. Not before the newest cut. */
+/** Returns the configuration at `index` and the index of its entry. `index` must not be before the latest snapshot. */
 export function configurationAt(raft: Raft, index: number): { configuration: Configuration; index: number } {
   const found = configurationFor(raft.configurations, index);
   return { configuration: found.configuration, index: found.index };
 }
 
-/** The configuration in force, which need not be committed; another object whenever another one came into force. */
+/** Returns the current configuration, which may be uncommitted. `configuration` is a new object after each change. */
 export function membershipOf(raft: Raft): {
   readonly configuration: Configuration;
-  /** Of the entry that set it. */
+  /** The index of the configuration entry. */
   readonly index: number;
-  /** It is committed and not joint: the next change may begin. */
+  /** True if the configuration is committed and not joint, so the next change may start. */
   readonly settled: boolean;
 } {
   const { configuration, index } = inForce(raft.configurations);
   return { configuration, index, settled: index <= raft.commit && configuration.outgoing.length === 0 };
 }
 
-/** False when the configuration in force does not list this member, and when a leader said that it does not. */
+/** False if the current configuration does not list this member, or if a leader has reported its removal. */
 export function isMember(raft: Raft): boolean {
   return isListed(inForce(raft.configurations), raft.key) && !raft.expelled;
 }
 
-/** What a leader knows of another member. */
+/** A leader's view of another member. */
 export interface FollowerView {
   readonly member: Member;
-  /** The last index proved to be durable there. */
+  /** The highest index that the member has acknowledged as durable. */
   readonly match: number;
-  /** Heard within the least election time-out. */
+  /** Whether the member has replied within the minimum election timeout. */
   readonly active: boolean;
   readonly diskLow: boolean;
   readonly voter: boolean;
 }
 
-/** The other members in order of their keys; empty when this member does not lead. */
+/** Returns the other members in key order, or an empty list if this member is not the leader. */
 export function followers(raft: Raft): readonly FollowerView[] {
   if (raft.role.type !== 'leader') return [];
   return [...raft.role.peers.values()].map(({ member, match, heardAt, diskLow, voter }) => ({

@@ -1,6 +1,6 @@
 /**
- * A cluster in memory, driven by chance from one seed: messages are lost, doubled and reordered, members crash and lose
- * what was not synced, logs are compacted, snapshots sent, leadership handed over. Every step checks what must hold.
+ * An in-memory Raft cluster, driven at random from one seed. Messages are lost, duplicated and reordered. Members crash
+ * and lose unsynced writes, compact their logs, send snapshots and transfer leadership. Every step checks invariants.
  */
 import { createRandom, nextInt } from '../../src/base/random.js';
 import { keyOf, sameMember } from '../../src/raft/member.js';
@@ -23,9 +23,9 @@ interface Node extends Watched {
   raft: Raft | undefined;
   disk: Restored;
   write: LogWrite | undefined;
-  /** What the state machine has applied up to. */
+  /** The state machine's applied index. */
   applied: number;
-  /** Reads that wait: round → the greatest index that was committed anywhere when they came. */
+  /** Pending reads, each with its round and the highest index that was committed on any node when it arrived. */
   reads: { readonly round: number; readonly committed: number }[];
 }
 
@@ -47,7 +47,7 @@ type Packet =
       readonly ok: boolean;
     };
 
-/** What a run went through; a run that meets nothing proves nothing. */
+/** Counts the events of a run. A run that exercises nothing proves nothing. */
 export interface Coverage {
   leaders: number;
   commits: number;
@@ -56,15 +56,15 @@ export interface Coverage {
   installs: number;
   confirmed: number;
   handovers: number;
-  /** Times that a member committed new configurations. */
+  /** The number of times that a member committed a new configuration. */
   changes: number;
 }
 
-/** What else a run is to do. */
+/** Optional features of a run. */
 export interface Extras {
-  /** Keep the digests of the states. */
+  /** Records the digest of each state. */
   readonly hashed?: boolean;
-  /** Change the members, among seven nodes and a second directory of one. */
+  /** Makes membership changes among seven nodes and a second directory of node A. */
   readonly changing?: boolean;
 }
 
@@ -80,14 +80,14 @@ export class Cluster {
     handovers: 0,
     changes: 0,
   };
-  /** Digests of the states in turn, if asked for: equal for equal seeds. */
+  /** The sequence of state digests, if `hashed` is set. Equal seeds must give equal sequences. */
   readonly hashes: string[] = [];
   readonly #random;
   readonly #packets: Packet[] = [];
   readonly #rules = new Rules();
   readonly #extras: Extras;
   #proposals = 0;
-  /** Cut off from all others. */
+  /** The node that is partitioned from all others. */
   #isolated: Node | undefined;
 
   constructor(size: number, seed: number, extras: Extras = {}) {
@@ -106,7 +106,7 @@ export class Cluster {
     for (const node of this.nodes) this.#start(node);
   }
 
-  /** So many random events. */
+  /** Runs this many random events. */
   disturb(events: number): void {
     for (let event = 0; event < events; event++) {
       if (event % 250 === 0) this.#isolated = nextInt(this.#random, 0, 2) > 0 ? this.#pick(this.nodes) : undefined;
@@ -134,7 +134,7 @@ export class Cluster {
     }
   }
 
-  /** No more faults: the cluster must agree on one leader, catch everybody up and come to rest, without those who were removed. */
+  /** Stops the faults and the removed members. The cluster must then elect one leader, catch up and become idle. */
   recover(): void {
     this.#isolated = undefined;
     for (const node of this.#unneeded()) if (node.raft !== undefined) this.#crash(node);
@@ -146,7 +146,7 @@ export class Cluster {
         this.#feed(node, [{ type: 'tick' }, { type: 'applied', index: node.applied }]);
       }
       for (let guard = 0; this.#packets.length > 0 || this.nodes.some((node) => node.write !== undefined); guard++) {
-        check(guard < 20_000, 'the cluster does not come to rest');
+        check(guard < 20_000, 'the cluster does not become idle');
         const packet = this.#packets.shift();
         if (packet !== undefined) this.#take(packet);
         for (const node of this.nodes) this.#complete(node);
@@ -170,17 +170,20 @@ export class Cluster {
     const { voters, outgoing, learners } = configurationAt(leader, last).configuration;
     if (outgoing.length > 0 || !voters.some((voter) => sameMember(voter, leader.options.self))) return false;
     for (const { self, raft } of this.nodes) {
-      // Who was removed need not have heard what came after.
+      // A removed member need not have received the later entries.
       if (![...voters, ...learners].some((each) => sameMember(each, self))) continue;
       if (raft?.hard.term !== leader.hard.term || raft.commit !== last || lastIndex(raft) !== last) return false;
-      check(stableIndex(raft) === last && raft.persistence.held.length === 0, 'something is held at rest');
+      check(
+        stableIndex(raft) === last && raft.persistence.held.length === 0,
+        'an idle node has pending writes or replies',
+      );
     }
     if (role.rounds.confirmed < role.rounds.issued) return false;
-    check(role.uncommittedBytes === 0, `${role.uncommittedBytes} bytes are charged at rest`);
+    check(role.uncommittedBytes === 0, `an idle leader has ${role.uncommittedBytes} uncommitted bytes`);
     for (const peer of role.peers.values()) {
-      // The reply to its last append may have been lost: a heartbeat reply will set that going.
+      // The reply to the last append may have been lost. A heartbeat reply will restart replication.
       if (peer.flow.type !== 'replicate' || peer.match < last) return false;
-      check(peer.flow.bytes === 0 && peer.flow.inflight.length === 0, `${peer.key} has appends under way at rest`);
+      check(peer.flow.bytes === 0 && peer.flow.inflight.length === 0, `${peer.key} has appends in flight while idle`);
     }
     return true;
   }
@@ -206,7 +209,7 @@ export class Cluster {
     node.applied = node.disk.snapshot.index;
   }
 
-  /** Loses everything in memory, and the write under way unless it just got through. */
+  /** Discards the node's memory. The write in flight survives in half of the crashes. */
   #crash(node: Node): void {
     this.coverage.crashes++;
     if (nextInt(this.#random, 0, 1) === 0) this.#sync(node);
@@ -220,7 +223,7 @@ export class Cluster {
     this.#feed(node, [{ type: 'propose', payload }]);
   }
 
-  /** Half of the time one node comes, goes or becomes a learner, else everything may be new. */
+  /** Proposes a change. Half of the changes give one node a random role, and the others give every node one. */
   #change(node: Node): void {
     const { raft } = node;
     if (raft === undefined) return;
@@ -252,7 +255,7 @@ export class Cluster {
     this.#feed(node, [{ type: 'written', seq: write.seq }]);
   }
 
-  /** A cut of the state at what is applied, and some of the log behind it forgotten. */
+  /** Saves a snapshot at the applied index, and compacts a random part of the log before it. */
   #cut(node: Node): void {
     const { raft, applied, write } = node;
     if (raft === undefined || write !== undefined || applied > stableIndex(raft) || applied <= node.disk.snapshot.index)
@@ -276,7 +279,7 @@ export class Cluster {
   #deliver(): void {
     if (this.#packets.length === 0) return;
     const dice = nextInt(this.#random, 0, 99);
-    // Mostly near the front, so that the network is slow rather than broken.
+    // Most packets come from near the front of the queue, so that the network is slow rather than broken.
     const at = nextInt(this.#random, 0, Math.min(this.#packets.length - 1, dice < 70 ? 3 : 1_000));
     const [packet] =
       dice < 95 || this.#packets[at]?.type !== 'message' ? this.#packets.splice(at, 1) : [this.#packets[at]];
@@ -332,7 +335,7 @@ export class Cluster {
         this.#packets.push({ type: 'message', message: effect.message });
         return;
       case 'persist':
-        check(node.write === undefined, `${node.self.node} has two writes under way`);
+        check(node.write === undefined, `${node.self.node} has two writes in flight`);
         node.write = effect.write;
         return;
       case 'committed':
@@ -347,7 +350,7 @@ export class Cluster {
         return;
       case 'sendSnapshot': {
         const meta = node.disk.snapshot;
-        check(meta.index >= effect.meta.index, 'the durable cut is older than the one to send');
+        check(meta.index >= effect.meta.index, 'the durable snapshot is older than the one to send');
         this.#packets.push({
           type: 'snapshot',
           from: node.self,
@@ -365,7 +368,10 @@ export class Cluster {
         this.coverage.confirmed++;
         for (const read of node.reads) {
           if (read.round > effect.round) continue;
-          check(raft.commit >= read.committed, `a read at ${node.self.node} misses what was committed before it (RD2)`);
+          check(
+            raft.commit >= read.committed,
+            `a read at ${node.self.node} misses an entry that was committed before it`,
+          );
         }
         node.reads = node.reads.filter((read) => read.round > effect.round);
         return;
@@ -374,7 +380,7 @@ export class Cluster {
         return;
       case 'logShrank':
         throw new Violation(
-          `${effect.member.node} is said to have lost entries: ${effect.acknowledged} > ${effect.durable}`,
+          `${effect.member.node} is reported to have lost entries: ${effect.acknowledged} > ${effect.durable}`,
         );
       case 'proposed':
       case 'rejected':

@@ -64,7 +64,7 @@ describe('pre-vote', () => {
     expect(roleName(core.raft)).toBe('leader');
   });
 
-  it('a refusal with a higher term moves the asker there, or old terms loop (E3)', () => {
+  it('a refusal with a higher term moves the asker there, or old terms loop', () => {
     const core = new Core(A, fresh(VOTERS, { hard: { term: 5, vote: undefined } }));
     const [asked] = only(core.tickUntil('preVote'), 'preVote');
     const attempt = asked?.attempt ?? 0;
@@ -74,7 +74,7 @@ describe('pre-vote', () => {
     expect(only(core.tickUntil('preVote'), 'preVote')[0]?.term).toBe(10);
   });
 
-  it('terms do not rise while nobody gets a quorum (E1, E10)', () => {
+  it('terms do not rise while nobody gets a quorum', () => {
     const core = new Core(A, fresh(VOTERS));
     core.tick(500);
     expect(core.raft.hard.term).toBe(0);
@@ -83,7 +83,7 @@ describe('pre-vote', () => {
 });
 
 describe('answers to a campaign', () => {
-  it('count for that campaign only, once, and not a pre-vote as a vote (R7)', () => {
+  it('count for that campaign only, once, and not a pre-vote as a vote', () => {
     const five = configurationOf([A, B, C, D, member('E')]);
     const core = new Core(A, fresh(five));
     const [old] = only(core.tickUntil('preVote'), 'preVote');
@@ -104,7 +104,7 @@ describe('answers to a campaign', () => {
     expect(roleName(core.raft)).toBe('leader');
   });
 
-  it('of pairs that are not listed count nothing: a wiped member is another one (F10)', () => {
+  it('of pairs that are not listed count nothing: a wiped member is another one', () => {
     const core = new Core(A, fresh(VOTERS));
     const [asked] = only(core.tickUntil('preVote'), 'preVote');
     const reply = { type: 'preVoteReply', to: A, term: 1, granted: true, attempt: asked?.attempt ?? 0 } as const;
@@ -112,7 +112,7 @@ describe('answers to a campaign', () => {
     expect(core.raft.hard.term).toBe(0);
   });
 
-  it('the own timer is put off by a vote given (E5), and drawn anew for each attempt', () => {
+  it('the own timer is put off by a vote given, and drawn anew for each attempt', () => {
     const core = new Core(B, fresh(VOTERS));
     core.tick(core.raft.timer.timeout - 1);
     core.receive(vote(A, B, 1));
@@ -127,7 +127,7 @@ describe('answers to a campaign', () => {
     expect([...drawn].every((ticks) => ticks >= 10 && ticks <= 20)).toBe(true);
   });
 
-  it('members with one seed draw different time-outs (E6)', () => {
+  it('members with one seed draw different time-outs', () => {
     const drawn = [A, B, C].map((self) => {
       const { raft } = new Core(self, fresh(VOTERS), { electionMaxTicks: 1_000 });
       return raft.timer.timeout;
@@ -142,21 +142,21 @@ describe('who campaigns', () => {
     return roleName(core.raft) === 'candidate';
   }
 
-  it('not who is not listed, and not a learner; but a voter of the outgoing half does (M6)', () => {
+  it('not who is not listed, and not a learner; but a voter of the outgoing half does', () => {
     expect(campaigns(new Core(D, fresh(VOTERS)))).toBe(false);
     expect(campaigns(new Core(member('B', 'd2'), fresh(VOTERS)))).toBe(false);
     expect(campaigns(new Core(D, fresh(configurationOf([A, B, C], { learners: [D] }))))).toBe(false);
     expect(campaigns(new Core(A, fresh(configurationOf([B], { outgoing: [A, B], learners: [A] }))))).toBe(true);
   });
 
-  it('answers votes all the same (M10, S3)', () => {
+  it('answers votes all the same', () => {
     const core = new Core(D, fresh(VOTERS));
     expect(granted(core.receive(preVote(member('F'), D, 1)))).toEqual([true]);
     core.receive(vote(member('F'), D, 1));
     expect(granted(core.flush())).toEqual([true]);
   });
 
-  it('not with a committed configuration that is not applied, also when told to (M14)', () => {
+  it('not with a committed configuration that is not applied, also when told to', () => {
     const joint = configurationOf([A, B], { outgoing: [A, B, C] });
     const change = {
       index: 1,
@@ -175,7 +175,7 @@ describe('who campaigns', () => {
     expect(campaigns(core)).toBe(true);
   });
 
-  it('not while its disk stalls, and a leader steps down at once (P15)', () => {
+  it('not while its disk stalls, and a leader steps down at once', () => {
     const core = new Core(A, fresh(VOTERS));
     core.elect(B);
     core.feed({ type: 'stalled', stalled: true });
@@ -210,7 +210,7 @@ describe('who campaigns', () => {
     expect(campaigns(core)).toBe(false);
   });
 
-  it('a leader tells a pair that it does not list; that one stops until a leader speaks to it (S3)', () => {
+  it('a leader tells a pair that it does not list; that one stops until a leader speaks to it', () => {
     const leader = new Core(A, fresh(VOTERS));
     leader.elect(B);
     const wiped = member('C', 'd4');
@@ -238,7 +238,7 @@ describe('who campaigns', () => {
 });
 
 describe('a leader', () => {
-  it('steps down when it has not heard a quorum of voters, learners not counting (E8, M11)', () => {
+  it('steps down when it has not heard a quorum of voters, learners not counting', () => {
     const core = new Core(A, fresh(configurationOf([A, B, C], { learners: [D] })));
     core.elect(B);
     core.flush();
@@ -283,7 +283,7 @@ describe('a leader', () => {
   });
 });
 
-describe('peerDown (S1)', () => {
+describe('peerDown', () => {
   const down: Input = { type: 'peerDown', leader: A, term: 1 };
 
   it('lifts stickiness for pre-votes and votes', () => {

@@ -1,4 +1,4 @@
-/** Short ways to make a core, to feed it and to read what it did. */
+/** Helpers that create a Raft core, feed it inputs and inspect its effects. */
 import type { DirectoryId, NodeId } from '../../src/base/ids.js';
 import { encodeUtf8 } from '../../src/base/utf8.js';
 import { createRaft, type Raft, settle, step } from '../../src/raft/raft.js';
@@ -14,7 +14,7 @@ import type {
   Restored,
 } from '../../src/raft/types.js';
 
-/** A member by one letter; another directory is another member. */
+/** Creates a member with a one-letter node id. A different directory makes a different member. */
 export function member(node: string, directory = 'd1'): Member {
   return { node: node as NodeId, directory: directory as DirectoryId };
 }
@@ -44,7 +44,7 @@ export function configurationOf(voters: readonly Member[], more: Partial<Configu
   return { voters, outgoing: [], learners: [], addresses: [], ...more };
 }
 
-/** What a member of a new cluster finds on its disk. */
+/** Returns the disk state of a member of a new cluster. */
 export function fresh(configuration: Configuration, more: Partial<Restored> = {}): Restored {
   return {
     hard: { term: 0, vote: undefined },
@@ -59,24 +59,24 @@ export function entry(index: number, term: number, bytes = 1): Entry {
   return { index, term, kind: 'command', payload: new Uint8Array(bytes).fill(index) };
 }
 
-/** Entries from `first` on, one for each of `terms`. */
+/** Creates consecutive entries from `first`, one for each of `terms`. */
 export function entries(first: number, ...terms: number[]): Entry[] {
   return terms.map((term, at) => entry(first + at, term));
 }
 
-/** One core with a disk that completes writes only when told. */
+/** One core, with a disk that completes a write only when the test says so. */
 export class Core {
   readonly raft: Raft;
-  /** Of the last `feed`. */
+  /** The effects of the last `feed`. */
   effects: Effect[] = [];
-  /** Under way. */
+  /** The write in flight. */
   write: LogWrite | undefined;
 
   constructor(self: Member, restored: Restored, more: Partial<RaftOptions> = {}) {
     this.raft = createRaft(optionsFor(self, more), restored);
   }
 
-  /** One batch: steps, then settles. Returns the messages that left. */
+  /** Steps through one batch of inputs and flushes the core. Returns the sent messages. */
   feed(...inputs: Input[]): readonly Message[] {
     this.effects = inputs.flatMap((input) => step(this.raft, input));
     this.effects.push(...settle(this.raft));
@@ -88,35 +88,35 @@ export class Core {
     return this.feed(...messages.map((message) => ({ type: 'message', message }) as const));
   }
 
-  /** Completes the write under way. */
+  /** Completes the write in flight. */
   written(): readonly Message[] {
     const { write } = this;
-    if (write === undefined) throw new Error('no write is under way');
+    if (write === undefined) throw new Error('no write is in flight');
     this.write = undefined;
     return this.feed({ type: 'written', seq: write.seq });
   }
 
-  /** Completes writes until none is under way. */
+  /** Completes writes until none is in flight. */
   flush(): readonly Message[] {
     const sent: Message[] = [];
     while (this.write !== undefined) sent.push(...this.written());
     return sent;
   }
 
-  /** Ticks up to `limit` times until a message of this type leaves; returns what left with it. */
+  /** Ticks at most `limit` times until a message of this type is sent. Returns the messages of that tick. */
   tickUntil(type: Message['type'], limit = 100): readonly Message[] {
     for (let tick = 0; tick < limit; tick++) {
       const sent = this.feed({ type: 'tick' });
       if (sent.some((message) => message.type === type)) return sent;
     }
-    throw new Error(`no ${type} left within ${limit} ticks`);
+    throw new Error(`no ${type} was sent within ${limit} ticks`);
   }
 
   tick(times: number): readonly Message[] {
     return Array.from({ length: times }, () => this.feed({ type: 'tick' })).flat();
   }
 
-  /** Campaigns until it has asked for votes durably, and gets those of `voters`. Returns what left on its election. */
+  /** Runs a campaign in which `voters` grant their votes. Returns the messages sent on the last vote. */
   elect(...voters: Member[]): readonly Message[] {
     const { self } = this.raft.options;
     if (voters.length === 0) {
@@ -131,7 +131,7 @@ export class Core {
     );
     const requests = this.flush();
     const [vote] = requests;
-    if (vote?.type !== 'vote') throw new Error('no vote was asked for');
+    if (vote?.type !== 'vote') throw new Error('no vote was requested');
     return this.receive(
       ...voters.map(
         (from) => ({ type: 'voteReply', from, to: self, term, granted: true, attempt: vote.attempt }) as const,
@@ -139,7 +139,7 @@ export class Core {
     );
   }
 
-  /** A follower's proof. */
+  /** Builds a follower's acknowledgement of the entries up to `index`. */
   proof(from: Member, request: number, index: number, durable = index): Message {
     const { self } = this.raft.options;
     const { term } = this.raft.hard;
@@ -156,7 +156,7 @@ export class Core {
   }
 }
 
-/** The messages of one type. */
+/** Filters messages by type. */
 export function only<T extends Message['type']>(
   messages: readonly Message[],
   type: T,
@@ -164,7 +164,7 @@ export function only<T extends Message['type']>(
   return messages.filter((message): message is Extract<Message, { readonly type: T }> => message.type === type);
 }
 
-/** A proposal of so many bytes. */
+/** Creates a proposal with a payload of `bytes` bytes. */
 export function proposal(bytes = 1, more: Partial<Extract<Input, { type: 'propose' }>> = {}): Input {
   return { type: 'propose', payload: new Uint8Array(bytes), ...more };
 }

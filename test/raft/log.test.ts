@@ -32,7 +32,7 @@ function termsOf(core: Core): number[] {
 }
 
 describe('log', () => {
-  it('is up to date by term first, then by index, over all pairs (R5)', () => {
+  it('is up to date by term first, then by index, over all pairs', () => {
     fc.assert(
       fc.property(position, position, (other, own) => {
         const rank = ({ term, index }: Position): number => term * 1_000 + index;
@@ -86,20 +86,20 @@ describe('log', () => {
     expect(least?.result).toEqual({ type: 'conflict', hint: { index: 2, term: 3 } });
   });
 
-  it('keeps what lies behind a late duplicate, and proves only what that one holds (R1)', () => {
+  it('keeps what lies behind a late duplicate, and proves only what that one holds', () => {
     const core = follower([1, 1, 1], 1);
     const [reply] = only(core.receive(append(1, { index: 0, term: 0 }, entries(1, 1))), 'appendReply');
     expect(termsOf(core)).toEqual([1, 1, 1]);
     expect(reply?.result).toEqual({ type: 'proved', index: 1 });
   });
 
-  it('commits only what the message proved (R2)', () => {
+  it('commits only what the message proved', () => {
     const core = follower([1, 1, 1], 2);
     core.receive(append(2, { index: 2, term: 1 }, [], 3));
     expect(core.raft.commit).toBe(2);
   });
 
-  it('refuses entries that are not consecutive, of falling terms or of a later term (R9)', () => {
+  it('refuses entries that are not consecutive, of falling terms or of a later term', () => {
     const lists = [[entry(1, 1), entry(3, 1)], [entry(2, 1)], [entry(1, 2), entry(2, 1)], [entry(1, 4)]];
     for (const list of lists) {
       const core = follower([], 3);
@@ -137,13 +137,13 @@ describe('log', () => {
     core.receive(append(2, { index: 4, term: 2 }, [], 4));
     core.flush();
     core.feed({ type: 'applied', index: 4 });
-    expect(() => core.feed({ type: 'compact', index: 2 })).toThrow(/past the newest cut 0/);
+    expect(() => core.feed({ type: 'compact', index: 2 })).toThrow(/past the latest snapshot 0/);
     core.feed({ type: 'snapshotTaken', meta: { index: 3, term: 2, configuration: VOTERS, configurationIndex: 0 } });
     core.feed({ type: 'compact', index: 3 });
     expect(core.raft.log.anchor).toEqual({ index: 3, term: 2 });
     expect(entriesBetween(core.raft, 3, 4).map(({ index }) => index)).toEqual([4]);
     expect(() => entriesBetween(core.raft, 2, 4)).toThrow(AssertionFailed);
-    // The leader's previous entry lies inside what is compacted (R12).
+    // The leader's previous entry lies inside what is compacted.
     core.receive(append(2, { index: 1, term: 1 }, entries(2, 1, 2, 2, 2)));
     expect(core.raft.log.entries.map(({ index }) => index)).toEqual([4, 5]);
   });

@@ -93,7 +93,7 @@ describe('a change of the members', () => {
     expect([lastIndex(core.raft), core.raft.commit]).toEqual([3, 3]);
   });
 
-  it('that an earlier leader began is left after the own no-op (M4)', () => {
+  it('that an earlier leader began is left after the own no-op', () => {
     const joint = configurationOf([A, B], { outgoing: [A, B, C] });
     const begun = {
       index: 1,
@@ -113,7 +113,7 @@ describe('a change of the members', () => {
     expect(lastIndex(core.raft)).toBe(3);
   });
 
-  it('ends although no command is taken any more (M17)', () => {
+  it('ends although no command is taken any more', () => {
     const core = leader();
     change(core, [A, B]);
     core.flush();
@@ -139,7 +139,7 @@ describe('a change of the members', () => {
     expect(followers(core.raft).map((follower) => follower.member)).toEqual([B, C]);
   });
 
-  it('replaces the directory of a node in one step: at no time do both count as one (F10)', () => {
+  it('replaces the directory of a node in one step: at no time do both count as one', () => {
     const renewed = member('C', 'd2');
     const core = leader();
     change(core, [A, B, C], [renewed]);
@@ -201,7 +201,7 @@ describe('a leader that goes', () => {
     return core;
   }
 
-  it('does not count itself, and leads until the change has ended (M5, M7)', () => {
+  it('does not count itself, and leads until the change has ended', () => {
     const core = leaving();
     core.flush();
     proveAll(core, B);

@@ -1,8 +1,8 @@
 /**
- * E7, all of it: every graph of links between five members (Howard and Abraham, "Raft does not guarantee liveness in
- * the face of network faults", 2020). Where three members reach each other there must be one leader that stays, and
- * writes must work; pre-vote and check-quorum are both needed for that. Elsewhere nothing is promised: a member that
- * alone reaches a majority may have the older log.
+ * Partial partitions: every graph of links between five members (Howard and Abraham, "Raft does not guarantee liveness
+ * in the face of network faults", 2020). If three members reach each other, there must be one stable leader and writes
+ * must succeed. That needs both pre-vote and check-quorum. Other graphs have no guarantee, because the only member that
+ * reaches a majority may have an outdated log.
  */
 import { describe, expect, it } from 'vitest';
 import { createRaft, type Raft, settle, step } from '../../src/raft/raft.js';

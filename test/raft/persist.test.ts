@@ -21,7 +21,7 @@ function appendTo(to = B, more: Partial<Extract<Message, { type: 'append' }>> = 
 const HEARTBEAT = { type: 'heartbeat', from: A, to: B, term: 1, commit: 0, round: 3 } as const;
 
 describe('persist, then speak', () => {
-  it('asks for votes only when its own vote is durable (P3)', () => {
+  it('asks for votes only when its own vote is durable', () => {
     const core = new Core(C, fresh(VOTERS));
     const [asked] = only(core.tickUntil('preVote'), 'preVote');
     expect(core.write).toBeUndefined();
@@ -56,7 +56,7 @@ describe('persist, then speak', () => {
     expect(core.receive({ ...vote, from: A })).toMatchObject([{ type: 'voteReply', granted: false }]);
   });
 
-  it('keeps its vote through every change of role within the term (P1)', () => {
+  it('keeps its vote through every change of role within the term', () => {
     const core = new Core(B, fresh(VOTERS));
     const vote = {
       type: 'vote',
@@ -78,7 +78,7 @@ describe('persist, then speak', () => {
     expect(core.raft.hard).toEqual({ term: 1, vote: A });
   });
 
-  it('acknowledges an append only when it is durable (P6), term and entries in one write (P4)', () => {
+  it('acknowledges an append only when it is durable, term and entries in one write', () => {
     const core = new Core(B, fresh(VOTERS));
     expect(core.receive(appendTo())).toEqual([]);
     expect(core.write).toMatchObject({ seq: 1, hard: { term: 1 }, entries: [{ index: 1 }] });
@@ -113,7 +113,7 @@ describe('persist, then speak', () => {
     expect(core.receive({ ...HEARTBEAT, round: 4 })).toMatchObject([{ type: 'heartbeatReply', round: 4 }]);
   });
 
-  it('drops what it held when the term is over, and does not count a write for entries that replaced its own (P9, P11)', () => {
+  it('drops what it held when the term is over, and does not count a write for entries that replaced its own', () => {
     const core = new Core(B, fresh(VOTERS));
     core.receive(appendTo(B, { entries: entries(1, 1, 1) }));
     // The first write is under way when the leader of term 2 replaces entry 2.
@@ -126,7 +126,7 @@ describe('persist, then speak', () => {
     expect(core.written()).toMatchObject([{ term: 3, result: { type: 'proved', index: 2 }, durable: 2 }]);
   });
 
-  it('no longer counts as durable what was cut (P8)', () => {
+  it('no longer counts as durable what was cut', () => {
     const held = fresh(VOTERS, { hard: { term: 1, vote: undefined }, entries: entries(1, 1, 1, 1, 1) });
     const core = new Core(B, held);
     core.receive(appendTo(B, { from: C, term: 2, prev: { index: 2, term: 1 }, entries: entries(3, 2, 2, 2) }));
@@ -153,7 +153,7 @@ describe('persist, then speak', () => {
     });
   });
 
-  it('a single voter commits only what its own disk has (P7)', () => {
+  it('a single voter commits only what its own disk has', () => {
     const core = new Core(A, fresh(configurationOf([A])));
     core.elect();
     expect(core.raft.role.type).toBe('leader');
@@ -187,7 +187,7 @@ describe('persist, then speak', () => {
     expect(core.raft.commit).toBe(1);
   });
 
-  it('refuses a disk whose term is older than its log (P4), and a log that ends before its cut', () => {
+  it('refuses a disk whose term is older than its log, and a log that ends before its cut', () => {
     expect(() => new Core(A, fresh(VOTERS, { entries: [entry(1, 1)] }))).toThrow(/term 0 was restored/);
     const snapshot = { index: 5, term: 1, configuration: VOTERS, configurationIndex: 0 };
     const held = { hard: { term: 1, vote: undefined }, entries: entries(1, 1, 1), snapshot };
@@ -207,7 +207,7 @@ describe('a staged snapshot', () => {
     configuration: change,
   } as const;
 
-  it('replaces log and configuration, in one write, and is answered after it (M13)', () => {
+  it('replaces log and configuration, in one write, and is answered after it', () => {
     const held = fresh(VOTERS, { hard: { term: 1, vote: undefined }, entries: [...entries(1, 1, 1), conflicting] });
     const core = new Core(B, held);
     expect(core.receive(install)).toEqual([]);
@@ -231,7 +231,7 @@ describe('a staged snapshot', () => {
     expect(core.written()).toMatchObject([{ request: 9 }, { request: 10, durable: 21 }]);
   });
 
-  it('is refused when the log covers it, and cuts nothing (S1)', () => {
+  it('is refused when the log covers it, and cuts nothing', () => {
     const terms = Array.from({ length: 25 }, (_, at) => (at < 10 ? 1 : 2));
     const core = new Core(B, fresh(VOTERS, { hard: { term: 3, vote: undefined }, entries: entries(1, ...terms) }));
     const [reply] = core.receive(install);

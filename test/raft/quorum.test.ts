@@ -21,7 +21,7 @@ function bruteForce(halves: readonly (readonly Member[])[], reached: ReadonlySet
 const half = fc.subarray(EVERYBODY, { minLength: 1, maxLength: 9 });
 const small = fc.subarray(EVERYBODY.slice(0, 7), { minLength: 0, maxLength: 5 });
 
-describe('quorum (R6)', () => {
+describe('quorum', () => {
   it('agrees with all subsets, for every number of voters and every set that has answered', () => {
     for (let count = 1; count <= 9; count++) {
       const voters = EVERYBODY.slice(0, count);
@@ -69,7 +69,7 @@ describe('quorum (R6)', () => {
     );
   });
 
-  it('counts a half of its own, not the union (M3), and pairs, not nodes (F10)', () => {
+  it('counts a half of its own, not the union, and pairs, not nodes', () => {
     const [a, b, c, d, e] = ['A', 'B', 'C', 'D', 'E'].map((node) => member(node)) as [
       Member,
       Member,

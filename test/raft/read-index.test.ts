@@ -39,7 +39,7 @@ describe('confirmation rounds', () => {
     expect(confirmed(core)).toEqual([]);
   });
 
-  it('a request never joins the round under way: old answers confirm nothing new (RD2, RD3)', () => {
+  it('a request never joins the round under way: old answers confirm nothing new', () => {
     const core = leader();
     core.feed({ type: 'confirm' });
     core.feed({ type: 'confirm' });
@@ -53,13 +53,13 @@ describe('confirmation rounds', () => {
     expect(confirmed(core)).toEqual([2]);
   });
 
-  it('are repeated with every heartbeat until they are answered (RD5)', () => {
+  it('are repeated with every heartbeat until they are answered', () => {
     const core = leader();
     core.feed({ type: 'confirm' });
     expect(only(core.tick(4), 'heartbeat').map(({ round: of }) => of)).toEqual([1, 1, 1, 1]);
   });
 
-  it('count voters of every half, and nobody else (M11)', () => {
+  it('count voters of every half, and nobody else', () => {
     const D = member('D');
     const E = member('E');
     const core = leader(configurationOf([A, B, C], { learners: [D, E] }));
@@ -83,7 +83,7 @@ describe('confirmation rounds', () => {
     expect(core.effects).toEqual([round(1), { type: 'confirmed', round: 1 }]);
   });
 
-  it('need a committed entry of the own term (RD1) and a leader', () => {
+  it('need a committed entry of the own term and a leader', () => {
     const core = new Core(A, fresh(VOTERS));
     core.feed({ type: 'confirm' });
     expect(core.rejection()).toBe('notLeader');
@@ -113,7 +113,7 @@ describe('confirmation rounds', () => {
   });
 });
 
-describe('hand-over (E9)', () => {
+describe('leadership transfer', () => {
   it('waits until the target holds everything, then tells it to campaign', () => {
     const core = leader();
     core.feed(proposal());

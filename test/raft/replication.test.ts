@@ -42,7 +42,7 @@ function uncommitted(core: Core): number {
 }
 
 describe('replication', () => {
-  it('opens a term with a no-op, commits only entries of that term by counting (R4)', () => {
+  it('opens a term with a no-op, commits only entries of that term by counting', () => {
     const held = { hard: { term: 2, vote: undefined }, entries: entries(1, 1, 2) };
     const core = new Core(A, fresh(VOTERS, held));
     core.elect(B);
@@ -54,7 +54,7 @@ describe('replication', () => {
     expect(core.raft.commit).toBe(3);
   });
 
-  it('sends ahead within both windows, by count and by bytes, and is back at 0 when idle (R14)', () => {
+  it('sends ahead within both windows, by count and by bytes, and is back at 0 when idle', () => {
     const core = leader();
     for (let at = 0; at < 6; at++) core.feed(proposal(10));
     expect(peerOf(core).flow).toMatchObject({ type: 'replicate', bytes: 40 });
@@ -74,7 +74,7 @@ describe('replication', () => {
     expect(uncommitted(core)).toBe(0);
   });
 
-  it('charges and releases the same bytes whatever is proposed, refused, proved or lost (R14)', () => {
+  it('charges and releases the same bytes whatever is proposed, refused, proved or lost', () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant('propose' as const), bytes: fc.nat(400), exempt: fc.boolean() }),
       fc.constantFrom({ type: 'prove' as const }, { type: 'lose' as const }, { type: 'write' as const }),
@@ -119,7 +119,7 @@ describe('replication', () => {
     );
   });
 
-  it('refuses commands above its limits, never exempt ones (S9)', () => {
+  it('refuses commands above its limits, never exempt ones', () => {
     const core = leader({ maxUnappliedEntries: 2 });
     core.feed(proposal(5_000));
     expect(core.has('proposed')).toBe(true);
@@ -169,7 +169,7 @@ describe('replication', () => {
     expect(again).toMatchObject({ prev: { index: 1 }, entries: [{ index: 2 }] });
   });
 
-  it('match never falls, a hint is never a match, and a late conflict is ignored (R8, R16)', () => {
+  it('match never falls, a hint is never a match, and a late conflict is ignored', () => {
     const core = leader();
     core.feed(proposal());
     const late = peerOf(core).request;
@@ -192,7 +192,7 @@ describe('replication', () => {
     expect([peerOf(other).match, peerOf(other).next]).toEqual([1, 3]);
   });
 
-  it('replies of an earlier term or of pairs that are not listed change nothing (R8, F10)', () => {
+  it('replies of an earlier term or of pairs that are not listed change nothing', () => {
     const core = leader();
     core.feed(proposal());
     const request = peerOf(core).request;
@@ -231,7 +231,7 @@ describe('replication', () => {
   });
 });
 
-describe('a follower that needs what is compacted (R10)', () => {
+describe('a follower that needs what is compacted', () => {
   /** B has nothing above 1; the log is kept from 6 on. */
   function compacted(): { core: Core; meta: Extract<Input, { type: 'snapshotTaken' }>['meta'] } {
     const core = leader({ maxInflightAppends: 1 });
@@ -280,7 +280,7 @@ describe('a follower that needs what is compacted (R10)', () => {
   });
 });
 
-describe('a member whose log got shorter (S7)', () => {
+describe('a member whose log got shorter', () => {
   it('is reported once, by a reply to a request that left after its proof', () => {
     const core = leader();
     for (let at = 0; at < 3; at++) core.feed(proposal());

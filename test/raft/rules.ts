@@ -1,10 +1,10 @@
-/** What must hold in every run: the properties of the Raft paper, and that nothing is said that the disk does not hold. */
+/** The invariants of every run: the safety properties of the Raft paper, and persist-before-reply. */
 import { keyOf, listMembers, sameMember } from '../../src/raft/member.js';
 import { entriesBetween, type Raft } from '../../src/raft/raft.js';
 import type { Entry, LogWrite, Member, Message, Position, Restored } from '../../src/raft/types.js';
 import { configurationAt, lastIndex, termOf } from '../../src/raft/view.js';
 
-/** Thrown when something that must hold does not. */
+/** Thrown when an invariant is violated. */
 export class Violation extends Error {}
 
 /** Throws {@link Violation} unless `condition` holds. */
@@ -12,30 +12,30 @@ export function check(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Violation(message);
 }
 
-/** What the rules look at of a member. */
+/** The part of a member's state that the checks read. */
 export interface Watched {
   readonly self: Member;
   readonly raft: Raft | undefined;
-  /** Synced. */
+  /** The synced state. */
   readonly disk: Restored;
   readonly applied: number;
 }
 
-/** Remembers everything that was ever said, over all crashes. */
+/** Checks the invariants. It remembers every leader, vote and commit, across crashes. */
 export class Rules {
   readonly #leaders = new Map<number, Member>();
   readonly #votes = new Map<string, Member>();
-  /** Everything ever committed, by index from 1. */
+  /** Every committed entry, in order from index 1. */
   readonly #committed: Entry[] = [];
 
-  /** The greatest index ever committed. */
+  /** The highest index ever committed. */
   get end(): number {
     return this.#committed.length;
   }
 
   /**
-   * Everybody whom the newest committed configuration lists, or a later one in some log. Whoever else was a member can be
-   * switched off for good.
+   * Returns the members of the latest committed configuration, and of any later configuration in any log. All other
+   * nodes can be stopped permanently.
    */
   needed(all: readonly Watched[]): ReadonlySet<string> {
     const since = this.#committed.findLast((entry) => entry.configuration !== undefined)?.index ?? 0;
@@ -52,24 +52,30 @@ export class Rules {
     );
   }
 
-  /** What a message says of the disk must be so, and nobody votes twice in a term, over all crashes. */
+  /** Checks that a message reports only durable state, and that no member votes twice in a term. */
   sent({ self, disk }: Watched, message: Message): void {
     if (message.type === 'voteReply' && message.granted) this.#checkVote(self, message.to, message.term);
     if (message.type === 'vote') this.#checkVote(self, self, message.term);
     if (['vote', 'voteReply', 'append', 'appendReply', 'heartbeat', 'heartbeatReply'].includes(message.type)) {
       check(
         disk.hard.term >= message.term,
-        `${self.node} speaks in term ${message.term}, which is not durable (P3, P4)`,
+        `${self.node} sends a message of term ${message.term}, which is not durable`,
       );
     }
     if (message.type === 'appendReply' && message.result.type === 'proved') {
       const end = disk.entries.at(-1)?.index ?? disk.anchor.index;
-      check(end >= message.result.index, `${self.node} acknowledges ${message.result.index}, durable is ${end} (P6)`);
-      check(end >= message.durable, `${self.node} says ${message.durable}, durable is ${end} (P8)`);
+      check(
+        end >= message.result.index,
+        `${self.node} acknowledges ${message.result.index}, but its disk ends at ${end}`,
+      );
+      check(end >= message.durable, `${self.node} reports ${message.durable} as durable, but its disk ends at ${end}`);
     }
   }
 
-  /** State machine safety, and durable on a majority of every half when first said. Returns how many entries are new. */
+  /**
+   * Checks state machine safety, and that a newly committed entry is durable on a majority of every voter set. Returns
+   * the number of newly committed entries.
+   */
   committed(node: Watched, raft: Raft, index: number, all: readonly Watched[]): number {
     const before = this.end;
     check(index > node.applied, `${node.self.node} commits ${index} again`);
@@ -77,11 +83,11 @@ export class Rules {
       const known = this.#committed[entry.index - 1];
       if (known !== undefined) {
         const same = known.term === entry.term && known.payload.join() === entry.payload.join();
-        check(same, `${node.self.node} commits another entry at ${entry.index} (state machine safety)`);
+        check(same, `${node.self.node} commits a different entry at ${entry.index} (state machine safety)`);
         continue;
       }
       this.#committed.push(entry);
-      check(this.#committed.length === entry.index, `${entry.index} is committed before what lies before it`);
+      check(this.#committed.length === entry.index, `${entry.index} is committed before an earlier entry`);
     }
     if (this.end === before) return 0;
     const isDurable = (voter: Member): boolean => {
@@ -98,7 +104,7 @@ export class Rules {
     return this.end - before;
   }
 
-  /** Election safety, and leader completeness against everything ever committed. True when the term is new. */
+  /** Checks election safety and leader completeness. Returns true for the first leader of a term. */
   leads(node: Watched, raft: Raft): boolean {
     const { term } = raft.hard;
     const known = this.#leaders.get(term);
@@ -116,10 +122,10 @@ export class Rules {
     return true;
   }
 
-  /** A snapshot that is installed is of a committed state. */
+  /** Checks that an installed snapshot is at a committed position. */
   restored({ index, term }: Position): void {
     check(index <= this.end, `a snapshot at ${index} was never committed`);
-    check(term === this.#termAt(index), `a snapshot at ${index} of another term`);
+    check(term === this.#termAt(index), `a snapshot at ${index} has the wrong term`);
   }
 
   #checkVote(self: Member, candidate: Member, term: number): void {
@@ -139,7 +145,7 @@ export class Rules {
   }
 }
 
-/** Same index and term: same entries up to there. */
+/** Checks log matching: two logs with the same index and term agree on all earlier entries. */
 export function checkLogs(nodes: readonly Watched[]): void {
   const logs = nodes.flatMap(({ raft }) => (raft === undefined ? [] : [raft.log]));
   for (const [at, left] of logs.entries()) {
@@ -159,7 +165,7 @@ export function checkLogs(nodes: readonly Watched[]): void {
   }
 }
 
-/** A disk after a write that was synced. */
+/** Returns the disk state after a synced write. */
 export function afterWrite(disk: Restored, write: LogWrite): Restored {
   let { anchor, snapshot } = disk;
   let kept = disk.entries;
