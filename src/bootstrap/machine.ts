@@ -1,9 +1,12 @@
 /**
- * Forming (design 3; F1–F3, F14, S2.3, S10): how a history begins, before any election, and how a directory that is
- * added later gets its record. All initial members, each new, exchange who they are; the one with the smallest node id
- * writes one Genesis, stores it, offers it; each accepts one in its life. A machine of its own beside the replica:
- * events in, effects out. It goes on for as long as the process lives, because every holder offers the record to listed
- * directories that lack it.
+ * Bootstrap starts a new incarnation before any election, and gives the Genesis record to members that are added later.
+ *
+ * All initial members, each with an empty directory, exchange their identities. The member with the smallest node id
+ * creates the Genesis record, stores it and offers it to the others. A directory accepts only one record, ever. The
+ * record is not a log entry, so successive leaders cannot race to propose different token bases.
+ *
+ * This state machine runs beside the replica and also turns events into effects. It runs for the life of the process,
+ * because every member keeps offering the record to listed directories that lack it. See `docs/internals/leases.md`.
  */
 import { assert } from '../base/assert.js';
 import { digestBytes, digestText } from '../base/digest.js';
@@ -17,69 +20,72 @@ import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
 import { clockFault, clocksApart, formingWaits, notAddedYet, notAdmitted } from './messages.js';
 
-/** The newest format of frames and records that this release speaks. */
+/** The newest format of frames and records that this release supports. */
 export const FORMAT = 1;
-/** Members that have not answered are asked again this often. */
+/** The interval between two requests to the same peer. */
 const ASK_EVERY_MS = 200;
-/** A member that refuses to form still answers for this long, so that the others learn why. */
+/** After a failed bootstrap the node keeps responding for this long, so that its peers detect the problem too. */
 const REFUSE_AFTER_MS = 1_000;
-/** How often a member that waits says what it waits for. */
+/** A waiting node repeats its log line this often. */
 const SAY_EVERY_MS = 10_000;
 
-/** Fixed at creation. */
+/** The settings of one process start. */
 export interface FormingOptions {
   readonly self: Member;
   readonly boot: BootId;
   readonly cluster: string;
   readonly members: readonly MemberAddress[];
-  /** Given `--form`: this start may begin a history. Without it an empty directory waits to be added (S10). */
+  /**
+   * Whether `--form` allows this start to create an incarnation. Without it an empty directory waits to be added.
+   * Otherwise members that lost their disks could silently start a second cluster beside the surviving members.
+   */
   readonly form: boolean;
-  /** A revision that the first one must exceed; given by an operator. */
+  /** An operator's lower bound for tokens: the first revision must exceed it. */
   readonly floor: Revision | undefined;
   readonly holdMs: number;
   readonly limits: StateLimits;
-  /** Drawn for the case that this member writes the record. */
+  /** A random id, used only if this member creates the Genesis record. */
   readonly incarnation: Incarnation;
-  /** The record that the directory holds already. */
+  /** The record that the directory already holds, if any. */
   readonly genesis: Genesis | undefined;
 }
 
-/** Everything that can happen while forming and after. */
+/** The inputs of the state machine. */
 export type FormingEvent =
   | { readonly type: 'tick' }
-  /** What a process that was asked answered. */
+  /** A peer responded to a request. */
   | { readonly type: 'answered'; readonly peer: MemberAddress; readonly response: FormResponse }
-  /** It could not be asked. */
+  /** A request to a peer failed. */
   | { readonly type: 'unreachable'; readonly peer: MemberAddress }
-  /** Another member asks; answered by one `respond` effect with the same id. */
+  /** A peer sent a request. It gets exactly one `respond` effect with the same id. */
   | { readonly type: 'asked'; readonly id: number; readonly request: FormRequest }
-  /** The record is durable and the directory is a member's. */
+  /** The record is durable, and the directory now belongs to a member. */
   | { readonly type: 'stored' }
-  /** Whom the configuration in force lists now; after `formed` only. */
+  /** The members of the current Raft configuration. Occurs only after `formed`. */
   | { readonly type: 'configured'; readonly members: readonly ListedMember[] };
 
-/** What the caller does, in order. */
+/** The outputs of the state machine. The caller performs them in order. */
 export type FormingEffect =
   | { readonly type: 'ask'; readonly peer: MemberAddress; readonly request: FormRequest }
   | { readonly type: 'respond'; readonly id: number; readonly response: FormResponse }
-  /** Make the directory a member's with this record; then `stored`. */
+  /** Initialise the directory with this record, then report `stored`. */
   | { readonly type: 'store'; readonly genesis: Genesis }
   /** The replica may start. */
   | { readonly type: 'formed'; readonly genesis: Genesis }
-  /** This process must end with this message (exit code 1). */
+  /** Bootstrap failed. The process must exit with this message and exit code 1. */
   | { readonly type: 'refused'; readonly message: string }
   | { readonly type: 'log'; readonly message: string };
 
-/** One member's part in forming. */
+/** One member's bootstrap state machine. */
 export interface Forming {
   step(time: Time, events: readonly FormingEvent[]): FormingEffect[];
 }
 
 interface Peer {
   readonly address: MemberAddress;
-  /** The last answer; undefined when the last ask failed. */
+  /** The latest response; undefined if the latest request failed. */
   answer: FormResponse | undefined;
-  /** An ask has ended, one way or the other. */
+  /** Whether at least one request has finished, successfully or not. */
   tried: boolean;
   asking: boolean;
   askedAt: number;
@@ -88,23 +94,23 @@ interface Peer {
 interface Machine {
   readonly options: FormingOptions;
   peers: readonly Peer[];
-  /** Whom a holder of the record offers it to. */
+  /** The members to which this node offers its record. */
   listed: readonly Member[];
-  /** A member of a history of this name that asked although this node's list does not name it. */
+  /** A request from a member of an existing cluster with the same name, which this node's settings do not list. */
   stranger: FormRequest | undefined;
   state:
     | { readonly type: 'seeking' }
     | { readonly type: 'storing'; readonly genesis: Genesis }
     | { readonly type: 'member'; readonly genesis: Genesis }
     | { readonly type: 'refusing'; readonly message: string; readonly since: number; told: boolean };
-  /** Asks that are answered once the record is stored. */
+  /** Requests that get their response once the record is stored. */
   readonly waiting: { readonly id: number; readonly request: FormRequest }[];
   said: { readonly text: string; readonly at: number } | undefined;
   time: Time;
   out: FormingEffect[];
 }
 
-/** The machine for one start of one directory. */
+/** Creates the state machine for one process start. */
 export function createForming(options: FormingOptions): Forming {
   const { genesis } = options;
   const machine: Machine = {
@@ -130,7 +136,7 @@ export function createForming(options: FormingOptions): Forming {
   };
 }
 
-/** Everybody else, each node once: of two directories of one node there is one process. */
+/** Returns the other nodes, each once. A node that is listed with two directories still has only one process. */
 function peersAt({ self }: FormingOptions, members: readonly MemberAddress[]): Peer[] {
   const addresses = new Map(members.map(({ node, peerAddress }) => [node, { node, peerAddress }]));
   return [...addresses.values()]
@@ -155,7 +161,7 @@ function take(machine: Machine, event: FormingEvent): void {
       return;
     case 'stored': {
       const { state } = machine;
-      assert(state.type === 'storing', () => `a record was stored while ${state.type}`);
+      assert(state.type === 'storing', () => `a Genesis record was stored in state ${state.type}`);
       machine.state = { type: 'member', genesis: state.genesis };
       machine.listed = state.genesis.members;
       machine.out.push({ type: 'formed', genesis: state.genesis });
@@ -165,13 +171,13 @@ function take(machine: Machine, event: FormingEvent): void {
     }
     case 'configured':
       machine.listed = event.members;
-      // Who held the record may have another directory now, or be elsewhere: everybody is asked anew.
+      // A peer that held the record may have a new directory or address now, so every peer is asked again.
       machine.peers = peersAt(machine.options, event.members);
   }
 }
 
 function takeAnswer(machine: Machine, { node, peerAddress }: MemberAddress, answer: FormResponse | undefined): void {
-  // Not that of a process at an address where the node no longer is.
+  // A response from a node's previous address is ignored.
   const peer = machine.peers.find(({ address }) => address.node === node && address.peerAddress === peerAddress);
   if (peer === undefined) return;
   peer.asking = false;
@@ -190,7 +196,7 @@ function tick(machine: Machine): void {
   }
   for (const peer of machine.peers) {
     if (peer.asking || time.nowMs - peer.askedAt < ASK_EVERY_MS) continue;
-    // A holder asks on only for as long as the other is not known to hold the record too.
+    // A member stops asking a peer once that peer is known to hold a record.
     if (state.type === 'member' && peer.answer?.genesis !== undefined) continue;
     peer.asking = true;
     peer.askedAt = time.nowMs;
@@ -198,16 +204,16 @@ function tick(machine: Machine): void {
     machine.out.push({ type: 'ask', peer: peer.address, request });
   }
   if (state.type === 'seeking') consider(machine);
-  // Not `state`: who has just accepted a record misses nothing.
+  // The state is read again, because the line above may have accepted a record.
   if (machine.state.type === 'seeking') sayWhatIsMissing(machine);
 }
 
-/** Another member asks, and perhaps offers a record. */
+/** Handles a peer's request, which may offer a record. */
 function takeAsk(machine: Machine, id: number, request: FormRequest): void {
   const { genesis, hello } = request;
   if (machine.state.type === 'seeking') {
     if (genesis !== undefined && mayAccept(machine, genesis, request)) store(machine, genesis);
-    // Nobody here would ask it, so this is the only moment to learn that its cluster exists (S10).
+    // This node never asks an unlisted node, so the request is its only chance to learn that the cluster exists.
     else if (isHolder(machine, request) && !machine.peers.some(({ address }) => address.node === hello.node))
       machine.stranger = request;
   }
@@ -224,7 +230,7 @@ function respond(machine: Machine, id: number, { hello }: FormRequest): void {
   });
 }
 
-/** What this member says to `node`, which runs with `directory` as far as is known. */
+/** Builds this node's message to `node`. `directory` is the last known directory of that node. */
 function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | undefined): FormRequest {
   const { options, state, time } = machine;
   const genesis = state.type === 'member' ? state.genesis : undefined;
@@ -246,16 +252,17 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
   };
 }
 
-/** Digest of the initial members' names: all must have been given the same. Addresses are apart from identity. */
+/** Digests the initial members' node ids, which must be the same on all of them. Addresses may differ. */
 function membersDigest(members: readonly MemberAddress[]): string {
   const names = members.map(({ node }) => node).sort((left, right) => (left < right ? -1 : 1));
   return digestText(digestBytes(encodeUtf8(names.join('\n'))));
 }
 
 /**
- * Whether this directory may take the record that `holder` has. An initial member may, unless another history of this
- * name is known (S10). Any other needs a configuration that lists exactly this directory: somebody had it added, or had
- * it replace a lost one. It then is a member that never voted; as the lost one it can never speak (F10).
+ * Whether this directory may accept an offered record. An initial member may, unless it knows of another incarnation
+ * with the same cluster name. Any other directory must be listed in the sender's configuration, which happens when an
+ * operator adds or replaces a member. Such a directory joins as a new member that has never voted. It can never act as
+ * the lost directory, whose votes and log it does not have.
  */
 function mayAccept(machine: Machine, genesis: Genesis, { listedDirectory }: FormRequest): boolean {
   const { self, cluster } = machine.options;
@@ -264,7 +271,7 @@ function mayAccept(machine: Machine, genesis: Genesis, { listedDirectory }: Form
   return holderOf(machine, genesis.incarnation) === undefined;
 }
 
-/** Somebody who belongs to a history of this name, other than `but`. While there is one, no other history may begin. */
+/** Finds a member of an incarnation of this cluster other than `except`. Such a member blocks a new bootstrap. */
 function holderOf(machine: Machine, but?: Incarnation): FormRequest | undefined {
   const known = machine.stranger === undefined ? answersOf(machine) : [...answersOf(machine), machine.stranger];
   return known.find((each) => isHolder(machine, each) && each.hello.incarnation !== but);
@@ -288,10 +295,10 @@ function refuse(machine: Machine, message: string): void {
   machine.out.push({ type: 'log', message });
 }
 
-/** Looks at what the others answered: accept a record, refuse, write one, or go on asking. */
+/** Evaluates the peers' responses, and then accepts a record, fails, creates a record or keeps waiting. */
 function consider(machine: Machine): void {
   const { options, peers } = machine;
-  // What one answer means may depend on the others (how many hold a record): everybody is asked once before.
+  // The meaning of one response may depend on the others (how many hold a record), so every peer is tried first.
   if (!peers.every(({ tried }) => tried)) return;
   const answers = answersOf(machine);
   const offer = answers.find((each) => each.genesis !== undefined && mayAccept(machine, each.genesis, each));
@@ -309,28 +316,28 @@ function consider(machine: Machine): void {
   if (answers.length === peers.length && answers.every(({ forming }) => forming)) write(machine, answers);
 }
 
-/** Why this member cannot go on with what `answer` says; undefined when it can. */
+/** Returns the reason why a peer's response makes bootstrap impossible, or undefined if there is none. */
 function faultOf(machine: Machine, answer: FormResponse): string | undefined {
   const { options } = machine;
   const { hello } = answer;
   if (hello.cluster !== options.cluster) {
-    return `${hello.node} belongs to cluster "${hello.cluster}" and this node to "${options.cluster}": correct "cluster" or "members" in the configuration`;
+    return `${hello.node} belongs to cluster "${hello.cluster}", but this node belongs to "${options.cluster}": correct "cluster" or "members" in the configuration`;
   }
-  // What only those need who begin a history together.
+  // The remaining checks apply only to members that create an incarnation together.
   if (!options.form || holderOf(machine) !== undefined) return undefined;
   if (answer.initialMembersDigest !== membersDigest(options.members)) {
-    return `${hello.node} was started with another list of members than this node: give all of them the same "members"`;
+    return `${hello.node} was started with a different list of members than this node: give all nodes the same "members"`;
   }
   const apartMs = Math.abs(answer.unixUs / 1_000 - machine.time.unixMs);
-  return apartMs > MAX_FORMING_CLOCK_SPREAD_MS ? clocksApart(`${hello.node} and of this node`, apartMs) : undefined;
+  return apartMs > MAX_FORMING_CLOCK_SPREAD_MS ? clocksApart(`${hello.node} and this node`, apartMs) : undefined;
 }
 
-/** All are there, new and agreed: begin the history. */
+/** Creates the Genesis record, once all initial members have responded, are empty and agree. */
 function write(machine: Machine, answers: readonly FormResponse[]): void {
   const { options, time } = machine;
   const clocks = [Math.floor(time.unixMs * 1_000), ...answers.map(({ unixUs }) => unixUs)];
   const clock = Math.max(...clocks);
-  // Each answer was held against this node's clock; two others may be further apart.
+  // Each peer's clock was compared only with this node's clock. Two peers may be further apart.
   const apartMs = (clock - Math.min(...clocks)) / 1_000;
   const fault =
     apartMs > MAX_FORMING_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs) : clockFault(clock, options.floor);
@@ -342,7 +349,7 @@ function write(machine: Machine, answers: readonly FormResponse[]): void {
   const base = Math.max(clock, options.floor ?? 0) as Revision;
   machine.out.push({
     type: 'log',
-    message: `a new history of cluster "${options.cluster}" begins at revision ${base}, decided by ${base === clock ? 'the clock' : 'the floor'}`,
+    message: `a new incarnation of cluster "${options.cluster}" begins at revision ${base}, decided by ${base === clock ? 'the clock' : 'the floor'}`,
   });
   store(machine, {
     incarnation: options.incarnation,
@@ -356,7 +363,7 @@ function write(machine: Machine, answers: readonly FormResponse[]): void {
   });
 }
 
-/** Says what this member waits for: when that changes, and again now and then. */
+/** Logs the reason for waiting whenever it changes, and repeats it periodically. */
 function sayWhatIsMissing(machine: Machine): void {
   const { time, said } = machine;
   const text = whatIsMissing(machine);

@@ -1,4 +1,4 @@
-/** What a member that forms, or waits, says to people: what is wrong or missing, and the next step. */
+/** The messages of a node that bootstraps or waits to be added. Each states the problem and the next step. */
 import type { Incarnation, NodeId } from '../base/ids.js';
 import {
   BUILD_DATE_UNIX_MS,
@@ -10,23 +10,26 @@ import type { Revision } from '../base/revision.js';
 import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest } from '../replica/types.js';
 
-/** Who waits: what it was started with. */
+/** The settings of the waiting node. */
 export interface Waiting {
   readonly self: Member;
   readonly cluster: string;
-  /** Of the configuration file. */
+  /** The `members` setting of the configuration file. */
   readonly members: readonly MemberAddress[];
 }
 
-/** Two wall clocks that may not begin a history together. `whose` is "… and …". */
+/** Reports wall clocks that are too far apart for bootstrap. `whose` names their nodes, as in "n1 and this node". */
 export function clocksApart(whose: string, apartMs: number): string {
   return (
-    `the wall clocks of ${whose} are ${Math.round(apartMs / 1_000)} s apart and may differ by ${MAX_FORMING_CLOCK_SPREAD_MS / 1_000} s ` +
-    'at forming (tokens begin at the clock): set the clocks, then start again'
+    `the wall clocks of ${whose} are ${Math.round(apartMs / 1_000)} s apart, but bootstrap allows at most ${MAX_FORMING_CLOCK_SPREAD_MS / 1_000} s ` +
+    'because tokens start at the clock: set the clocks, then start again'
   );
 }
 
-/** F1, S8.4: a clock or a floor that no history may begin with. */
+/**
+ * Rejects an implausible clock or floor. A clock that is behind would issue old tokens again. A clock or floor far in
+ * the future would put tokens above those of any later bootstrap, or beyond the safe integers.
+ */
 export function clockFault(clockUs: number, floor: Revision | undefined): string | undefined {
   const clockMs = clockUs / 1_000;
   if (clockMs < BUILD_DATE_UNIX_MS)
@@ -34,11 +37,14 @@ export function clockFault(clockUs: number, floor: Revision | undefined): string
   if (clockMs > BUILD_DATE_UNIX_MS + MAX_CLOCK_AFTER_BUILD_MS)
     return 'the wall clock is more than 20 years after the date of this release: set the clock, then start again';
   if (floor !== undefined && floor > clockUs + MAX_FLOOR_AHEAD_US)
-    return `the floor ${floor} is more than 10 years ahead of the clock ${clockUs}: give a floor that was read at a resource`;
+    return `the floor ${floor} is more than 10 years ahead of the clock ${clockUs}: give a floor that was read from a guarded resource`;
   return undefined;
 }
 
-/** This directory is empty, and `holder` belongs to a history of the cluster. `answers`: what the others said last. */
+/**
+ * Explains why an empty directory cannot join the existing cluster of which `holder` is a member. `responses` has the
+ * latest response of each peer.
+ */
 export function notAdmitted(waiting: Waiting, holder: FormRequest, answers: readonly FormRequest[]): string {
   const { self, cluster } = waiting;
   const { genesis, listedDirectory } = holder;
@@ -46,22 +52,22 @@ export function notAdmitted(waiting: Waiting, holder: FormRequest, answers: read
   const known = listedDirectory === '' ? genesis?.members.find(({ node }) => node === self.node) : undefined;
   const directory = known?.directory ?? listedDirectory;
   if (directory === '') {
-    return `cluster "${cluster}" exists already (incarnation ${incarnation}) and has no member ${self.node}. This node waits to be added: run "${addCommand(waiting)}" at any living member. To form a cluster of its own, give it another name`;
+    return `cluster "${cluster}" already exists (incarnation ${incarnation}) and has no member ${self.node}. This node waits to be added: run "${addCommand(waiting)}" against any running member. To bootstrap a separate cluster, use another cluster name`;
   }
-  const what = `cluster "${cluster}" knows ${self.node} with data directory ${directory}, and this one is ${self.directory}: the disk was wiped or replaced, or this is another node's directory`;
+  const what = `cluster "${cluster}" lists ${self.node} with data directory ${directory}, but this directory is ${self.directory}: the disk was wiped or replaced, or this is another node's directory`;
   const few = genesis === undefined ? undefined : fewHolders(genesis.members, incarnation, answers);
   if (few !== undefined) return `${what}. ${few}`;
   return (
-    `${what}. A wiped member has forgotten its votes and may not come back as the same. The other members go on without it. ` +
-    `This node waits to take its place: run "fencepost member replace ${self.node}" at any living member, or put the old disk back`
+    `${what}. A wiped member has lost its votes and cannot rejoin as the same member. The other members continue without it. ` +
+    `This node waits to replace it: run "fencepost member replace ${self.node}" against any running member, or put the old disk back`
   );
 }
 
-/** Nobody of a cluster was heard of. */
+/** Explains the wait of an empty node that was started without `--form` and has found no cluster. */
 export function notAddedYet(waiting: Waiting): string {
   return (
-    `the data directory is empty and this node was started without --form: it waits to be added to a cluster by "${addCommand(waiting)}" at any living member. ` +
-    'To begin a new cluster, start all members with --form'
+    `the data directory is empty and this node was started without --form, so it waits to be added to a cluster: run "${addCommand(waiting)}" against any running member. ` +
+    'To bootstrap a new cluster, start all members with --form'
   );
 }
 
@@ -70,7 +76,10 @@ function addCommand({ self, members }: Waiting): string {
   return `fencepost member add ${self.node} ${address}`;
 }
 
-/** Only while fewer than a majority hold the record was nothing granted, and may all be emptied (design 3). */
+/**
+ * Returns advice for the case that only a minority holds the record. A minority cannot have granted a lease on its own,
+ * so only then may the advice include emptying all directories.
+ */
 function fewHolders(
   members: readonly Member[],
   incarnation: Incarnation | '',
@@ -80,16 +89,16 @@ function fewHolders(
   const majority = Math.floor(members.length / 2) + 1;
   if (answers.length < members.length - 1 || holders >= majority) return undefined;
   return (
-    `Only ${holders} of ${members.length} members hold its record. If the others never did, forming was broken off and nothing was granted: ` +
-    'empty the data directories of all members and form again. If they lost it, leases may be in force: put the old disks back, or form again with --hold-ms'
+    `Only ${holders} of ${members.length} members hold its bootstrap record. If the others never did, bootstrap was interrupted and nothing was granted: ` +
+    'empty the data directories of all members and bootstrap again. If they lost it, leases may still be live: put the old disks back, or bootstrap again with --hold-ms'
   );
 }
 
-/** What keeps members that were all started to form from forming; '' for nothing. */
+/** Names the peers that bootstrap is waiting for. Returns '' if there are none. */
 export function formingWaits(silent: readonly NodeId[], notForming: readonly NodeId[]): string {
   const waits = [
-    ...(silent.length > 0 ? [`for ${silent.join(', ')} to answer`] : []),
+    ...(silent.length > 0 ? [`for ${silent.join(', ')} to respond`] : []),
     ...(notForming.length > 0 ? [`for ${notForming.join(', ')} to be started with --form`] : []),
   ];
-  return waits.length === 0 ? '' : `forming waits ${waits.join(' and ')}`;
+  return waits.length === 0 ? '' : `bootstrap is waiting ${waits.join(' and ')}`;
 }

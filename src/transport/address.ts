@@ -1,7 +1,7 @@
-/** Peer addresses as the configuration writes them: `host:port`, or `[v6]:port`. */
+/** Parses peer addresses, which the configuration writes as `host:port` or `[v6]:port`. */
 import { type Address, parseAddress } from '../base/address.js';
 
-/** The parts of a peer address; throws an Error that quotes it when it is none. Port 0 takes a free one. */
+/** Parses a peer address, and throws an Error that quotes an invalid one. Port 0 selects any free port. */
 export function placeOf(address: string): Address {
   const place = parseAddress(address, 0);
   if (place !== undefined) return place;

@@ -1,4 +1,4 @@
-/** The asking side of forming: one call, on a connection of its own that is closed afterwards. */
+/** The client side of the `Form` RPC, which bootstrap uses. Each call has its own short-lived connection. */
 import * as grpc from '@grpc/grpc-js';
 import { handshakeFaultIn } from '../base/handshake.js';
 import type { NodeId } from '../base/ids.js';
@@ -9,12 +9,12 @@ import { asBuffer, identity, messageOf, PATHS } from './channel.js';
 import { Connection } from './connection.js';
 import type { PeerTls } from './peer-tls.js';
 
-/** Why a question while forming got no answer. `refused`: the node was reached and said no; the message has its reason. */
+/** A failed `Form` call. The kind `refused` means that the peer rejected the call or sent an unreadable response. */
 export class AskFailed extends Error {
   override readonly name = 'AskFailed';
   readonly node: NodeId;
   readonly kind: 'unreachable' | 'handshake' | 'timedOut' | 'refused' | 'closed';
-  /** The message without whom it is about. */
+  /** The message without the peer's name and address. */
   readonly detail: string;
 
   constructor(peer: MemberAddress, kind: AskFailed['kind'], detail: string) {
@@ -25,15 +25,15 @@ export class AskFailed extends Error {
   }
 }
 
-/** A question under way. */
+/** A `Form` call in flight. */
 export interface Ask {
-  /** Rejects with {@link AskFailed} only. */
+  /** Rejects only with {@link FormCallError}. */
   readonly answer: Promise<FormResponse>;
-  /** Ends it: rejects as `closed`. */
+  /** Cancels the call, which then rejects with the kind `closed`. */
   cancel(): void;
 }
 
-/** The question who somebody is, asked by a member as which `self` runs. Offers nothing. */
+/** Builds a request that only asks for the peer's identity. It offers no Genesis record. */
 export function identityRequest(self: Hello, unixMs: number): FormRequest {
   return {
     hello: self,
@@ -45,12 +45,12 @@ export function identityRequest(self: Hello, unixMs: number): FormRequest {
   };
 }
 
-/** What an answer says of who gave it. */
+/** Extracts the peer's identity from its response. */
 export function identityOf({ hello: { cluster, incarnation, node, directory } }: FormResponse): Identity {
   return { type: 'answered', cluster, incarnation, node, directory };
 }
 
-/** Asks `peer`; gives up after `timeoutMs`, the connect included. */
+/** Sends a `Form` request to `peer`. `timeoutMs` includes the time to connect. */
 export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number, tls: PeerTls | undefined): Ask {
   const connection = new Connection(peer, tls);
   let cancel: () => void = () => undefined;
@@ -69,7 +69,7 @@ export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number
           try {
             resolve(decodeFormResponse(bytes ?? Buffer.alloc(0)));
           } catch (corrupt) {
-            reject(new AskFailed(peer, 'refused', `its answer cannot be read: ${messageOf(corrupt)}`));
+            reject(new AskFailed(peer, 'refused', `its response cannot be decoded: ${messageOf(corrupt)}`));
           }
         }
       },
@@ -90,11 +90,11 @@ function failureOf(peer: MemberAddress, error: grpc.ServiceError, timeoutMs: num
   const { code, details } = error;
   const handshake = handshakeFaultIn(details);
   if (handshake !== undefined) return new AskFailed(peer, 'handshake', handshake);
-  // Of what grpc-js writes around it, the system's name of the error is what tells.
+  // The system error code, such as ECONNREFUSED, is the useful part of the grpc-js message.
   if (code === grpc.status.UNAVAILABLE)
     return new AskFailed(peer, 'unreachable', /\bE[A-Z_]{3,}\b/.exec(details)?.[0] ?? details);
   if (code === grpc.status.DEADLINE_EXCEEDED)
-    return new AskFailed(peer, 'timedOut', `no answer within ${timeoutMs} ms`);
-  if (code === grpc.status.CANCELLED) return new AskFailed(peer, 'closed', 'the question was given up');
-  return new AskFailed(peer, 'refused', `refused: ${details}`);
+    return new AskFailed(peer, 'timedOut', `no response within ${timeoutMs} ms`);
+  if (code === grpc.status.CANCELLED) return new AskFailed(peer, 'closed', 'the request was cancelled');
+  return new AskFailed(peer, 'refused', `rejected: ${details}`);
 }

@@ -1,18 +1,18 @@
 /**
- * What both sides of the peer port share: the methods, as paths over raw bytes, and the options of clients and server.
- * Frames are encoded and decoded in `wire/`; gRPC only carries them.
+ * The method paths and gRPC options that both ends of a peer connection share. `wire/` encodes and decodes the frames;
+ * gRPC carries them as raw bytes.
  */
 import type * as grpc from '@grpc/grpc-js';
 import { AssertionFailed } from '../base/assert.js';
 
-/** Limit of one frame in either direction, in bytes. Frames are gathered far below it. */
+/** The maximum size of a frame in either direction. Batches are far smaller. */
 export const MAX_FRAME_BYTES = 4 * 1024 * 1024;
-/** How long a connection may be connecting, or a stream open without an answer to its hello, in milliseconds. */
+/** The time allowed for connecting and exchanging hellos. */
 export const CONNECT_TIMEOUT_MS = 2_000;
-/** How long {@link grpc.Client}s and streams get to end by themselves when the node stops, in milliseconds. */
+/** The time that connections and streams get to end gracefully when the node stops. */
 export const CLOSE_GRACE_MS = 500;
 
-/** The streams that stay open as long as both nodes live. Each has a connection of its own. */
+/** The kinds of long-lived stream between two nodes. Each stream has its own connection. */
 export type LaneKind = 'control' | 'append' | 'forward';
 
 /** gRPC paths of the peer service, `proto/fencepost/internal/v1/peer.proto`. */
@@ -31,13 +31,13 @@ export type ClientStream = grpc.ClientDuplexStream<Buffer, Buffer>;
 
 const KEEPALIVE_MS = 5_000;
 
-/** Options of every connection to a peer. Each key is one that grpc-js reads; a test holds them to its list. */
+/** The options of every connection to a peer. A test checks that grpc-js recognises each key. */
 export const CLIENT_OPTIONS = {
-  // Clients with equal options would share one connection, and entries would stand in front of heartbeats.
+  // Clients with equal options would otherwise share a connection, and entries would delay heartbeats.
   'grpc.use_local_subchannel_pool': 1,
-  // http_proxy and its like must not reroute peers, not even on loopback.
+  // Variables such as http_proxy must not reroute peer traffic, not even on loopback.
   'grpc.enable_http_proxy': 0,
-  // Raft repeats what is lost, and a forwarded call must not be sent twice behind our back.
+  // Raft retries lost messages itself, and gRPC must not silently send a forwarded call twice.
   'grpc.enable_retries': 0,
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 1_000,
@@ -54,24 +54,24 @@ export const SERVER_OPTIONS = {
   'grpc.max_send_message_length': MAX_FRAME_BYTES,
   'grpc.keepalive_time_ms': KEEPALIVE_MS,
   'grpc.keepalive_timeout_ms': KEEPALIVE_MS,
-  // A peer opens one stream a connection; a few more leave room for one that replaces another.
+  // A peer opens one stream per connection. The spare streams allow a replacement to overlap the old one.
   'grpc.max_concurrent_streams': 16,
   // Megabytes that one connection may hold in buffers.
   'grpc-node.max_session_memory': 32,
   'grpc.enable_channelz': 0,
 } as const satisfies grpc.ServerOptions;
 
-/** grpc-js asks for functions between messages and bytes; the messages here are the bytes. */
+/** The serializer and deserializer for grpc-js. The messages are already bytes. */
 export function identity(bytes: Buffer): Buffer {
   return bytes;
 }
 
-/** `bytes` as the Buffer that grpc-js wants, without a copy. */
+/** Wraps `bytes` in the Buffer that grpc-js requires, without copying. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Where a line for the log goes. */
+/** Writes one log line. */
 export type Log = (
   level: 'info' | 'warn' | 'error',
   message: string,
@@ -79,8 +79,8 @@ export type Log = (
 ) => void;
 
 /**
- * What became of something thrown while a frame was handled: a failed assertion is a defect of this process and goes to
- * its last handler; anything else is the text of a fault of the other end.
+ * Returns the message of an error that was thrown while a frame was handled. Such an error is normally the peer's
+ * fault. A failed assertion is a bug in this process, so it is also rethrown as an uncaught exception.
  */
 export function faultOf(error: unknown): string {
   if (error instanceof AssertionFailed) {
@@ -91,7 +91,7 @@ export function faultOf(error: unknown): string {
   return messageOf(error);
 }
 
-/** The text of whatever was thrown. */
+/** Returns the message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -1,8 +1,3 @@
-/**
- * A gRPC client with a connection of its own that can be ended at any time. Closing a client of grpc-js alone leaves a
- * socket behind that was accepted and never answered (grpc-node #2785), for as long as the other end keeps it: a
- * stopped process would collect one with every dial. So each socket is noted on its way into the client.
- */
 import type { Socket } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import type { MemberAddress } from '../raft/types.js';
@@ -13,20 +8,25 @@ import { targetOf } from './resolver.js';
 type SecureConnector = grpc.experimental.SecureConnector;
 type Secure = (socket: Socket) => Promise<Socket>;
 
-/** See the head of this file. */
+/**
+ * A gRPC client with its own connection, which can be closed at any time.
+ *
+ * Closing a grpc-js client does not close a socket whose peer accepted the connection but never responded (grpc-node
+ * #2785). Every dial to a paused process would leak one socket. This class therefore tracks the client's sockets.
+ */
 export class Connection {
   readonly client: grpc.Client;
   readonly #credentials: NotingCredentials;
 
-  /** Dials at the first call. The name in the address is resolved then. With `tls` only that node may answer. */
+  /** The client resolves the address and connects on its first call. With `tls`, it accepts only the named node. */
   constructor({ node, peerAddress }: MemberAddress, tls: PeerTls | undefined) {
     this.#credentials = new NotingCredentials(tls && ((socket) => secureDial(socket, node, tls)));
     this.client = new grpc.Client(targetOf(peerAddress), this.#credentials, CLIENT_OPTIONS);
   }
 
   /**
-   * Ends client and connection; calls under way end as cancelled. A TCP connect that nobody has answered yet cannot be
-   * reached: the kernel gives it up after about two minutes.
+   * Closes the client and its sockets, and cancels the calls in flight. A TCP connect that is still pending cannot be
+   * cancelled; the kernel abandons it after about two minutes.
    */
   close(): void {
     this.client.close();
@@ -34,7 +34,7 @@ export class Connection {
   }
 }
 
-/** Plain TCP, or what `secure` makes of it. Knows the sockets that connections are made on. */
+/** Credentials that track each socket of a client. They use plain TCP unless `secure` is given. */
 class NotingCredentials extends grpc.ChannelCredentials {
   readonly #plain = grpc.credentials.createInsecure();
   readonly #sockets = new Set<Socket>();

@@ -1,24 +1,22 @@
-/**
- * The numbers under which calls are forwarded to one peer: a new one for each attempt. A call that is passed to a peer a
- * second time, over a new stream or the same, is another call there, and the result of the first attempt can never be
- * taken for that of the second, which has its effect later. Nor can that of a call of an earlier process of this node: the
- * numbers of a process begin where its boot id says.
- */
 import type { BootId } from '../base/ids.js';
 import type { CallId } from '../replica/types.js';
 
-/** See the head of the file. */
+/**
+ * Assigns wire ids to the calls that are forwarded to one peer. Each attempt gets a new id, on the same stream or a new
+ * one. The result of an earlier attempt can then never be mistaken for that of a retry, which takes effect later. The
+ * first id is derived from the boot id, so results for an earlier process of this node do not match either.
+ */
 export class ForwardIds {
   readonly #wire = new Map<CallId, number>();
   readonly #calls = new Map<number, CallId>();
   #last: number;
 
   constructor(boot: BootId) {
-    // Below 2^52 for any number of calls.
+    // The first id is below 2^51, so ids remain safe integers for any realistic number of calls.
     this.#last = Number.parseInt(boot.slice(0, 8), 16) * 2 ** 19;
   }
 
-  /** The number of a new attempt of `call`; an earlier one counts no more. */
+  /** Returns the wire id for a new attempt of `call`, and invalidates any earlier attempt. */
   issue(call: CallId): number {
     this.take(call);
     this.#last++;
@@ -27,7 +25,7 @@ export class ForwardIds {
     return this.#last;
   }
 
-  /** Ends the attempt of `call` and returns its number; undefined when there is none. */
+  /** Ends the attempt of `call` and returns its wire id, or undefined if there is no attempt. */
   take(call: CallId): number | undefined {
     const wire = this.#wire.get(call);
     if (wire === undefined) return undefined;
@@ -36,14 +34,14 @@ export class ForwardIds {
     return wire;
   }
 
-  /** Ends the attempt with this number and returns its call; undefined when it counts no more. */
+  /** Ends the attempt with this wire id and returns its call, or undefined if the attempt is no longer valid. */
   returned(wire: number): CallId | undefined {
     const call = this.#calls.get(wire);
     if (call !== undefined) this.take(call);
     return call;
   }
 
-  /** The way to the peer broke: no attempt counts any more. */
+  /** Invalidates all attempts, after the stream to the peer has broken. */
   clear(): void {
     this.#wire.clear();
     this.#calls.clear();

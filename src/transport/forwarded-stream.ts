@@ -1,4 +1,3 @@
-/** The receiving end of a forward stream: clients' calls that a peer took, and the way back for their results. */
 import * as grpc from '@grpc/grpc-js';
 import { failure } from '../base/errors.js';
 import type { NodeId } from '../base/ids.js';
@@ -12,16 +11,16 @@ import { Outbox } from './send-queue.js';
 
 const MIB = 1024 * 1024;
 /**
- * How many bytes may be queued for the peer, by the kind of result that is added. Bulk reads are rejected first, so they
- * cannot crowd out renewals. The last step is for the short errors that replace rejected results.
+ * How many bytes may be queued for the peer, by the kind of result that is added. Bulk reads are rejected first, so
+ * they cannot crowd out renewals. The last step is for the short errors that replace rejected results.
  */
 const BACKLOG_BYTES = { bulk: 16 * MIB, response: 24 * MIB, error: 40 * MIB } as const;
 /** Only reads and renewals of many ended leases are larger than this. */
 const BULK_BYTES = 64 * 1024;
 
 /**
- * See the head of this file. The principal is passed on as the peer stated it: without TLS between peers the peer port
- * trusts whoever reaches it (S6).
+ * The receiving end of a forward stream. It reports the client calls that a peer forwards, and returns their results.
+ * The peer's claim about the principal is trusted. Without peer TLS, any process that reaches the port can make one.
  */
 export class ForwardedStream implements StreamHandler {
   readonly node: NodeId;
@@ -29,10 +28,10 @@ export class ForwardedStream implements StreamHandler {
   readonly #emit: (event: Event) => void;
   readonly #over: (stream: ForwardedStream) => void;
   readonly #results = new Outbox({ count: Infinity, bytes: BACKLOG_BYTES.error });
-  /** Calls of this stream without a result: an id of an older stream must not be answered here. */
+  /** The calls of this stream that have no result yet. Results for an older stream's calls must not be sent here. */
   readonly #open = new Set<CallId>();
 
-  /** `over` is called once, when the stream has ended. */
+  /** `onEnd` is called once, when the stream has ended. */
   constructor(incoming: Incoming, hello: Hello, emit: (event: Event) => void, over: (stream: ForwardedStream) => void) {
     this.node = hello.node;
     this.#incoming = incoming;
@@ -60,8 +59,8 @@ export class ForwardedStream implements StreamHandler {
   }
 
   /**
-   * Sends a result back, unless the call is not of this stream or was cancelled. A response without room fails its own
-   * call. The stream ends only when the peer does not even read the errors.
+   * Sends a result back, unless the call belongs to another stream or was cancelled. A response that does not fit into
+   * the queue fails only its own call. The stream ends only when the peer does not even read the errors.
    */
   answer(id: CallId, result: CallResult): void {
     if (!this.#open.delete(id)) return;
@@ -77,7 +76,7 @@ export class ForwardedStream implements StreamHandler {
   #queueResponse(id: CallId, result: Extract<CallResult, { readonly type: 'answer' }>): CallResult | undefined {
     const { type } = result.answer;
     const outcome = type === 'list' || type === 'get' || type === 'verify' ? 'not-done' : 'unknown';
-    // Encoding a page takes milliseconds, which a flood of List calls must not cost for pages that are thrown away.
+    // Encoding a page takes milliseconds. A flood of List calls must not spend them on pages that are then dropped.
     if (type !== 'list' || this.#results.bytes + MAX_PAGE_BYTES <= BACKLOG_BYTES.bulk) {
       const frame = frameOf(id, result);
       if (frame.byteLength > MAX_FRAME_BYTES) {

@@ -1,4 +1,3 @@
-/** One stream that a peer opened to this node: first its hello, then, once the server has admitted it, its frames. */
 import type { PeerCertificate } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import type { Hello } from '../replica/types.js';
@@ -6,35 +5,35 @@ import { decodeFrame } from '../wire/peer/frames.js';
 import { decodeHello } from '../wire/peer/hello.js';
 import { asBuffer, CONNECT_TIMEOUT_MS, faultOf, type LaneKind, type ServerStream } from './channel.js';
 
-/** The streams of the peer service: the lanes, and one for each snapshot under way. */
+/** The streams of the peer service: the long-lived ones, and one for each snapshot transfer. */
 export type IncomingKind = LaneKind | 'snapshot';
 
-/** `judging`: the hello is read and nothing more, until the server admits or refuses. */
+/** The phases of a stream. After its hello, a stream is paused until the server admits or rejects it. */
 type Phase =
   | { readonly type: 'greeting' }
   | { readonly type: 'judging'; readonly hello: Hello }
   | { readonly type: 'live'; readonly hello: Hello; readonly handler: StreamHandler }
   | { readonly type: 'ended' };
 
-/** What becomes of an admitted stream. */
+/** Consumes an admitted stream. */
 export interface StreamHandler {
-  /** A frame; throws to end the stream as invalid. */
+  /** Handles a frame. An exception ends the stream as invalid. */
   frame(bytes: Buffer): void;
-  /** The stream is over. `replaced`: the same process has opened a newer one of the same kind. Called once. */
+  /** Called once, when the stream ends. `replaced` means that the same process opened a newer stream of this kind. */
   ended(replaced: boolean): void;
 }
 
-/** Who decides about a stream. */
+/** The server that admits or rejects streams. */
 export interface IncomingOwner {
-  /** The hello is read: admit or refuse, now or later. */
+  /** Called with the peer's hello. The owner admits or rejects the stream, now or later. */
   greeted(incoming: Incoming, hello: Hello): void;
-  /** The stream is over, admitted or not. Called once. */
+  /** Called once, when the stream ends, whether or not it was admitted. */
   over(incoming: Incoming): void;
-  /** The stream was ended here because of what came over it. */
+  /** Called when this node ends the stream because of an invalid frame. */
   fault(incoming: Incoming, reason: string): void;
 }
 
-/** See the head of this file. */
+/** A stream that a peer opened to this node. It reads the hello first, and other frames only after admission. */
 export class Incoming {
   readonly kind: IncomingKind;
   readonly #stream: ServerStream;
@@ -50,7 +49,7 @@ export class Incoming {
     this.#greetingTimer = setTimeout(() => {
       this.refuse(grpc.status.DEADLINE_EXCEEDED, `no hello within ${CONNECT_TIMEOUT_MS} ms`);
     }, CONNECT_TIMEOUT_MS);
-    // Refusing is done by emitting an error on the stream; it must never be without a listener.
+    // A rejection is emitted as an error on the stream, so the stream always needs an error listener.
     stream.on('error', () => undefined);
     stream.on('data', (bytes: Buffer) => {
       this.#received(bytes);
@@ -59,28 +58,28 @@ export class Incoming {
       this.#finish(false);
       stream.end();
     });
-    // Emitted after every ending, a lost connection included.
+    // grpc-js emits this however the stream ends, also after a lost connection.
     stream.on('cancelled', () => {
       this.#finish(false);
     });
   }
 
-  /** What the peer said of itself, while the stream is admitted. */
+  /** The peer's hello, while the stream is admitted. */
   get liveHello(): Hello | undefined {
     return this.#phase.type === 'live' ? this.#phase.hello : undefined;
   }
 
-  /** The stream has ended, by whichever end. */
+  /** Whether either side has ended the stream. */
   get over(): boolean {
     return this.#phase.type === 'ended';
   }
 
-  /** How many frames have come since the stream was admitted: a sign of life when it rises. */
+  /** The number of frames since admission. An increase shows that the peer is alive. */
   get frames(): number {
     return this.#frames;
   }
 
-  /** Address of the other end, for the log. */
+  /** The remote address and port. */
   get remote(): string {
     return this.#stream.getPeer();
   }
@@ -90,7 +89,7 @@ export class Incoming {
     return this.#stream.getAuthContext().sslPeerCertificate;
   }
 
-  /** Answers the hello with this node's (encoded as a frame) and begins to read. */
+  /** Replies with this node's hello frame and starts reading. */
   admit(helloFrame: Uint8Array, handler: StreamHandler): void {
     if (this.#phase.type !== 'judging') return;
     this.#phase = { type: 'live', hello: this.#phase.hello, handler };
@@ -98,32 +97,32 @@ export class Incoming {
     this.#stream.resume();
   }
 
-  /** Ends the stream with a status. An admitted one's handler is told. */
+  /** Ends the stream with an error status, and notifies its handler if it was admitted. */
   refuse(code: grpc.status, details: string, replaced = false): void {
     if (this.#phase.type === 'ended') return;
     this.#finish(replaced);
     this.#stream.emit('error', { name: 'Refused', message: details, code, details });
   }
 
-  /** Ends the stream as complete. The handler is told. */
+  /** Ends the stream normally, and notifies its handler. */
   end(): void {
     if (this.#phase.type === 'ended') return;
     this.#finish(false);
     this.#stream.end();
   }
 
-  /** Sends a frame; nothing happens when the stream is over. */
+  /** Sends a frame. Does nothing unless the stream is admitted and open. */
   write(frame: Buffer, flushed: () => void): void {
     if (this.#phase.type !== 'live') return;
     this.#stream.write(frame, flushed);
   }
 
-  /** Stops reading; what has arrived already stays in bounded buffers. */
+  /** Stops reading. Frames that have already arrived stay in bounded buffers. */
   pause(): void {
     this.#stream.pause();
   }
 
-  /** Reads on. */
+  /** Resumes reading. */
   resume(): void {
     if (this.#phase.type === 'live') this.#stream.resume();
   }

@@ -1,9 +1,3 @@
-/**
- * The receiving end of a control or append stream: core messages, each checked to come from whom the hello named.
- *
- * A control stream carries answers back, too: a member answers every node of its incarnation (S3), and one that its
- * configuration does not list, or lists at an old address, is found by no other way.
- */
 import type { NodeId } from '../base/ids.js';
 import type { Message } from '../raft/types.js';
 import type { Event, Hello } from '../replica/types.js';
@@ -13,10 +7,16 @@ import { encodeMessage } from '../wire/peer/message-encode.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import { Outbox } from './send-queue.js';
 
-/** Answers are small, and a node that does not read them asks again. */
+/** Replies are small. They may be dropped, because Raft retries the request. */
 const ANSWER_LIMITS = { count: 1_024, bytes: 1024 * 1024 };
 
-/** See the head of this file. Reports `streamEnded` when no newer stream of the same process took its place. */
+/**
+ * The receiving end of a control or append stream. Each Raft message must come from the member that the hello named.
+ * The stream reports `streamEnded` unless a newer stream of the same process has replaced it.
+ *
+ * A control stream can also carry replies back. A member replies to every node of its incarnation, and has no other
+ * route to a node that its configuration omits or lists at an old address.
+ */
 export class MessageStream implements StreamHandler {
   readonly node: NodeId;
   readonly #self: NodeId;
@@ -25,7 +25,7 @@ export class MessageStream implements StreamHandler {
   readonly #over: (stream: MessageStream) => void;
   readonly #answers = new Outbox(ANSWER_LIMITS);
 
-  /** `over` is called once, when the stream has ended. */
+  /** `onEnd` is called once, when the stream has ended. */
   constructor(
     self: NodeId,
     incoming: Incoming,
@@ -53,13 +53,13 @@ export class MessageStream implements StreamHandler {
     if (!replaced) this.#emit({ type: 'streamEnded', node: this.node });
   }
 
-  /** Sends an answer back; it is dropped when there is no room. */
+  /** Sends a reply back on this stream. The reply is dropped if the queue is full. */
   answer(message: Message): void {
     this.#answers.push(partFrame(encodeMessage(message)));
   }
 }
 
-/** Whether a message answers one of the node that it is for. */
+/** Whether a message is a reply to a request from its receiver. */
 export function isAnswer({ type }: Message): boolean {
   switch (type) {
     case 'preVoteReply':
@@ -78,19 +78,19 @@ export function isAnswer({ type }: Message): boolean {
   }
 }
 
-/** Reports the messages of a frame that came to `self` from `other`. Throws for what no member sends. */
+/** Emits the messages of a frame that `other` sent to `self`. Throws on a message that no correct member sends. */
 export function takeMessages(bytes: Buffer, self: NodeId, other: Hello, emit: (event: Event) => void): void {
   for (const part of decodeFrame(bytes, 'message frame').parts) {
     const message = decodeMessage(part);
     const { from, to } = message;
     if (from.node !== other.node || from.directory !== other.directory) {
       throw new Error(
-        `a message names ${from.node}/${from.directory} as its sender, the hello of this stream named ${other.node}/${other.directory}`,
+        `a message names ${from.node}/${from.directory} as its sender, but the hello of this stream named ${other.node}/${other.directory}`,
       );
     }
     if (to.node !== self) throw new Error(`a message for node ${to.node} came to node ${self}`);
-    // Without its chunks it would be an order to install what is not there.
-    if (message.type === 'installSnapshot') throw new Error('a snapshot comes over its own connection, in chunks');
+    // Only the receiver may create this message, after staging all chunks. Otherwise there is nothing to install.
+    if (message.type === 'installSnapshot') throw new Error('a snapshot must arrive in chunks on its own connection');
     emit({ type: 'message', message });
   }
 }

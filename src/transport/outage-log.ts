@@ -6,19 +6,20 @@ export const OUTAGE_GRACE_MS = 10_000;
 /** Why a dial or a stream failed. */
 export interface LinkFailure {
   readonly reason: string;
-  /** True if the peer did not respond or is not ready. False if waiting cannot help, as with a rejected certificate. */
+  /** True if the peer did not respond or is not ready. False if waiting cannot help, as with a bad certificate. */
   readonly transient: boolean;
 }
 
 /**
- * Logs the connection failures of one peer. A transient failure becomes a warning after {@link OUTAGE_GRACE_MS}; any other
- * failure is a warning at once. No timer is needed, because a broken lane is redialled and fails again every few seconds.
+ * Logs the connection failures of one peer. A transient failure becomes a warning after {@link OUTAGE_GRACE_MS}; any
+ * other failure is a warning at once. No timer is needed, because a broken stream is redialled and fails again every
+ * few seconds.
  */
 export class OutageLog {
   readonly #log: Log;
   readonly #peer: string;
   readonly #address: string;
-  /** The time of the first failure of each lane that is down. */
+  /** The time of the first failure of each stream that is down. */
   readonly #downSince = new Map<LaneKind, number>();
   /** The last reason logged at each level, which is not repeated for every dial. */
   readonly #logged = new Map<'info' | 'warn', string>();
@@ -29,7 +30,7 @@ export class OutageLog {
     this.#address = address;
   }
 
-  /** Records that a lane is open. */
+  /** Records that a stream is open. */
   opened(kind: LaneKind): void {
     this.#downSince.delete(kind);
     if (kind !== 'control') return;
@@ -37,7 +38,7 @@ export class OutageLog {
     this.#log('info', 'connected to a peer', { peer: this.#peer, address: this.#address });
   }
 
-  /** Records that a lane failed at `nowMs` on a monotonic clock. */
+  /** Records that a stream failed at `nowMs` on a monotonic clock. */
   failed(kind: LaneKind, { reason, transient }: LinkFailure, nowMs: number): void {
     const since = this.#downSince.get(kind) ?? nowMs;
     this.#downSince.set(kind, since);

@@ -1,8 +1,3 @@
-/**
- * One outgoing stream to one peer, on a connection of its own, kept open as long as the node runs. Every dial builds a
- * new gRPC client: so the peer's name is resolved anew, and a connect that never ends (grpc-node #2785) or a stream
- * whose hello is never answered is ended by a watchdog, which closes the client and builds another.
- */
 import * as grpc from '@grpc/grpc-js';
 import { HANDSHAKE_FAILED, handshakeFaultIn } from '../base/handshake.js';
 import {
@@ -19,16 +14,16 @@ import type { Connection } from './connection.js';
 import type { LinkFailure } from './outage-log.js';
 import { Outbox, type OutboxLimits } from './send-queue.js';
 
-/** Pause after the first failed dial, in milliseconds; doubles up to {@link BACKOFF_MAX_MS}. */
+/** The delay after the first failed dial. It doubles up to {@link BACKOFF_MAX_MS}. */
 const BACKOFF_MIN_MS = 50;
-/** Longest pause between two dials, in milliseconds. */
+/** The maximum delay between two dials. */
 const BACKOFF_MAX_MS = 1_000;
-/** Answers a server that asks whether this process is alive; an empty frame says nothing else. */
+/** The reply to a server's liveness check. An empty frame has no other meaning. */
 const NOTHING = Buffer.alloc(0);
 /** The statuses of a stream to a peer that is absent, starting or stopping. */
 const TRANSIENT = new Set([grpc.status.OK, grpc.status.CANCELLED, grpc.status.UNAVAILABLE]);
 
-/** Where a link stands. `failures` counts the dials that failed one after another. */
+/** The state of a link. `failures` counts consecutive failed dials. */
 export type LinkPhase =
   | { readonly type: 'idle' }
   | { readonly type: 'connecting'; readonly failures: number }
@@ -37,12 +32,12 @@ export type LinkPhase =
   | { readonly type: 'closed' };
 
 /**
- * What moves a link: `stuck` is the watchdog, `retry` the end of the pause, `wake` a sign of life from the peer, `rest`
- * the order to leave it until the next `start`.
+ * The inputs of a link. `stuck` is the connect timeout, `retry` the end of the backoff, and `wake` a connection from
+ * the peer. A suspended link stays idle until the next `start`.
  */
 export type LinkSignal = 'start' | 'rest' | 'accepted' | 'ended' | 'stuck' | 'retry' | 'wake' | 'close';
 
-/** The one transition function of a link; the same object comes back when the signal changes nothing. */
+/** Returns the link's next state, or the same object if the signal changes nothing. */
 export function transition(phase: LinkPhase, signal: LinkSignal): LinkPhase {
   if (phase.type === 'closed') return phase;
   if (signal === 'close') return { type: 'closed' };
@@ -53,7 +48,7 @@ export function transition(phase: LinkPhase, signal: LinkSignal): LinkPhase {
     case 'connecting':
       if (signal === 'accepted') return { type: 'open' };
       if (signal === 'ended') return { type: 'backoff', failures: phase.failures + 1 };
-      // The watchdog has waited long enough: dial again at once.
+      // The connect timeout has already served as the backoff, so the next dial starts at once.
       return signal === 'stuck' ? { type: 'connecting', failures: phase.failures + 1 } : phase;
     case 'open':
       return signal === 'ended' ? { type: 'backoff', failures: 1 } : phase;
@@ -62,28 +57,28 @@ export function transition(phase: LinkPhase, signal: LinkSignal): LinkPhase {
   }
 }
 
-/** Pause before the next dial, in milliseconds. */
+/** Returns the delay before the next dial. */
 export function backoffMs(failures: number): number {
   return Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** Math.min(failures - 1, 10));
 }
 
-/** What a link needs of its owner. Both frame functions throw to end the stream: the bytes are wrong, or the peer is. */
+/** The callbacks of a link. `accepted` and `frame` throw to end the stream, on invalid bytes or the wrong peer. */
 export interface LinkOwner {
-  /** A new connection to where the peer is now; asked at every dial. */
+  /** Creates a connection to the peer's current address. Called for every dial. */
   connection(): Connection;
-  /** The first frame of every stream. */
+  /** Returns the first frame of a new stream. */
   hello(): Uint8Array;
-  /** The first frame of the answer: checks who answered. */
+  /** Checks the peer's identity in its first frame. */
   accepted(frame: Buffer): void;
-  /** Every later frame of the answer that is not empty. */
+  /** Handles each later frame that is not empty. */
   frame(frame: Buffer): void;
-  /** An open stream ended, or a dial failed for which something waited: it may be lost. */
+  /** Reports that messages may be lost: an open stream ended, or a dial failed while parts were queued. */
   lost(): void;
-  /** Something was dropped for lack of room; told when there is room again. */
+  /** Reports that the queue was full and dropped a part. Called once the queue has drained. */
   dropped(): void;
-  /** The stream is open. */
+  /** Reports that the stream is open. */
   opened(): void;
-  /** A dial or a stream failed, and why. */
+  /** Reports why a dial or a stream failed. */
   failed(failure: LinkFailure): void;
 }
 
@@ -92,7 +87,12 @@ interface Dial {
   readonly stream: ClientStream;
 }
 
-/** See the head of this file. */
+/**
+ * One outgoing stream to one peer, on its own connection, which reconnects for as long as the node runs.
+ *
+ * Every dial creates a new gRPC client, so the peer's host name is resolved again. A timeout closes the client and
+ * dials again if the connect hangs (grpc-node #2785) or the peer never replies to the hello.
+ */
 export class PeerLink {
   readonly #kind: LaneKind;
   readonly #owner: LinkOwner;
@@ -108,36 +108,36 @@ export class PeerLink {
     this.#outbox = new Outbox(limits);
   }
 
-  /** Where the link stands. */
+  /** The state of the link. */
   get phase(): LinkPhase['type'] {
     return this.#phase.type;
   }
 
-  /** Begins to dial. */
+  /** Starts dialling. */
   start(): void {
     this.#signal('start');
   }
 
-  /** Leaves the stream, and with it what is under way, and dials no more until the next start. */
+  /** Closes the stream, drops its queued parts, and stops dialling until the next `start`. */
   rest(): void {
     this.#signal('rest');
   }
 
-  /** The peer has just dialled us: no need to wait any longer before dialling it. */
+  /** Ends the backoff early, because the peer has just connected to this node. */
   wake(): void {
     this.#signal('wake');
   }
 
   /**
-   * Queues one encoded part for the next frame; false when it was dropped for lack of room. While no stream is open a
-   * part waits for the dial under way and is dropped with it.
+   * Queues one encoded part for the next frame. Returns false if the queue is full or the link is idle or closed. While
+   * no stream is open, the part waits for the current or next dial, and is dropped if that dial fails.
    */
   send(part: Uint8Array): boolean {
     if (this.#phase.type === 'closed' || this.#phase.type === 'idle') return false;
     if (this.#outbox.push(part)) return true;
     if (!this.#dropped) {
       this.#dropped = true;
-      // Told once there is room again, not at every drop: whoever repeats at once would be dropped at once.
+      // The owner is notified only after the queue drains, because an immediate retry would be dropped too.
       this.#outbox.whenEmpty(() => {
         this.#dropped = false;
         this.#owner.dropped();
@@ -146,7 +146,7 @@ export class PeerLink {
     return false;
   }
 
-  /** Ends the stream so that what was written still arrives, within a grace period, then the connection. */
+  /** Ends the stream, gives written frames a grace period to arrive, and then closes the connection. */
   async close(): Promise<void> {
     const dial = this.#phase.type === 'open' ? this.#dial : undefined;
     if (dial !== undefined) {
@@ -192,7 +192,7 @@ export class PeerLink {
     }
   }
 
-  /** Leaves the stream behind, and with it what waited, unless this is the end of a pause: that waits for the new dial. */
+  /** Closes the current dial and drops the queued parts. Parts queued during a backoff are kept for the next dial. */
   #drop(wasOpen: boolean): void {
     const dial = this.#dial;
     this.#dial = undefined;
@@ -209,7 +209,7 @@ export class PeerLink {
     const stream = connection.client.makeBidiStreamRequest(PATHS[this.#kind], identity, identity);
     const dial = { connection, stream };
     this.#dial = dial;
-    // Every ending arrives as a status; the error beside it must have a listener.
+    // Every ending arrives as a status, but the accompanying error event still needs a listener.
     stream.on('error', () => undefined);
     stream.on('status', (status) => {
       this.#ended(dial, failureOf(status));
@@ -219,7 +219,7 @@ export class PeerLink {
     });
     stream.write(asBuffer(this.#owner.hello()));
     this.#timer = setTimeout(() => {
-      this.#owner.failed({ reason: `no answer within ${CONNECT_TIMEOUT_MS} ms of dialling`, transient: true });
+      this.#owner.failed({ reason: `no response within ${CONNECT_TIMEOUT_MS} ms of dialling`, transient: true });
       this.#signal('stuck');
     }, CONNECT_TIMEOUT_MS);
   }

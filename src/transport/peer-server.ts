@@ -1,9 +1,3 @@
-/**
- * The peer listener: takes the streams of other nodes, judges their hello, keeps one stream of a kind for each node.
- *
- * It listens by itself and hands the connections to gRPC: a session that gRPC has been told to end waits for the other
- * end, which may be gone without a word, so whoever stops must have the sockets in hand.
- */
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import type { PeerCertificate } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
@@ -27,27 +21,33 @@ import { helloFault, secondBootFault } from './handshake.js';
 import { Incoming, type IncomingKind, type IncomingOwner, type StreamHandler } from './incoming.js';
 import { nameFault, type PeerTls } from './peer-tls.js';
 
-/** How often, and how many times, the streams of an older process are looked at after they were asked for a sign of life. */
+/** The interval and the number of checks for an older process's reply to a liveness challenge. */
 const CHALLENGE_STEP_MS = 50;
 const CHALLENGE_STEPS = 10;
-/** Nodes whose last refusal is remembered, so that it is logged once and not with every retry. */
+/** The number of nodes whose last rejection is remembered, so that it is logged once and not on every retry. */
 const MAX_REPORTED = 64;
 const NOTHING = Buffer.alloc(0);
 
-/** What the server needs of its owner. */
+/** The settings and callbacks of a {@link PeerServer}. */
 export interface PeerServerOptions {
-  /** `host:port` to listen on; port 0 takes a free one. */
+  /** The `host:port` to listen on. Port 0 selects any free port. */
   readonly bind: string;
   readonly pool: ConnectionPool;
   readonly tls: PeerTls | undefined;
-  /** Makes the handler of a stream that is being admitted; called before the answering hello leaves. */
+  /** Creates the handler of an admitted stream. Called before this node's hello is sent. */
   readonly admitted: (incoming: Incoming, hello: Hello) => StreamHandler;
-  /** Answers a question while forming. A rejection is told to the asker as FAILED_PRECONDITION with its message. */
+  /** Handles a bootstrap request. A rejection reaches the caller as FAILED_PRECONDITION with the error's message. */
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
   readonly log: Log;
 }
 
-/** See the head of this file. */
+/**
+ * The peer listener. It accepts streams from other nodes, validates each hello, and keeps one stream of each kind per
+ * node.
+ *
+ * The server owns the TCP listener and injects the connections into gRPC. A gRPC shutdown waits for the other end,
+ * which may have vanished, so the server needs the sockets in order to close them by force.
+ */
 export class PeerServer implements IncomingOwner {
   readonly #options: PeerServerOptions;
   readonly #server = new grpc.Server(SERVER_OPTIONS);
@@ -108,7 +108,7 @@ export class PeerServer implements IncomingOwner {
     );
   }
 
-  /** Listens; resolves to the port. Rejects with an Error that names the address. */
+  /** Starts listening and resolves to the port. Rejects with an Error that names the address. */
   listen(): Promise<number> {
     const { bind } = this.#options;
     return new Promise((resolve, reject) => {
@@ -122,7 +122,7 @@ export class PeerServer implements IncomingOwner {
       this.#listener.once('error', failed);
       this.#listener.listen(placeOf(bind), () => {
         this.#listener.removeListener('error', failed);
-        // A connection that could not be accepted, for want of file descriptors say, is no reason to end.
+        // A failed accept, for example from a lack of file descriptors, must not end the process.
         this.#listener.on('error', (error) => {
           this.#options.log('error', 'the peer listener failed to accept', { bind, reason: error.message });
         });
@@ -132,7 +132,7 @@ export class PeerServer implements IncomingOwner {
     });
   }
 
-  /** From now on streams are taken, under this name. */
+  /** Starts admitting streams, with `self` as this node's hello. */
   activate(self: Hello): void {
     this.#self = self;
   }
@@ -147,7 +147,7 @@ export class PeerServer implements IncomingOwner {
     const force = setTimeout(() => {
       this.#options.pool.destroyAll();
     }, CLOSE_GRACE_MS);
-    // Called when the last connection has closed; at once, with an error, when it never listened.
+    // The callback runs when the last connection has closed, or at once with an error if the server never listened.
     await new Promise((resolve) => this.#listener.close(resolve));
     clearTimeout(force);
     this.#server.forceShutdown();
@@ -156,7 +156,7 @@ export class PeerServer implements IncomingOwner {
   greeted(incoming: Incoming, hello: Hello): void {
     const self = this.#self;
     if (self === undefined || this.#closing) {
-      incoming.refuse(grpc.status.UNAVAILABLE, this.#closing ? 'this node is stopping' : 'not formed yet');
+      incoming.refuse(grpc.status.UNAVAILABLE, this.#closing ? 'this node is stopping' : 'not bootstrapped yet');
       return;
     }
     const fault = this.#claimFault(incoming.certificate, hello) ?? helloFault(self, hello);
@@ -193,12 +193,12 @@ export class PeerServer implements IncomingOwner {
     return asBuffer(encodeFormResponse(await this.#options.onForm(request)));
   }
 
-  /** With TLS a node is who its certificate says: else one stolen key would vote for a majority. */
+  /** With TLS, the certificate must name the node in the hello. Otherwise one stolen key could vote as a majority. */
   #claimFault(certificate: PeerCertificate | undefined, hello: Hello): string | undefined {
     return this.#options.tls === undefined ? undefined : nameFault(certificate, hello.node);
   }
 
-  /** Admitted streams of another process that calls itself the same node. */
+  /** Returns the admitted streams of any other process that claims the same node id. */
   #rivals(hello: Hello): Incoming[] {
     return this.#of(hello.node, (boot) => boot !== hello.boot);
   }
@@ -208,8 +208,9 @@ export class PeerServer implements IncomingOwner {
   }
 
   /**
-   * Two processes of one node (S7): the older one's streams are asked for a sign of life. If one comes, the newcomer is
-   * refused; if none comes, its process or host is gone without a word, and the newcomer takes its place.
+   * Chooses between two processes that claim one node id, by sending an empty frame on the older process's streams. If
+   * that process replies, the new one is rejected. Otherwise the older process or its host has vanished, and the new
+   * process replaces it.
    */
   #challenge(incoming: Incoming, hello: Hello, rivals: readonly Incoming[]): void {
     const before = rivals.map((rival) => rival.frames);
@@ -228,8 +229,8 @@ export class PeerServer implements IncomingOwner {
         return;
       }
       for (const rival of rivals)
-        rival.refuse(grpc.status.ABORTED, 'silent, and replaced by a newer process of this node');
-      // Another newcomer may have been admitted meanwhile.
+        rival.refuse(grpc.status.ABORTED, 'unresponsive, and replaced by a newer process of this node');
+      // The checks run again, because a third process may have been admitted in the meantime.
       this.greeted(incoming, hello);
     }, CHALLENGE_STEP_MS);
     this.#challenges.add(timer);
@@ -251,7 +252,7 @@ export class PeerServer implements IncomingOwner {
     if (this.#reported.get(hello.node) !== reason) {
       if (this.#reported.size >= MAX_REPORTED) this.#reported.clear();
       this.#reported.set(hello.node, reason);
-      this.#options.log(level, 'refused a peer', { peer: hello.node, remote: incoming.remote, reason });
+      this.#options.log(level, 'rejected a peer', { peer: hello.node, remote: incoming.remote, reason });
     }
     incoming.refuse(grpc.status.FAILED_PRECONDITION, reason);
   }

@@ -1,4 +1,3 @@
-/** Everything that goes out to one peer: its three lanes, and what they report. */
 import { assert } from '../base/assert.js';
 import type { NodeId } from '../base/ids.js';
 import { MAX_HELD_CALLS, MAX_INFLIGHT_BYTES } from '../base/limits.js';
@@ -18,7 +17,7 @@ import { type LinkOwner, PeerLink } from './peer-link.js';
 import type { PeerTls } from './peer-tls.js';
 import type { OutboxLimits } from './send-queue.js';
 
-/** What may wait for each lane. Heartbeats are few and small; entries are bounded by the core's own windows. */
+/** The queue limits of each stream. Control messages are few and small, and the Raft windows already limit entries. */
 const LIMITS: Readonly<Record<LaneKind, OutboxLimits>> = {
   control: { count: 1_024, bytes: 1024 * 1024 },
   append: { count: 1_024, bytes: 2 * MAX_INFLIGHT_BYTES },
@@ -27,7 +26,10 @@ const LIMITS: Readonly<Record<LaneKind, OutboxLimits>> = {
 
 type Forward = Extract<Effect, { readonly type: 'forward' }>;
 
-/** See the head of this file. Stays the same for as long as the process runs, wherever the node is and whether it is listed. */
+/**
+ * The three outgoing streams to one peer, and the events that they report. The object lasts for the life of the
+ * process, even if the peer changes its address or leaves the configuration.
+ */
 export class Peer {
   readonly #self: Hello;
   readonly #node: NodeId;
@@ -37,7 +39,7 @@ export class Peer {
   readonly #lanes: Readonly<Record<LaneKind, PeerLink>>;
   readonly #forwarded: ForwardIds;
   #address: string | undefined;
-  /** Who answered on the control lane. */
+  /** The hello that the peer sent on the control stream. */
   #other: Hello | undefined;
   /** Replaced when the address changes, because failures at the old address say nothing about the new one. */
   #outages: OutageLog | undefined;
@@ -52,17 +54,17 @@ export class Peer {
     this.#lanes = { control: this.#link('control'), append: this.#link('append'), forward: this.#link('forward') };
   }
 
-  /** Where the peer is, `host:port`; undefined while it is not dialled. */
+  /** The peer's `host:port`, or undefined while it is not dialled. */
   get address(): string | undefined {
     return this.#address;
   }
 
-  /** Whether votes, heartbeats and answers reach it over a stream of this node. */
+  /** Whether this node's control stream to the peer is open. */
   get connected(): boolean {
     return this.#lanes.control.phase === 'open';
   }
 
-  /** Dials the peer at this address from now on; undefined ends that. What is under way elsewhere is reported as lost. */
+  /** Dials a new address, or stops dialling if it is undefined. Messages to the old address are reported as lost. */
   moveTo(address: string | undefined): void {
     if (address === this.#address) return;
     this.#address = address;
@@ -71,17 +73,17 @@ export class Peer {
     if (address !== undefined) for (const lane of Object.values(this.#lanes)) lane.start();
   }
 
-  /** The peer has dialled this node: what waits to dial it again does so at once. */
+  /** Ends any backoff early, because the peer has just connected to this node. */
   wake(): void {
     for (const lane of Object.values(this.#lanes)) lane.wake();
   }
 
-  /** Queues a core message; entries never stand in front of votes and heartbeats. */
+  /** Queues a Raft message. Entries use a separate stream, so they never delay votes and heartbeats. */
   send(message: Message): void {
     this.#lanes[laneOf(message)].send(partFrame(encodeMessage(message)));
   }
 
-  /** Queues a client's call; false when there is no room. */
+  /** Queues a client's call. Returns false if the queue is full or the peer is not dialled. */
   forward({ id: of, term, principal, timeoutMs, holdMs, call }: Forward): boolean {
     const id = this.#forwarded.issue(of);
     const sent = this.#lanes.forward.send(
@@ -91,13 +93,13 @@ export class Peer {
     return sent;
   }
 
-  /** Tells the peer that a call's client has gone. */
+  /** Tells the peer that the client of a forwarded call has gone. */
   forwardCancel(call: CallId): void {
     const id = this.#forwarded.take(call);
     if (id !== undefined) this.#lanes.forward.send(numberFrame(id));
   }
 
-  /** Ends the lanes. */
+  /** Closes the streams. */
   async close(): Promise<void> {
     await Promise.all(Object.values(this.#lanes).map((lane) => lane.close()));
   }
@@ -112,19 +114,19 @@ export class Peer {
       },
       hello: () => helloFrame(encodeHello(this.#self)),
       accepted: (frame) => {
-        const { hello } = decodeFrame(frame, 'first answer');
-        if (hello === undefined) throw new Error('the first answer carries no hello');
+        const { hello } = decodeFrame(frame, 'first response');
+        if (hello === undefined) throw new Error('the first response carries no hello');
         const other = decodeHello(hello);
         const fault = helloFault(this.#self, other, node);
         if (fault !== undefined) throw new Error(fault);
         if (kind === 'control') this.#other = other;
       },
       frame: (frame) => {
-        // Append streams carry nothing back but signs of life.
+        // An append stream carries only empty liveness frames back.
         if (kind === 'control' && this.#other !== undefined)
           takeMessages(frame, this.#self.node, this.#other, this.#emit);
         if (kind !== 'forward') return;
-        for (const part of decodeFrame(frame, 'forward answer').parts) {
+        for (const part of decodeFrame(frame, 'forward response').parts) {
           const { id: number, result } = decodeForwardedResult(part);
           const id = this.#forwarded.returned(number);
           if (id !== undefined) this.#emit({ type: 'forwardResult', from: node, id, result });
@@ -132,13 +134,13 @@ export class Peer {
       },
       lost: () => {
         if (kind === 'forward') this.#forwarded.clear();
-        // Not from within the effect that moves the peer.
+        // The event is deferred, because this callback may run inside the effect that changes the peer's address.
         queueMicrotask(() => {
           this.#emit(lost);
         });
       },
       dropped: () => {
-        // A forwarded call that found no room was answered then and there.
+        // A forwarded call that did not fit has already failed with an error of its own.
         if (kind !== 'forward') this.#emit(lost);
       },
       opened: () => {
@@ -152,7 +154,7 @@ export class Peer {
   }
 }
 
-/** Entries go where bulk may stand in the way; everything that keeps a leader in office does not. */
+/** Chooses the stream for a message. The messages that maintain leadership never queue behind entries. */
 function laneOf(message: Message): LaneKind {
   switch (message.type) {
     case 'append':

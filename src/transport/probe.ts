@@ -1,20 +1,20 @@
-/** One plain TCP connect: is anybody listening at a peer's address? Condition 2 of `peerDown` (design 5, S1). */
+/** Checks with a plain TCP connect whether a peer's process has exited. The result decides `peerDown`. */
 import { connect } from 'node:net';
 import { placeOf } from './address.js';
 import { lookUp } from './resolver.js';
 
-/** After this long without an answer a probe counts as `other`, in milliseconds. */
+/** A probe that has no result after this long counts as `other`. */
 const PROBE_TIMEOUT_MS = 300;
 
-/** A probe under way. */
+/** A probe in flight. */
 export interface Probe {
-  /** Ends it; `done` is not called any more. */
+  /** Cancels the probe. `done` is not called afterwards. */
   cancel(): void;
 }
 
 /**
- * Connects to `address`, beginning now, and tells `done` once. Only ECONNREFUSED of every address that the name stands
- * for is `refused`: a time-out, a reset, a failed look-up and an accepted connection say nothing about the process.
+ * Connects to `address` and calls `done` once. The outcome is `refused` only if every resolved address gives
+ * ECONNREFUSED. A timeout, a reset, a failed lookup or an accepted connection does not show that the process exited.
  */
 export function probe(address: string, done: (outcome: 'refused' | 'other') => void): Probe {
   const socket = connect({
@@ -45,7 +45,7 @@ export function probe(address: string, done: (outcome: 'refused' | 'other') => v
   socket.on('connect', () => {
     finish('other');
   });
-  // Stays attached after the end: destroying a socket that is connecting may still report an error.
+  // The listener stays attached, because destroying a connecting socket may still emit an error.
   socket.on('error', (error) => {
     finish(isRefusal(error) ? 'refused' : 'other');
   });

@@ -1,7 +1,9 @@
 /**
- * Looks up the names of peers, each name once at a time. Node runs two look-ups at once and cannot cancel any: where the
- * name server keeps silent about a dead member, one look-up a dial would make a queue without end, in which the names of the
- * living wait too. Nothing is kept after the answer, so that a member that has moved is found at the next dial.
+ * Resolves the host names of peers, with at most one lookup in flight for each name.
+ *
+ * Node.js runs only two lookups at a time and cannot cancel them. If the name server does not respond for a dead
+ * member, a lookup per dial would grow the queue without limit and delay the lookups of live members. Results are not
+ * cached, so the next dial finds a member that has moved.
  */
 import dns, { type LookupAddress } from 'node:dns';
 import { experimental, status } from '@grpc/grpc-js';
@@ -9,17 +11,17 @@ import { placeOf } from './address.js';
 
 const SCHEME = 'fencepost-peer';
 
-/** For the whole process, as Node's queue is. */
+/** The lookups in flight. The map is process-wide, like the lookup queue of Node.js. */
 const underWay = new Map<string, Promise<LookupAddress[]>>();
 
-/** All addresses of a host name; an IP address stands for itself. Rejects as `dns.lookup` does. */
+/** Returns all addresses of a host name. An IP address resolves to itself. Rejects like `dns.lookup`. */
 export function lookUp(host: string): Promise<LookupAddress[]> {
   const found = underWay.get(host) ?? dns.promises.lookup(host, { all: true }).finally(() => underWay.delete(host));
   underWay.set(host, found);
   return found;
 }
 
-/** The gRPC target of a peer address, resolved by {@link lookUp}: once for each client that is built with it. */
+/** Returns the gRPC target for a peer address. Each client resolves the target once, through {@link lookUp}. */
 export function targetOf(address: string): string {
   return `${SCHEME}:${address}`;
 }
@@ -38,7 +40,7 @@ class PeerResolver implements experimental.Resolver {
     return target.path;
   }
 
-  /** Only the first time: a connection that has failed is not used again. */
+  /** Resolves only on the first call, because a failed connection is replaced and never reused. */
   updateResolution(): void {
     if (this.#state === 'asked') return;
     this.#state = 'asked';

@@ -1,27 +1,26 @@
-/**
- * What waits to be written to one stream, bounded by count and bytes. What is pushed in one turn of the event loop
- * leaves as one frame, and no more is handed to the stream than it has room for.
- *
- * Parts are encoded protobuf messages of the frame's type with one repeated field set; written one behind the other
- * they are the message with all of them, so a frame is a plain concatenation.
- */
 import { MAX_FRAME_BYTES } from './channel.js';
 
-/** A frame is closed when it has this many bytes; one part may be greater. */
+/** The maximum size of a batched frame. A single part may be larger. */
 const FRAME_BYTES = 512 * 1024;
-/** Bytes handed to a stream and not yet taken by its socket. More would only wait in buffers that nobody bounds. */
+/** The limit on bytes written to a stream but not yet to its socket. More would only fill unbounded buffers. */
 const WINDOW_BYTES = 1024 * 1024;
 
-/** Writes one frame; calls `flushed` when the socket has taken it. */
+/** Writes one frame, and calls `flushed` when the socket has accepted it. */
 export type Sink = (frame: Buffer, flushed: () => void) => void;
 
-/** Bounds of what waits. */
+/** The maximum number and total size of the queued parts. */
 export interface OutboxLimits {
   readonly count: number;
   readonly bytes: number;
 }
 
-/** See the head of this file. */
+/**
+ * A bounded queue in front of one stream. The parts that are pushed in one turn of the event loop are batched into one
+ * frame. The queue applies backpressure: it writes only as fast as the socket accepts.
+ *
+ * Each part is an encoded protobuf message of the frame's type, with one repeated field set. Protobuf merges
+ * concatenated messages, so a frame is simply the concatenation of its parts.
+ */
 export class Outbox {
   readonly #limits: OutboxLimits;
   #parts: Uint8Array[] = [];
@@ -34,7 +33,7 @@ export class Outbox {
     this.#limits = limits;
   }
 
-  /** True when nothing waits. */
+  /** Whether no part is queued. */
   get empty(): boolean {
     return this.#parts.length === 0;
   }
@@ -57,13 +56,13 @@ export class Outbox {
     return true;
   }
 
-  /** Begins to write, also what waits already. */
+  /** Starts writing to a stream, beginning with the parts that are already queued. */
   attach(write: Sink): void {
     this.#sink = { write, unflushed: 0 };
     this.#schedule();
   }
 
-  /** Stops writing and drops what waits: it was meant for a stream that has ended. */
+  /** Stops writing and drops the queued parts, which were meant for a stream that has ended. */
   detach(): void {
     this.#sink = undefined;
     this.#parts = [];
@@ -71,7 +70,7 @@ export class Outbox {
     this.#drained = undefined;
   }
 
-  /** Calls `then` once, when everything that waits now has been handed over; a detach forgets it. */
+  /** Calls `then` once, when the queue has drained. `detach` cancels the callback. */
   whenEmpty(then: () => void): void {
     this.#drained = then;
     this.#schedule();
@@ -85,7 +84,7 @@ export class Outbox {
       this.flush();
     });
   }
-  /** Hands over what there is room for, now instead of at the end of this turn. */
+  /** Writes as much as the window allows now, instead of at the end of this turn. */
   flush(): void {
     const sink = this.#sink;
     if (sink === undefined) return;

@@ -1,26 +1,27 @@
 /**
- * How fast a snapshot goes to a learner. No majority waits for it, so the leader's clients come first: a chunk of full
- * size keeps the loop busy for tens of milliseconds, and every call that comes meanwhile waits behind it.
+ * Paces a snapshot transfer to a learner. No quorum waits for a learner, so the leader's clients have priority. A
+ * full-size chunk blocks the event loop for tens of milliseconds, and delays every call that arrives in that time.
  */
 import { SNAPSHOT_CHUNK_BYTES } from '../base/limits.js';
 import type { StateRecord } from '../lease/types.js';
 
-/** Leases, waiters and finished requests a second. What a chunk costs goes by their number, hardly by their bytes. */
+/** The target rate of leases, waiters and finished requests. Their number, not their size, decides a chunk's cost. */
 export const PACED_ITEMS_PER_SECOND = 8_000;
-/** Bytes of a chunk while the transfer keeps its pace: about a millisecond of work. */
+/** The chunk size while the transfer keeps its pace: about a millisecond of work. */
 export const PACED_CHUNK_BYTES = 16 * 1024;
 
-/** What follows a chunk. */
+/** The pacing of the next chunk. */
 export interface Pace {
-  /** How long to wait before the next one is read. */
+  /** The delay before the next chunk is read. */
   readonly restMs: number;
-  /** Its size at most. */
+  /** The maximum size of the next chunk. */
   readonly chunkBytes: number;
 }
 
 /**
- * After a chunk of `records`, cut at `chunkBytes`, that took `tookMs` to read and send. A transfer that is behind its pace
- * (a busy leader, a slow link, large records) does not rest and takes larger chunks: the log is kept only for so long.
+ * Computes the pacing after a chunk of `records`, limited to `chunkBytes`, that took `tookMs` to read and send. A busy
+ * leader, a slow link or large records can put the transfer behind its pace. It then uses larger chunks and no delay,
+ * because the leader keeps only a limited amount of log for it.
  */
 export function paceAfter(records: readonly StateRecord[], chunkBytes: number, tookMs: number): Pace {
   const items = records.reduce((sum, record) => sum + (record.type === 'finished' ? record.requests.length : 1), 0);

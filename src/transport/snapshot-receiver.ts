@@ -1,7 +1,3 @@
-/**
- * The receiving end of a snapshot. Reads one chunk, hands it over, and reads on when that chunk is durable: so a fast
- * sender never runs further ahead of a slow disk than gRPC's own buffers (16 frames of about 128 KiB).
- */
 import * as grpc from '@grpc/grpc-js';
 import type { Member } from '../raft/types.js';
 import type { Event, Hello } from '../replica/types.js';
@@ -10,18 +6,21 @@ import { decodeFrame, doneFrame } from '../wire/peer/frames.js';
 import { asBuffer } from './channel.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 
-/** See the head of this file. */
+/**
+ * The receiving end of a snapshot transfer. It reads the next chunk only when the previous one is durable. A fast
+ * sender can therefore lead a slow disk only by gRPC's own buffers (16 frames of about 128 KiB).
+ */
 export class SnapshotReceiver implements StreamHandler {
   readonly from: Member;
   readonly #incoming: Incoming;
   readonly #emit: (event: Event) => void;
   readonly #over: (receiver: SnapshotReceiver) => void;
   #awaiting: { readonly request: number; readonly sequence: number } | undefined;
-  /** The request whose last chunk has come. */
+  /** The request number, once the last chunk has arrived. */
   #complete: number | undefined;
   #settled = false;
 
-  /** `over` is called once, when the stream has ended. */
+  /** `onEnd` is called once, when the stream has ended. */
   constructor(
     incoming: Incoming,
     hello: Hello,
@@ -38,8 +37,8 @@ export class SnapshotReceiver implements StreamHandler {
     const { parts } = decodeFrame(bytes, 'snapshot frame');
     const [part] = parts;
     if (part === undefined || parts.length > 1)
-      throw new Error(`a snapshot frame carries one chunk, not ${parts.length}`);
-    if (this.#complete !== undefined) throw new Error('a chunk came after the last one');
+      throw new Error(`a snapshot frame must carry one chunk, not ${parts.length}`);
+    if (this.#complete !== undefined) throw new Error('a chunk arrived after the last one');
     const chunk = decodeChunk(part);
     this.#awaiting = { request: chunk.request, sequence: chunk.sequence };
     if (chunk.total !== undefined) this.#complete = chunk.request;
@@ -52,14 +51,14 @@ export class SnapshotReceiver implements StreamHandler {
     if (this.#complete === undefined && !this.#settled) this.#emit({ type: 'chunksEnded', from: this.from });
   }
 
-  /** This chunk is durable: read on if it is the one that is waited for. */
+  /** Resumes reading if this durable chunk is the one that the stream is waiting for. */
   staged(request: number, sequence: number): void {
     if (this.#awaiting?.request !== request || this.#awaiting.sequence !== sequence) return;
     this.#awaiting = undefined;
     this.#incoming.resume();
   }
 
-  /** Everything is staged and decided: tells the sender, if this is that transfer. */
+  /** Tells the sender that the whole snapshot is staged, if `request` is this transfer. */
   done(request: number): void {
     if (this.#complete !== request) return;
     this.#settled = true;
@@ -67,7 +66,7 @@ export class SnapshotReceiver implements StreamHandler {
     this.#incoming.end();
   }
 
-  /** Not wanted: ends the stream with this reason. No `chunksEnded` follows. */
+  /** Rejects the snapshot and ends the stream. No `chunksEnded` event follows. */
   refuse(reason: string): void {
     this.#settled = true;
     this.#incoming.refuse(grpc.status.FAILED_PRECONDITION, reason);

@@ -1,4 +1,3 @@
-/** Sends one snapshot to one follower over a connection of its own: the next chunk is read when the last has left. */
 import * as grpc from '@grpc/grpc-js';
 import { SNAPSHOT_CHUNK_BYTES } from '../base/limits.js';
 import type { Member } from '../raft/types.js';
@@ -13,7 +12,7 @@ import { helloFault } from './handshake.js';
 import type { PeerTls } from './peer-tls.js';
 import { paceAfter, PACED_CHUNK_BYTES } from './snapshot-pace.js';
 
-/** One transfer. */
+/** The parameters of one snapshot transfer. */
 export interface SnapshotJob {
   readonly to: Member;
   /** `host:port` of the follower's peer listener. */
@@ -22,22 +21,22 @@ export interface SnapshotJob {
   readonly self: Hello;
   readonly term: number;
   readonly request: number;
-  /** By `snapshot-pace.ts`; else as fast as the follower takes it. */
+  /** Whether `snapshot-pace.ts` limits the rate. Otherwise only the follower's speed does. */
   readonly paced: boolean;
   readonly open: () => SnapshotReader;
 }
 
 /** How a transfer ended. */
 export interface SnapshotOutcome {
-  /** `done`: everything is staged at the follower, and it has decided. */
+  /** `done` means that the follower has staged the whole snapshot. */
   readonly type: 'done' | 'failed' | 'aborted';
-  /** Index of the snapshot; 0 when none of it was read. */
+  /** The snapshot's index, or 0 if no chunk was read. */
   readonly index: number;
-  /** For the log. */
+  /** A description for the log. */
   readonly reason: string;
 }
 
-/** See the head of this file. */
+/** Sends one snapshot to one follower on its own connection. It reads a chunk only after the previous one is sent. */
 export class SnapshotSender {
   readonly #job: SnapshotJob;
   readonly #connection: Connection;
@@ -51,7 +50,7 @@ export class SnapshotSender {
   #failure: string | undefined;
   #done = false;
 
-  /** Begins at once; `over` is called once, never from within the constructor, when the transfer has ended. */
+  /** Starts the transfer. `onEnd` is called once when the transfer ends, and never from within the constructor. */
   constructor(job: SnapshotJob, over: (outcome: SnapshotOutcome) => void) {
     this.#job = job;
     this.#connection = new Connection({ node: job.to.node, peerAddress: job.address }, job.tls);
@@ -75,7 +74,7 @@ export class SnapshotSender {
     this.#end(reason);
   }
 
-  /** Ends the transfer. */
+  /** Ends the transfer as aborted. */
   abort(): void {
     this.#aborted = true;
     this.#end('aborted');
@@ -83,7 +82,7 @@ export class SnapshotSender {
 
   async #run(): Promise<string> {
     const watchdog = setTimeout(() => {
-      this.#end(`no answer within ${CONNECT_TIMEOUT_MS} ms of dialling`);
+      this.#end(`no response within ${CONNECT_TIMEOUT_MS} ms of dialling`);
     }, CONNECT_TIMEOUT_MS);
     try {
       this.#stream.write(asBuffer(helloFrame(encodeHello(this.#job.self))));
@@ -123,7 +122,7 @@ export class SnapshotSender {
     }
   }
 
-  /** Resolves when the socket has taken the frame, or the transfer is over. */
+  /** Resolves when the socket has accepted the frame, or when the transfer fails. */
   async #write(frame: Buffer): Promise<void> {
     if (this.#failure !== undefined) return;
     let taken = false;
@@ -134,7 +133,7 @@ export class SnapshotSender {
     await this.#until(() => taken);
   }
 
-  /** Resolves after `ms`, or when the transfer is over. */
+  /** Resolves after `ms`, or when the transfer fails. */
   async #rest(ms: number): Promise<void> {
     let rested = false;
     const timer = setTimeout(() => {
@@ -145,7 +144,7 @@ export class SnapshotSender {
     clearTimeout(timer);
   }
 
-  /** Waits for `condition`, which is looked at on every wake, or for the end of the transfer. */
+  /** Waits until `condition` holds or the transfer fails. The condition is checked on every `#wake`. */
   async #until(condition: () => boolean): Promise<void> {
     while (!condition() && this.#failure === undefined) {
       await new Promise<void>((resolve) => {
@@ -155,7 +154,7 @@ export class SnapshotSender {
   }
 
   #listen(): void {
-    // Every ending arrives as a status; the error beside it must have a listener.
+    // Every ending arrives as a status, but the accompanying error event still needs a listener.
     this.#stream.on('error', () => undefined);
     this.#stream.on('status', (status) => {
       this.#end(`${status.details} (${grpc.status[status.code]})`);
@@ -172,8 +171,8 @@ export class SnapshotSender {
   #received(bytes: Buffer): void {
     if (this.#phase === 'greeting') {
       const { to, self } = this.#job;
-      const { hello } = decodeFrame(bytes, 'first answer');
-      if (hello === undefined) throw new Error('the first answer carries no hello');
+      const { hello } = decodeFrame(bytes, 'first response');
+      if (hello === undefined) throw new Error('the first response carries no hello');
       const other = decodeHello(hello);
       const fault = helloFault(self, other, to.node);
       if (fault !== undefined) throw new Error(fault);
@@ -184,7 +183,7 @@ export class SnapshotSender {
     this.#wake?.();
   }
 
-  /** No more is sent; the first reason counts. A transfer that is done stays done. */
+  /** Stops sending. Only the first reason is kept, and a completed transfer does not become a failure. */
   #end(reason: string): void {
     if (this.#phase === 'ended') return;
     this.#phase = 'ended';

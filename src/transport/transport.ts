@@ -1,9 +1,9 @@
 /**
- * gRPC between nodes: carries out the effects that go to other members and reports what comes from them as events.
- * Promises nothing: what cannot be sent is dropped, and Raft repeats it.
+ * The gRPC transport between nodes. It performs the effects that are addressed to other members, and reports incoming
+ * traffic as events. Delivery is best effort: a message that cannot be sent is dropped, and Raft retries.
  *
- * Every node opens its own streams to every other, so a stream on which a member's messages arrive ends when that
- * member's process ends. Without TLS the peer port trusts whoever reaches it, with the principals they state (S6).
+ * Every node opens its own streams to every other node, so an incoming stream ends when its sender's process exits.
+ * Without TLS, the peer port trusts any process that reaches it, including the principals in its forwarded calls.
  */
 import { assert } from '../base/assert.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
@@ -25,43 +25,43 @@ import { type Probe, probe } from './probe.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender } from './snapshot-sender.js';
 
-/** How long a process gets to say who it is, in milliseconds. */
+/** The time that a process gets to respond to an identity request. */
 const IDENTIFY_TIMEOUT_MS = 2_000;
 
-/** What a transport is made of. */
+/** The settings and callbacks of a transport. */
 export interface TransportOptions {
-  /** This node. */
+  /** This node's id. */
   readonly node: NodeId;
   /** `host:port` of this node's peer listener. */
   readonly bind: string;
   /** Caps the connections that the listener accepts. */
   readonly pool: ConnectionPool;
-  /** Mutual TLS, for the listener and every dial; without it plain TCP. */
+  /** Mutual TLS for the listener and for every dial. Without it, the transport uses plain TCP. */
   readonly tls?: PeerTls | undefined;
-  /** Takes every event, in order. Never called from within `perform`. */
+  /** Receives every event, in order. It is never called from within `perform`. */
   readonly listener: (event: Event) => void;
-  /** Answers a member that forms; before and after {@link Transport.activate}. A rejection's message goes to the asker. */
+  /** Handles a bootstrap request, before or after {@link Transport.activate}. The caller gets a rejection's message. */
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
-  /** Opens the newest durable cut for a follower. */
+  /** Opens the latest durable snapshot for a follower. */
   readonly openSnapshot: () => SnapshotReader;
   readonly log: Log;
 }
 
-/** The way to the other members. */
+/** The connections to the other members. */
 export interface Transport extends PeerPort {
-  /** Listens; resolves to the port. Rejects with an Error that names the address, for one in use with the next step. */
+  /** Starts listening and resolves to the port. Rejects with an Error that names the address. */
   listen(): Promise<number>;
-  /** Asks a process who it is and what it has; needs no incarnation. Rejects with {@link AskFailed}. */
+  /** Sends a bootstrap request, which works before `activate`. Rejects with {@link FormCallError}. */
   ask(peer: MemberAddress, request: FormRequest, timeoutMs: number): Promise<FormResponse>;
-  /** The history has begun: admits the streams of its nodes, and may be told of `peers`. Called once, with an incarnation. */
+  /** Starts admitting streams of the incarnation in `hello`. Call it once, before the first `peers` effect. */
   activate(hello: Hello): void;
-  /** The chunk that an event `chunk` brought is durable: its sender may go on. Called for every `staged` of the store. */
+  /** Lets a snapshot's sender continue after a chunk is durable. Called for every `staged` event of the store. */
   chunkStaged(request: number, sequence: number): void;
-  /** Ends streams within a grace period, then by force. No event comes afterwards. May be called twice. */
+  /** Ends the streams, by force after a grace period. No event follows. Repeated calls are safe. */
   close(): Promise<void>;
 }
 
-/** Throws an Error for a peer address that is none. */
+/** Creates a transport. Throws an Error if `options.bind` is not a valid address. */
 export function createTransport(options: TransportOptions): Transport {
   return new GrpcTransport(options);
 }
@@ -70,17 +70,17 @@ class GrpcTransport implements Transport {
   readonly #options: TransportOptions;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #server: PeerServer;
-  /** The control streams of other nodes: the way back for answers to those that are not reached otherwise. */
+  /** The incoming control streams. They carry replies to nodes that this node cannot reach otherwise. */
   readonly #callers = new Map<NodeId, MessageStream>();
   readonly #forwarded = new Map<NodeId, ForwardedStream>();
   readonly #receivers = new Map<NodeId, SnapshotReceiver>();
-  /** The transfer under way to each follower … */
+  /** The current snapshot transfer to each follower. */
   readonly #senders = new Map<NodeId, SnapshotSender>();
-  /** … and beside them those that were aborted and have not ended yet. */
+  /** All unfinished transfers, including aborted ones that are still closing. */
   readonly #transfers = new Set<SnapshotSender>();
   readonly #probes = new Set<Probe>();
   readonly #asks = new Set<Ask>();
-  /** Why the last handshake for a question to each node failed, as logged already. */
+  /** The last logged handshake failure of a bootstrap request, by node. */
   readonly #handshakes = new Map<NodeId, string>();
   readonly #emit: (event: Event) => void;
   #self: Hello | undefined;
@@ -116,7 +116,7 @@ class GrpcTransport implements Transport {
       this.#handshakes.delete(peer.node);
       return answer;
     } catch (error) {
-      // Forming says only for whom it waits; this is the one cause that waiting does not mend.
+      // Bootstrap logs only the peers that it waits for. Waiting does not fix a failed handshake, so it is logged here.
       if (
         error instanceof AskFailed &&
         error.kind === 'handshake' &&
@@ -242,17 +242,17 @@ class GrpcTransport implements Transport {
     }
   }
 
-  /** The nodes to hold streams with from now on. */
+  /** Sets the nodes to which this node keeps streams open. */
   #dial(peers: readonly MemberAddress[]): void {
     const self = this.#self;
-    assert(self !== undefined, 'a node without a history dials others');
+    assert(self !== undefined, 'the transport dialled peers before it was activated');
     const addresses = new Map(peers.map(({ node, peerAddress }) => [node, peerAddress]));
     for (const node of addresses.keys())
       if (!this.#peers.has(node))
         this.#peers.set(node, new Peer(self, node, this.#emit, this.#options.log, this.#options.tls));
     for (const [node, peer] of this.#peers) {
       const address = addresses.get(node);
-      if (address !== peer.address) this.#senders.get(node)?.fail('the node is listed there no more');
+      if (address !== peer.address) this.#senders.get(node)?.fail('the node is no longer listed at this address');
       peer.moveTo(address);
     }
   }
@@ -271,14 +271,14 @@ class GrpcTransport implements Transport {
     if (peer?.forward(effect) === true) return;
     const fault =
       peer?.address === undefined
-        ? failure('NO_LEADER', `node ${to} leads, and this node does not know yet where it is`)
-        : failure('OVERLOADED', `too many calls wait to be forwarded to node ${to}`);
+        ? failure('NO_LEADER', `node ${to} is the leader, but this node does not know its address yet`)
+        : failure('OVERLOADED', `too many calls are waiting to be forwarded to node ${to}`);
     this.#report({ type: 'forwardResult', from: to, id, result: { type: 'failure', failure: fault } });
   }
 
   #identify(address: MemberAddress): void {
     const self = this.#self;
-    assert(self !== undefined, 'a node without a history asks who somebody is');
+    assert(self !== undefined, 'the transport sent an identity request before it was activated');
     const report = (outcome: Identity): void => {
       this.#emit({ type: 'identified', ...address, outcome });
     };
@@ -320,7 +320,7 @@ class GrpcTransport implements Transport {
       if (type === 'aborted') return;
       this.#senders.delete(to.node);
       if (type === 'failed')
-        this.#options.log('warn', 'a snapshot was not taken by a peer', { peer: to.node, term, request, reason });
+        this.#options.log('warn', 'a snapshot transfer to a peer failed', { peer: to.node, term, request, reason });
       this.#emit({ type: 'snapshotSent', to, index, ok: type === 'done' });
     });
     this.#senders.set(to.node, sender);
@@ -332,7 +332,7 @@ class GrpcTransport implements Transport {
     this.#senders.delete(node);
   }
 
-  /** Reports after the effect under way, never from within it. */
+  /** Emits an event after the current effect has finished, never from within it. */
   #report(event: Event): void {
     queueMicrotask(() => {
       this.#emit(event);

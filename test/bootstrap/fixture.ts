@@ -11,12 +11,12 @@ import type { Member as RaftMember, MemberAddress } from '../../src/raft/types.j
 import type { Genesis } from '../../src/replica/types.js';
 import { START_UNIX_MS } from '../support/memory-cluster.js';
 
-/** One start after the other of one member. */
+/** One member, across its restarts. */
 export interface Member {
   readonly name: string;
   options: FormingOptions;
   forming: Forming | undefined;
-  /** What its disk holds. */
+  /** The record on the member's disk. */
   genesis: Genesis | undefined;
   formed: Genesis | undefined;
   refused: string | undefined;
@@ -24,12 +24,12 @@ export interface Member {
   readonly logs: string[];
 }
 
-/** Members that ask each other at once, over links that a test may cut; storing takes a step that a test may hold back. */
+/** Members that bootstrap over an instant network. A test can take links down and delay the storing of a record. */
 export class Town {
   now = 0;
   readonly members = new Map<string, Member>();
   readonly down = new Set<string>();
-  /** Whose stores are carried out. */
+  /** Whether a member's `store` effects complete. */
   storing: (name: string) => boolean = () => true;
   #asks = new Map<string, { from: Member; peer: MemberAddress }>();
   #made = 0;
@@ -88,14 +88,14 @@ export class Town {
     this.member(name).forming = undefined;
   }
 
-  /** A new disk. */
+  /** Gives a member a new, empty directory. */
   wipe(name: string): void {
     const member = this.member(name);
     member.genesis = undefined;
     member.options = { ...member.options, self: { ...member.options.self, directory: this.#hex() as DirectoryId } };
   }
 
-  /** The configuration in force at `names` lists these. */
+  /** Tells the nodes in `names` that the current configuration lists `members`. */
   configure(names: readonly string[], members: readonly RaftMember[]): void {
     for (const name of names)
       this.step(this.member(name), {

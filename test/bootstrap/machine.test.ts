@@ -29,7 +29,7 @@ describe('forming', () => {
     town.stop('n3');
     town.run(30_000);
     expect(records(town)).toEqual([undefined, undefined, undefined]);
-    expect(town.member('n1').logs.join()).toContain('forming waits for n3 to answer');
+    expect(town.member('n1').logs.join()).toContain('bootstrap is waiting for n3 to respond');
     town.start('n3');
     town.run(2_000);
     expect(new Set(records(town)).size).toBe(1);
@@ -45,7 +45,7 @@ describe('forming', () => {
     expect(third.formed).toBeUndefined();
     const alone = town.add('n4', ['n4'], { form: false });
     town.run(1_000);
-    expect(alone.logs.join()).toMatch(/started without --form: it waits .* by "fencepost member add n4 n4:1"/);
+    expect(alone.logs.join()).toMatch(/started without --form, so it waits .*: run "fencepost member add n4 n4:1"/);
     expect([third.refused, alone.refused]).toEqual([undefined, undefined]);
   });
 
@@ -54,7 +54,7 @@ describe('forming', () => {
     town.member('n2').wallAheadMs = -60_000;
     town.run(5_000);
     expect(records(town)).toEqual([undefined, undefined, undefined]);
-    expect(town.member('n1').refused).toMatch(/wall clocks of n2 and of this node are 60 s apart/);
+    expect(town.member('n1').refused).toMatch(/wall clocks of n2 and this node are 60 s apart/);
     expect(town.member('n2').refused).toMatch(/60 s apart/);
   });
 
@@ -76,7 +76,7 @@ describe('forming', () => {
     expect(town.member('n1').formed?.history.base).toBe(floor);
   });
 
-  it('refuses another cluster name, and another list of members', () => {
+  it('refuses another cluster name, and different list of members', () => {
     const names = new Town(['n1']);
     names.stop('n1');
     names.add('n1', ['n1', 'n2']);
@@ -87,7 +87,7 @@ describe('forming', () => {
     lists.add('n1', ['n1', 'n2']);
     lists.add('n2', ['n1', 'n2', 'n3']);
     lists.run(3_000);
-    expect(lists.member('n1').refused).toContain('another list of members');
+    expect(lists.member('n1').refused).toContain('different list of members');
   });
 
   it('a member that crashed before it stored the record gets it from the others', () => {
@@ -142,7 +142,7 @@ describe('forming', () => {
     expect(town.member('n2').formed).toBeUndefined();
     expect(town.member('n2').refused).toBeUndefined();
     expect(town.member('n2').logs.join()).toMatch(
-      /the disk was wiped or replaced.*run "fencepost member replace n2" at any living member/s,
+      /the disk was wiped or replaced.*run "fencepost member replace n2" against any running member/s,
     );
     const { self } = town.member('n2').options;
     // The old directory is a voter still, while the new one learns.
@@ -164,7 +164,7 @@ describe('forming', () => {
     town.start('n3');
     town.run(3_000);
     expect(town.member('n2').logs.join()).toMatch(
-      /Only 1 of 3 members hold its record. If the others never did, .* nothing was granted/,
+      /Only 1 of 3 members hold its bootstrap record. If the others never did, .* nothing was granted/,
     );
   });
 
@@ -189,10 +189,10 @@ describe('forming', () => {
     const stranger = town.add('n0', ['n0', 'n1', 'n2', 'n3']);
     town.run(3_000);
     expect(stranger.formed).toBeUndefined();
-    expect(stranger.logs.join()).toContain('exists already');
+    expect(stranger.logs.join()).toContain('already exists');
   });
 
-  it('does not form when a member of a living cluster of that name asks, whom the list does not name (S10)', () => {
+  it('does not form when a member of a living cluster of that name asks, whom the list does not name', () => {
     const town = new Town(['n1', 'n2', 'n3', 'n4', 'n5']);
     town.run(2_000);
     // Three lose their disks and are started with an old list; of the other two one is restarted and asks everybody.
@@ -290,7 +290,7 @@ describe('forming', () => {
     expect(asked([answered('new:1'), { type: 'tick' }])).toEqual([]);
   });
 
-  it.each(['n1', 'n3'])('does not form when a living cluster asks only %s (S10)', (heard) => {
+  it.each(['n1', 'n3'])('does not form when a living cluster asks only %s', (heard) => {
     const town = new Town(['n1', 'n2', 'n3', 'n4', 'n5']);
     town.run(2_000);
     for (const name of ['n1', 'n2', 'n3']) town.stop(name);

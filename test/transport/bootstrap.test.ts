@@ -60,14 +60,14 @@ test('a refusal is told with its reason', async () => {
   const [n1, n2] = await forming(() => Promise.reject(new Error('clocks differ by a minute')));
   const error = await failed(n1.transport.ask(placeOf(n2), question(n1), 5_000));
   expect(error.kind).toBe('refused');
-  expect(error.message).toBe(`node n2 at ${n2.bind}: refused: clocks differ by a minute`);
+  expect(error.message).toBe(`node n2 at ${n2.bind}: rejected: clocks differ by a minute`);
 });
 
 test('a handler that throws before it returns a promise is a refusal, too', async () => {
   const [n1, n2] = await forming(() => {
     throw new Error('at once');
   });
-  expect((await failed(n1.transport.ask(placeOf(n2), question(n1), 5_000))).message).toContain('refused: at once');
+  expect((await failed(n1.transport.ask(placeOf(n2), question(n1), 5_000))).message).toContain('rejected: at once');
 });
 
 test('nobody listens, or nobody answers', async () => {
@@ -84,7 +84,7 @@ test('nobody listens, or nobody answers', async () => {
     n1.transport.ask({ node: member('n2').node, peerAddress: addressOf(list, 'n2') }, question(n1), 300),
   );
   expect(mute.kind).toBe('timedOut');
-  expect(mute.message).toContain('no answer within 300 ms');
+  expect(mute.message).toContain('no response within 300 ms');
   await until('the connection is closed', () => silent.open === 0);
 });
 

@@ -1,4 +1,4 @@
-/** Member n2 of the kill test: sends heartbeats to n1 until it is killed. */
+/** Member n2 of the kill test. It sends heartbeats to n1 until it is killed. */
 import { randomBytes } from 'node:crypto';
 import type { BootId } from '../../src/base/ids.js';
 import type { MemberAddress } from '../../src/raft/types.js';

@@ -1,4 +1,4 @@
-/** Members on loopback, with what they reported. */
+/** Transports on the loopback interface that record their events and log lines. */
 import type { ConnectionPool } from '../../src/base/connection-pool.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import type { Heartbeat, Member, MemberAddress, Message } from '../../src/raft/types.js';
@@ -11,22 +11,22 @@ import { freePort } from '../support/ports.js';
 
 export const INCARNATION = 'a'.repeat(32) as Incarnation;
 
-/** 32 hex digits made of a number. */
+/** Formats a number as a 32-digit hex id. */
 export const hex = (n: number): string => n.toString(16).padStart(32, '0');
 
-/** The member called `name`; `directory` tells several of one name apart. */
+/** Creates the member `name`. `directory` distinguishes members with the same node id. */
 export const member = (name: string, directory = 1): Member => ({
   node: name as NodeId,
   directory: hex(directory) as DirectoryId,
 });
 
-/** Waits until `condition` gives something other than undefined and false; fails after 20 s naming `what`. */
+/** Waits until `condition` returns a value other than undefined or false. Fails after 20 s, naming `what`. */
 export async function until<T>(what: string, condition: () => T | undefined | false): Promise<T> {
   const end = performance.now() + 20_000;
   for (;;) {
     const value = condition();
     if (value !== undefined && value !== false) return value;
-    if (performance.now() > end) throw new Error(`waited in vain until ${what}`);
+    if (performance.now() > end) throw new Error(`timed out waiting until ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }
@@ -55,10 +55,10 @@ export interface TestNodeOptions {
 
 let boots = 100;
 
-/** One transport and everything that it said. */
+/** One transport, with its events and log lines. */
 export class TestNode {
   readonly self: Member;
-  /** Where it listens. */
+  /** The address of the peer listener. */
   readonly bind: string;
   readonly hello: Hello;
   readonly transport: Transport;
@@ -104,13 +104,13 @@ export class TestNode {
     return this;
   }
 
-  /** Its history has begun, with these members. */
+  /** Activates the transport as after bootstrap, and dials its peers. */
   activate(): void {
     this.transport.activate(this.hello);
     this.dial(this.#peers);
   }
 
-  /** Holds streams with these from now on. */
+  /** Sets the peers to which this node keeps streams open. */
   dial(peers: readonly MemberAddress[]): void {
     this.transport.perform({ type: 'peers', peers: peers.filter(({ node }) => node !== this.self.node) });
   }
@@ -159,7 +159,7 @@ export const addressOf = (list: readonly MemberAddress[], name: string): string 
   return found.peerAddress;
 };
 
-/** Members that know each other, listening and dialling; closed by {@link closeAll}. */
+/** Starts members that listen and dial each other. {@link closeAll} closes them. */
 export async function cluster(
   names: readonly string[],
   options: Readonly<Record<string, TestNodeOptions>> = {},
@@ -173,19 +173,19 @@ export async function cluster(
 
 const tracked = new Set<{ close(): Promise<void> }>();
 
-/** Ends `each` after the test. */
+/** Closes the node's transport after the test. */
 export function track(node: TestNode): TestNode {
   tracked.add(node.transport);
   return node;
 }
 
-/** Ends whatever has `close` after the test. */
+/** Closes `each` after the test. */
 export function closeLater<T extends { close(): Promise<void> }>(each: T): T {
   tracked.add(each);
   return each;
 }
 
-/** For `afterEach`. */
+/** Closes everything that was tracked. Pass it to `afterEach`. */
 export async function closeAll(): Promise<void> {
   const all = [...tracked];
   tracked.clear();

@@ -37,7 +37,7 @@ describe('a hello that does not fit is refused with the field, both values and t
       { incarnation: otherIncarnation },
       ['incarnation', otherIncarnation, 'a'.repeat(32), 'data directory'],
     ],
-    ['no incarnation', { incarnation: '' }, ['incarnation', 'n2 has none', 'must form or be added']],
+    ['no incarnation', { incarnation: '' }, ['incarnation', 'n2 has none', 'must bootstrap or be added']],
     ['the name of this node', { node: 'n1' as NodeId }, ['node id', 'n1', 'id of its own']],
   ];
   test.each(cases)('%s', async (_name, wrong, parts) => {
@@ -48,7 +48,7 @@ describe('a hello that does not fit is refused with the field, both values and t
     for (const part of parts) expect(status.details).toContain(part);
     expect(n1.events).toEqual([]);
     const [line, ...more] = n1.lines;
-    expect(line?.message).toBe('refused a peer');
+    expect(line?.message).toBe('rejected a peer');
     expect(line?.fields['reason']).toBe(status.details);
     expect(more).toEqual([]);
   });
@@ -90,12 +90,12 @@ test('both ends say it when clusters differ, once, and exchange nothing', async 
   await until('both have refused and were refused', () => {
     n1.send(n1.heartbeat(n2.self, 1));
     return [n1, n2].every(
-      (node) => said(node, 'refused a peer').length > 0 && said(node, 'no connection to a peer').length > 0,
+      (node) => said(node, 'rejected a peer').length > 0 && said(node, 'no connection to a peer').length > 0,
     );
   });
   expect(n1.all('hello')).toEqual([]);
   expect(n2.messages).toEqual([]);
-  expect(said(n1, 'refused a peer')).toHaveLength(1);
+  expect(said(n1, 'rejected a peer')).toHaveLength(1);
 });
 
 test('an address that another node answers is not used', async () => {
@@ -104,7 +104,7 @@ test('an address that another node answers is not used', async () => {
   const n1 = track(new TestNode('n1', addressOf(list, 'n1'), redirect(list, 'n2', addressOf(list, 'n3'))));
   await n1.start();
   const line = await until('n1 says so', () =>
-    n1.lines.find(({ fields }) => String(fields['reason']).includes('the address of node n2 was answered by node n3')),
+    n1.lines.find(({ fields }) => String(fields['reason']).includes('the address of node n2 reaches node n3')),
   );
   expect(line.level).toBe('warn');
   n1.send(n1.heartbeat(member('n2'), 1));
@@ -119,7 +119,7 @@ test('before this node has an incarnation its streams are refused, and nothing i
   await n1.transport.listen();
   const raw = closeLater(openRaw(n1.bind, 'control', n2.hello));
   const status = await until('the stream is ended', raw.status);
-  expect(status).toMatchObject({ code: grpc.status.UNAVAILABLE, details: 'not formed yet' });
+  expect(status).toMatchObject({ code: grpc.status.UNAVAILABLE, details: 'not bootstrapped yet' });
   n1.send(n1.heartbeat(n2.self, 1));
   expect(n2.all('hello')).toEqual([]);
   n1.activate();
@@ -127,7 +127,7 @@ test('before this node has an incarnation its streams are refused, and nothing i
   await n2.reach(n1);
 });
 
-describe('two processes of one node (S7)', () => {
+describe('two processes of one node', () => {
   const second = (n2: TestNode): Hello => ({ ...n2.hello, boot: hex(7) as BootId });
 
   test('while the first is alive the second is refused, and the first goes on', async () => {
@@ -139,7 +139,7 @@ describe('two processes of one node (S7)', () => {
       const status = await until('the second is refused', raw.status);
       expect(status.code).toBe(grpc.status.FAILED_PRECONDITION);
       expect(status.details).toContain(`two processes run with the data directory ${n2.self.directory} of node n2`);
-      expect(status.details).toContain(`boot ${n2.hello.boot} is alive, boot ${hex(7)} is refused`);
+      expect(status.details).toContain(`boot ${n2.hello.boot} is alive, boot ${hex(7)} is rejected`);
     }
     expect(n1.all('streamEnded')).toEqual([]);
     expect(n1.all('hello')).toHaveLength(3);

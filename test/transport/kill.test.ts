@@ -1,4 +1,4 @@
-/** What the other members see when a process is killed: the base of `peerDown` (design 5, S1). */
+/** What the other members see when a process is killed: the base of `peerDown`. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

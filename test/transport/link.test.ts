@@ -78,7 +78,7 @@ test('a connection that is accepted and never answered is given up, and another 
   await until('the three lanes have met silence', () => proxy.accepted === 3);
   proxy.heal();
   await n1.reach(n2);
-  expect(n1.lines.some(({ fields }) => String(fields['reason']).includes('no answer within 2000 ms'))).toBe(true);
+  expect(n1.lines.some(({ fields }) => String(fields['reason']).includes('no response within 2000 ms'))).toBe(true);
   await until('the silent connections are closed', () => n2.all('hello').length === 3);
   expect(proxy.accepted).toBe(6);
 });
@@ -120,7 +120,7 @@ test('a stream whose hello is never answered is given up', async () => {
   });
   const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), list).start());
   await until('it has dialled twice', () => streams >= 2);
-  expect(n1.lines.some(({ fields }) => String(fields['reason']).includes('no answer within 2000 ms'))).toBe(true);
+  expect(n1.lines.some(({ fields }) => String(fields['reason']).includes('no response within 2000 ms'))).toBe(true);
 });
 
 test('a peer that restarts is reached again, and both are told what was lost', async () => {

@@ -125,7 +125,7 @@ describe('what no member sends', () => {
       'a message in the name of another node',
       (n1) =>
         partFrame(encodeMessage({ type: 'heartbeat', from: member('n3'), to: n1.self, term: 9, commit: 0, round: 1 })),
-      /names n3\/.* as its sender, the hello of this stream named n2\//,
+      /names n3\/.* as its sender, but the hello of this stream named n2\//,
     ],
     [
       'a message in the name of another directory',
@@ -152,7 +152,7 @@ describe('what no member sends', () => {
           encodeMessage({ type: 'installSnapshot', from: member('n2'), to: n1.self, term: 9, meta, request: 1 }),
         );
       },
-      /a snapshot comes over its own connection/,
+      /a snapshot must arrive in chunks on its own connection/,
     ],
     ['bytes that are no frame', () => Uint8Array.of(0x0a, 0xff), /message frame/],
     ['a frame whose message cannot be read', () => partFrame(Uint8Array.of(1, 2, 3)), /message/],

@@ -83,7 +83,7 @@ test('a peer that moves is dialled at once at the other address, also out of a p
   });
 });
 
-test('a node that is not listed here is answered over the stream that it opened (S3)', async () => {
+test('a node that is not listed here is answered over the stream that it opened', async () => {
   const list = await addresses('n1', 'n2');
   // n1 has never heard of n2, or knows an address at which it no longer is.
   for (const peers of [[], redirect(list, 'n2', '127.0.0.1:1')]) {

@@ -1,4 +1,4 @@
-/** A stream opened by hand, to say what no member says. */
+/** A raw peer stream, for sending frames that a correct member never sends. */
 import * as grpc from '@grpc/grpc-js';
 import type { Hello } from '../../src/replica/types.js';
 import { PATHS } from '../../src/transport/channel.js';
@@ -15,7 +15,7 @@ export interface RawStream {
   close(): Promise<void>;
 }
 
-/** Opens a stream at `address`; says `hello` first unless it is undefined. */
+/** Opens a stream to `address`, and sends `hello` first unless it is undefined. */
 export function openRaw(address: string, path: keyof typeof PATHS, hello: Hello | undefined): RawStream {
   const client = new grpc.Client(address, grpc.credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 });
   const stream = client.makeBidiStreamRequest<Buffer, Buffer>(PATHS[path], same, same);

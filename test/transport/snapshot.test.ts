@@ -222,7 +222,9 @@ test('a refusal reaches the sender with its reason', async () => {
   send(n1, 1);
   expect(await sent(n1)).toEqual({ type: 'snapshotSent', to: member('n2'), index: 4_711, ok: false });
   expect(
-    String(n1.lines.find(({ message }) => message.startsWith('a snapshot was not taken'))?.fields['reason']),
+    String(
+      n1.lines.find(({ message }) => message.startsWith('a snapshot transfer to a peer failed'))?.fields['reason'],
+    ),
   ).toContain('an old term');
   await until('the reader is closed', () => snapshot.closed === 1);
   expect(n2.all('chunksEnded')).toEqual([]);
@@ -277,7 +279,9 @@ describe('transfers that fail', () => {
     const reasons = async (count: number): Promise<string> => {
       await until('the end is told', () => n1.all('snapshotSent').length === count);
       return String(
-        n1.lines.findLast(({ message }) => message.startsWith('a snapshot was not taken'))?.fields['reason'],
+        n1.lines.findLast(({ message }) => message.startsWith('a snapshot transfer to a peer failed'))?.fields[
+          'reason'
+        ],
       );
     };
     send(n1, 2, member('n2', 9));

@@ -51,10 +51,10 @@ test.each([
     "is no member's",
   ],
   ["a member's URI within another name", showing(await issue(AUTHORITY, SMUGGLED)), "is no member's"],
-  ['another authority', showing(await issue(FOREIGN, asMember('n2'))), 'of no authority'],
+  ['another authority', showing(await issue(FOREIGN, asMember('n2'))), 'not from a trusted CA'],
   ['an expired certificate', showing(await issuedIn(-400, asMember('n2'))), 'has expired'],
-  ['no certificate', showing({}), 'showed no certificate'],
-  ['no TLS', undefined, 'speaks no TLS'],
+  ['no certificate', showing({}), 'presented no certificate'],
+  ['no TLS', undefined, 'does not use TLS'],
 ])('nobody gets in with %s, and the log says so once', async (_, tls, reason) => {
   const { n1, n2, refusals, ask } = await meeting(tls);
   await expect(ask()).rejects.toMatchObject({ kind: 'handshake' });
@@ -68,9 +68,9 @@ test.each([
 
 test('a member cannot be another: not when it dials, asks to form, or is dialled', async () => {
   const { n1, n2, ask } = await meeting((await memberTls('n3')).peer);
-  const fault = 'its certificate is that of node n3, not of node n2';
+  const fault = 'its certificate identifies node n3, not node n2';
   await expect(ask()).rejects.toThrow(fault);
-  await said(n1, 'refused a peer', fault);
+  await said(n1, 'rejected a peer', fault);
   await said(n1, 'no connection to a peer', `TLS handshake failed: ${fault}`);
   expect([...n1.all('hello'), ...n2.all('hello')]).toEqual([]);
 });
@@ -80,8 +80,8 @@ test('a node that asks to form says once why it does not trust the other', async
     tlsOf('peer', written(await issue(FOREIGN, asMember('n2')), FOREIGN.cert), 'n2').peer,
   );
   n2.dial([]);
-  await expect(ask()).rejects.toThrow('of no authority');
-  await expect(ask()).rejects.toThrow('of no authority');
+  await expect(ask()).rejects.toThrow('not from a trusted CA');
+  await expect(ask()).rejects.toThrow('not from a trusted CA');
   expect(n2.lines).toMatchObject([
     { fields: { peer: 'n1', reason: expect.stringMatching(/^TLS.*its issuer$/) as string } },
   ]);
