@@ -1,4 +1,4 @@
-/** Acquire: grants, or queues. A known id is answered from the state as it is now, never from a recording (F8). */
+/** Applies the Acquire command. */
 import type { Domain } from '../base/ids.js';
 import type { CommandOf } from './commands.js';
 import { grantPlace, grantWaiter } from './grant-next.js';
@@ -10,19 +10,19 @@ import { freePlace, slotDomain, slotsDiffer } from './slots.js';
 import type { State } from './state.js';
 import type { Doing, RefusalReason, Result, Waiter } from './types.js';
 
-/** An Acquire as the log has it. */
+/** An Acquire as it is stored in the log. */
 export type AcquireCommand = CommandOf<'acquire'>;
 
-/** Grants the domain, or a slot of it, if one is free and the id is new; else queues it if it may wait. */
+/** Grants the domain, or one of its slots, to a new request id. If none is free, queues or rejects the request. */
 export function acquire(state: State, command: AcquireCommand, doing: Doing): Result {
   const found = findRequest(state, command.requestId);
   if (found !== undefined) return repeated(state, command, found, doing);
   const { forgotten } = state.requests;
-  // Its record may have been evicted: granting could be the second time (F6).
+  // The id may have taken effect already, and its record may have been evicted. A grant could then be the second one.
   if (command.seenRevision < forgotten) return { type: 'tooOld', forgotten };
   const { domain, slots } = command;
   if (slotsDiffer(state, domain, slots)) return refused(state, domain, 'slots_differ');
-  // A name that does not count yet begins with its first slot.
+  // The first grant creates the semaphore and takes slot 0.
   const begins = slots > 1 && !state.slots.has(domain);
   const place = begins ? slotDomain(domain, 0) : freePlace(state, domain);
   if (place === undefined || state.holding) return queueOr(state, command, doing);
@@ -34,9 +34,11 @@ export function acquire(state: State, command: AcquireCommand, doing: Doing): Re
 }
 
 /**
- * An id that the state knows stands for one domain, TTL, holder, cool-down, number of slots and owner; metadata, wait and
- * seenRevision may differ, because a repetition may know more. A waiter who finds its domain free is granted: it had been
- * passed over as detached, or grants were held back.
+ * Handles an Acquire whose id is known. The result comes from the current state. A recorded response could report a
+ * grant whose lease has since ended.
+ *
+ * The domain, TTL, holder, cool-down, slot count and owner must match the first request. The metadata, `waitMs` and
+ * `seenRevision` may differ. A waiter whose domain is free is granted: a handoff had skipped it, or grants were frozen.
  */
 function repeated(state: State, command: AcquireCommand, found: FoundRequest, doing: Doing): Result {
   const difference = differenceOf(state, command, found);
@@ -55,7 +57,7 @@ function repeated(state: State, command: AcquireCommand, found: FoundRequest, do
   }
 }
 
-/** In which field an Acquire differs from what its id stands for; undefined for none. */
+/** Returns the first field in which an Acquire differs from the known request with its id, or undefined. */
 export function differenceOf(
   state: State,
   command: Omit<AcquireCommand, 'type' | 'atUnixMs'>,
@@ -74,7 +76,7 @@ export function differenceOf(
 function queueOr(state: State, command: AcquireCommand, doing: Doing): Result {
   const { domain, waitMs } = command;
   if (waitMs === 0) return refused(state, domain, whyNot(state, domain));
-  // A name that does not count yet has nothing to wait for: only a hold gets here with it, and ends by itself.
+  // The semaphore does not exist yet, so it has no queue to join. This happens only during a grant freeze.
   if (command.slots > 1 && !state.slots.has(domain)) return refused(state, domain, 'recovering');
   if (queueOf(state, domain).length >= state.limits.queue) return refused(state, domain, 'queue_full');
   const over = overWaiters(state, command);
@@ -85,7 +87,7 @@ function queueOr(state: State, command: AcquireCommand, doing: Doing): Result {
   return { type: 'queued', waiter, current: leaseInTheWay(state, domain) };
 }
 
-/** What nobody holds, and is not free, is closed: the domain, or all slots of the name. */
+/** A domain that is neither held nor free is in a cool-down. For a semaphore, all slots are. */
 function whyNot(state: State, domain: Domain): RefusalReason {
   if (state.holding) return 'recovering';
   return leaseInTheWay(state, domain) === undefined ? 'cool_down' : 'held';

@@ -1,4 +1,7 @@
-/** Applies one log entry. Uses nothing but state and entry; dispatches, and asserts what must hold before and after. */
+/**
+ * Applies one log entry to the lease state. The outcome depends only on the state and the entry, so all members reach
+ * the same state. This file dispatches the commands and asserts the postconditions.
+ */
 import { AssertionFailed, unreachable } from '../base/assert.js';
 import type { Revision } from '../base/revision.js';
 import { acquire } from './acquire.js';
@@ -11,26 +14,26 @@ import { endWait, expire, forceRelease, release, withdraw } from './release.js';
 import type { State } from './state.js';
 import type { Applied, Doing, Result } from './types.js';
 
-/** Where the entry stands. */
+/** The position of an entry in the log. */
 export interface EntryAt {
-  /** The entry's revision: one more than that of the entry applied before it. */
+  /** The entry's revision, which is one higher than the revision of the previous entry. */
   readonly revision: Revision;
-  /** The entry's Raft term, which internal commands are compared with. */
+  /** The entry's Raft term. Some internal commands take effect only if they were decided in this term. */
   readonly term: number;
 }
 
 const DONE: Result = { type: 'done' };
 
 /**
- * Applies the entry at `at` and says what it did. `command` is undefined for a no-op and for a configuration: they take
- * a revision and change nothing else.
+ * Applies one entry and returns its effects. `command` is undefined for a no-op or a configuration entry, which only
+ * advances the revision.
  *
- * Throws `AssertionFailed` when an entry is skipped or applied twice, and when a rule of the state machine would be
- * broken; the state is then of no use any more.
+ * Throws `AssertionFailed` if an entry is skipped or applied twice, or if an invariant would be broken. The state must
+ * not be used after that.
  */
 export function apply(state: State, at: EntryAt, command: Command | undefined): Applied {
   if (at.revision !== state.revision + 1) {
-    throw new AssertionFailed(`revision ${at.revision} is applied after ${state.revision}, not the next one`);
+    throw new AssertionFailed(`revision ${at.revision} does not directly follow applied revision ${state.revision}`);
   }
   state.revision = at.revision;
   const doing: Doing = { granted: [], ended: [], queued: undefined, left: [], closed: [], opened: [] };
@@ -45,7 +48,7 @@ function applied(result: Result, { granted, ended, queued, left, closed, opened 
   return { result, granted, ended, queued, left, closed, opened };
 }
 
-/** The result for the caller that proposed the command; undefined for a leader's own. */
+/** Returns the result for the client, or undefined for an internal command. */
 function dispatch(state: State, term: number, command: Command, doing: Doing): Result | undefined {
   switch (command.type) {
     case 'acquire':
@@ -81,35 +84,35 @@ function dispatch(state: State, term: number, command: Command, doing: Doing): R
 }
 
 /**
- * The other half of the assertions in `change.ts`: what the entry says it did is what the state shows. A domain granted
- * twice by one entry fails here too, because the state holds only one of the two leases.
+ * Asserts that the reported effects match the state; `mutate.ts` asserts the preconditions. This also detects an entry
+ * that grants one domain twice, because the state holds only one of the two leases.
  */
 function check(state: State, { granted, ended, queued, left, closed }: Doing): void {
   const { revision } = state;
   for (const lease of granted) {
     if (lease.token !== revision || state.leases.get(lease.domain) !== lease) {
-      throw new AssertionFailed(`the grant of ${lease.domain} at revision ${revision} is not what the state holds`);
+      throw new AssertionFailed(`the grant of ${lease.domain} at revision ${revision} does not match the state`);
     }
   }
   for (const { lease } of ended) {
     const request = finishedLease(state, lease);
     if (request?.finishedAt !== revision || state.leases.get(lease.domain) === lease) {
       throw new AssertionFailed(
-        `the end of lease ${lease.token} of ${lease.domain} at ${revision} is not what the state holds`,
+        `the end of lease ${lease.token} of ${lease.domain} at revision ${revision} does not match the state`,
       );
     }
   }
   if (queued !== undefined && state.requests.known.get(queued.requestId) !== queued) {
-    throw new AssertionFailed(`request ${queued.requestId}, queued at ${revision}, does not wait`);
+    throw new AssertionFailed(`request ${queued.requestId} was queued at revision ${revision} but is not waiting`);
   }
   for (const waiter of left) {
     if (state.requests.known.get(waiter.requestId) === waiter) {
-      throw new AssertionFailed(`request ${waiter.requestId}, which left its queue at ${revision}, still waits`);
+      throw new AssertionFailed(`request ${waiter.requestId} left its queue at revision ${revision} but still waits`);
     }
   }
   for (const { domain, since } of closed) {
     if (since !== revision || state.coolDowns.get(domain)?.since !== since) {
-      throw new AssertionFailed(`the cool-down of ${domain} at ${revision} is not what the state holds`);
+      throw new AssertionFailed(`the cool-down of ${domain} at revision ${revision} does not match the state`);
     }
   }
 }

@@ -1,23 +1,23 @@
 /**
- * Finished requests by the lease that they had held. Every end asks for it several times, so the key is the token alone:
- * a text of token and domain would have to be put together, and hashed, each time. Nearly every token was granted in one
- * domain; only an entry that freed several at once granted several under its revision.
+ * An index of finished requests by the lease that they held. Ending a lease takes several lookups, so the key is the
+ * token alone. A key of token and domain would have to be built and hashed for each lookup. Tokens are shared only when
+ * one entry frees and grants several domains, which is rare.
  */
 import type { Domain } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
 import type { FinishedRequest } from './types.js';
 
-/** By token: the only request that is over, or all of them by domain. Changed only by the functions of this file. */
+/** Maps a token to its finished request, or to a map by domain if there are several. Only this file modifies it. */
 export type ByLease = Map<Revision, FinishedRequest | Map<Domain, FinishedRequest>>;
 
-/** The request that had held (domain, token). */
+/** Returns the finished request that held the lease (domain, token). */
 export function findByLease(table: ByLease, domain: Domain, token: Revision): FinishedRequest | undefined {
   const found = table.get(token);
   if (found instanceof Map) return found.get(domain);
   return found?.domain === domain ? found : undefined;
 }
 
-/** Adds `request`, which held `token`, in the place of one with the same lease. */
+/** Adds `request`, which held `token`. It replaces any request with the same lease. */
 export function addByLease(table: ByLease, token: Revision, request: FinishedRequest): void {
   const found = table.get(token);
   if (found instanceof Map) found.set(request.domain, request);
@@ -33,7 +33,7 @@ export function addByLease(table: ByLease, token: Revision, request: FinishedReq
   }
 }
 
-/** Takes out the request that had held (domain, token), if there is one. */
+/** Removes the request that held the lease (domain, token), if there is one. */
 export function removeByLease(table: ByLease, domain: Domain, token: Revision): void {
   const found = table.get(token);
   if (found instanceof Map) {

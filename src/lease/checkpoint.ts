@@ -1,6 +1,6 @@
 /**
- * The commands by which the leader's clock reaches the state: Checkpoint, Void, EndCoolDown, EndHold. There is no clock
- * here: what is left of a lease is a number that the leader measured, and only the next leader reads it.
+ * The commands that record the leader's timers in the state: Checkpoint, ClearCheckpoint, EndCoolDown and EndHold. No
+ * clock is read here. A checkpoint is a duration that one leader measured and that later leaders resume from.
  */
 import type { Domain } from '../base/ids.js';
 import type { CommandOf } from './commands.js';
@@ -10,7 +10,10 @@ import { endHold, open, setCheckpoint } from './mutate.js';
 import type { State } from './state.js';
 import type { Doing } from './types.js';
 
-/** Notes for each listed lease that lives what is left of it. Needs no term: an older leader's lies before the next no-op. */
+/**
+ * Records the remaining time of each listed lease that is live. No term check is needed: a Checkpoint of an earlier
+ * leader either precedes the next leader's no-op in the log or is never committed.
+ */
 export function checkpoint(state: State, command: CommandOf<'checkpoint'>): void {
   for (const key of command.leases) {
     const lease = liveLease(state, key);
@@ -19,8 +22,8 @@ export function checkpoint(state: State, command: CommandOf<'checkpoint'>): void
 }
 
 /**
- * Cancels the checkpoint of each listed lease that lives, whoever wrote it (F5). The version rises even where none was
- * set: a renewal waits for this entry, and an Expire decided before that renewal must not end the lease.
+ * Clears the checkpoint of each listed lease that is live, whichever leader wrote it. The version rises even if no
+ * checkpoint was set. A renewal waits for this entry, and an Expire decided before that renewal must not end the lease.
  */
 export function voidCheckpoints(state: State, command: CommandOf<'void'>): void {
   for (const key of command.leases) {
@@ -29,7 +32,9 @@ export function voidCheckpoints(state: State, command: CommandOf<'void'>): void 
   }
 }
 
-/** Opens each listed domain that is closed by that very cool-down, if the entry's term is the proposer's. */
+/**
+ * Ends each listed cool-down that is still the domain's current one. Ignored unless the entry has the proposer's term.
+ */
 export function endCoolDown(state: State, command: CommandOf<'endCoolDown'>, term: number, doing: Doing): void {
   if (command.term !== term) return;
   const freed: Domain[] = [];
@@ -44,8 +49,8 @@ export function endCoolDown(state: State, command: CommandOf<'endCoolDown'>, ter
 }
 
 /**
- * Allows grants from here, if the entry's term is the proposer's: another leader's clock must not end this one's hold
- * (F14). Whoever waits is granted by its next call, or by the one that the leader holds for it.
+ * Ends the grant freeze. Ignored unless the entry has the proposer's term, because each leader must time the whole
+ * freeze itself. This entry grants nothing: a waiter is granted by its next call, or by its open long poll.
  */
 export function stopHolding(state: State, command: CommandOf<'endHold'>, term: number): void {
   if (command.term === term && state.holding) endHold(state);

@@ -1,48 +1,53 @@
 /**
- * What a log entry of kind `command` says: one client operation, or one act of a leader. Leaders' commands carry the
- * proposer's term where an older leader's copy could do harm; they have no form outside the log and are never forwarded.
+ * The payloads of `command` entries. Each is one client operation or one internal command of a leader. Internal
+ * commands exist only in the log and are never forwarded. They carry the proposer's term if a decision from an earlier
+ * term could do harm.
  */
 import type { Metadata } from '../base/api.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
 import type { ChangeableLimits } from './types.js';
 
-/** (domain, token). */
+/** Identifies a lease. */
 export interface LeaseKey {
   readonly domain: Domain;
   readonly token: Revision;
 }
-/** A lease and what is left of it in milliseconds, rounded up. */
+/** A lease and its remaining time in milliseconds, rounded up. */
 export interface LeaseLeft extends LeaseKey {
   readonly leftMs: number;
 }
 /**
- * Waiters whom a hand-over passes over: the detached ones in front of the last that it may come to, as the proposer saw
- * the queue. They keep their place (design 7, Hand-over). In a command that frees several places of one name, the list is
- * with the first of them.
+ * The disconnected waiters that a handoff skips, as the proposer saw the queue. They keep their queue positions. If a
+ * command frees several slots of one semaphore, only the first of those slots carries the list.
  */
 export interface Passing {
   readonly detached: readonly RequestId[];
 }
-/** The leader's wall clock at the proposal, milliseconds since 1970: since when a lease handed over is held, for people. */
+/**
+ * The leader's wall clock at the proposal, in Unix milliseconds. It is shown as the time of a grant and decides
+ * nothing.
+ */
 export interface Stamped {
   readonly atUnixMs: number;
 }
-/** A lease as the proposer saw it, and its queue. */
+/** A lease to expire, with the version that the proposer saw. */
 export interface LeaseEnd extends LeaseKey, Passing {
   readonly version: number;
 }
-/** A cool-down as the proposer saw it, and the queue behind it. */
+/** A cool-down to end, identified by the revision at which it began. */
 export interface CoolDownEnd extends Passing {
   readonly domain: Domain;
   readonly since: Revision;
 }
-/** A waiter whom nobody calls for, or whose wait is over; and the queue, should it have been granted meanwhile. */
+/**
+ * A waiter that has stopped calling or has timed out. The skip list is used if the waiter was granted in the meantime.
+ */
 export interface WaitEnd extends Passing {
   readonly requestId: RequestId;
 }
 
-/** Every command. */
+/** A command of the lease state machine. */
 export type Command =
   | ({
       readonly type: 'acquire';
@@ -50,11 +55,11 @@ export type Command =
       readonly requestId: RequestId;
       readonly holder: string;
       readonly ttlMs: number;
-      /** 0: do not queue. */
+      /** 0 means that the request is not queued. */
       readonly waitMs: number;
       readonly metadata: Metadata;
       readonly coolDownMs: number;
-      /** 1: exclusive. */
+      /** 1 for an exclusive domain. */
       readonly slots: number;
       readonly seenRevision: Revision;
       readonly owner: string;
@@ -69,17 +74,17 @@ export type Command =
       Stamped)
   | ({ readonly type: 'release'; readonly owner: string } & LeaseKey & Passing & Stamped)
   | ({ readonly type: 'forceRelease'; readonly note: string; readonly by: string } & LeaseKey & Passing & Stamped)
-  /** Sets the limits that `change` names, and leaves the others: it is applied to what is in force then, not to what was seen. */
+  /** Sets only the limits in `change`, so it does not undo a concurrent change of other limits. */
   | { readonly type: 'limits'; readonly change: Partial<ChangeableLimits>; readonly by: string }
   /** Ends each lease whose version is unchanged, if the entry's term is `term`. */
   | ({ readonly type: 'expire'; readonly term: number; readonly leases: readonly LeaseEnd[] } & Stamped)
-  /** Ends waits, and what was granted to them in between, if the entry's term is `term` (F7). */
+  /** Removes waiters, and revokes grants made to them since the proposal, if the entry's term is `term`. */
   | ({ readonly type: 'endWait'; readonly term: number; readonly waits: readonly WaitEnd[] } & Stamped)
-  /** Opens each domain whose cool-down is still that one, if the entry's term is `term`. */
+  /** Ends each listed cool-down that is still current, if the entry's term is `term`. */
   | ({ readonly type: 'endCoolDown'; readonly term: number; readonly domains: readonly CoolDownEnd[] } & Stamped)
   | { readonly type: 'checkpoint'; readonly leases: readonly LeaseLeft[] }
   | { readonly type: 'void'; readonly leases: readonly LeaseKey[] }
-  /** Grants are allowed from here, if the entry's term is `term`. */
+  /** Ends the grant freeze, if the entry's term is `term`. */
   | { readonly type: 'endHold'; readonly term: number };
 
 /** The command of one type. */

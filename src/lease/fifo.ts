@@ -1,9 +1,9 @@
 /**
- * A first-in-first-out queue over one ring: push and shift in constant time, never a shift of a long array. The ring
- * doubles when it is full and never shrinks, so its memory is that of the longest the queue has been.
+ * A FIFO queue on a ring buffer. Push and shift take amortised constant time, unlike `shift` on a long array. The
+ * buffer doubles when it is full and never shrinks.
  */
 export interface Fifo<T> {
-  /** A power of two long; unused places hold undefined, so nothing that has left is kept alive. */
+  /** The length is a power of two. Unused cells hold undefined, so removed items can be garbage-collected. */
   ring: (T | undefined)[];
   head: number;
   length: number;
@@ -23,7 +23,7 @@ export function push<T>(fifo: Fifo<T>, item: T): void {
   fifo.length += 1;
 }
 
-/** Takes the oldest item; undefined when there is none. */
+/** Removes and returns the oldest item, or undefined if the queue is empty. */
 export function shift<T>(fifo: Fifo<T>): T | undefined {
   if (fifo.length === 0) return undefined;
   const item = fifo.ring[fifo.head];

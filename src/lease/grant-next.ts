@@ -1,4 +1,4 @@
-/** Hand-over: whatever frees a domain grants it to the next waiter in the same entry, whose revision is the token. */
+/** Handoff: the entry that frees a domain also grants it to the next waiter. That entry's revision is the new token. */
 import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import type { Passing } from './commands.js';
@@ -9,9 +9,9 @@ import type { State } from './state.js';
 import type { Doing, Lease, Waiter } from './types.js';
 
 /**
- * Grants what is free of `name` to its waiters, first come first served, lowest slot first, but for the `passed`: they
- * keep their place, and nobody would hear of a grant to them (design 7, Hand-over). If all are passed over, the domain is
- * free with a queue: the next call of one of them is granted.
+ * Grants the free domain or slots of `name` to its waiters in FIFO order, lowest slot first. The `skipped` waiters are
+ * disconnected and would not learn of a grant; they keep their queue positions. If all waiters are skipped, the domain
+ * stays free, and the next Acquire for it is granted.
  */
 export function handOver(
   state: State,
@@ -31,8 +31,8 @@ export function handOver(
 }
 
 /**
- * {@link handOver} of everything that one entry freed, after all of it is free: of several slots the lowest is granted first.
- * All lists of the entry count for each name, so a proposer may give a name's list with one of its places only.
+ * Runs {@link grantNext} for every domain that one entry freed. It runs after all are free, so the lowest slot is
+ * granted first. The entry's skip lists are merged, so a proposer needs to list a semaphore's waiters only once.
  */
 export function handOverAll(
   state: State,
@@ -41,14 +41,14 @@ export function handOverAll(
   atUnixMs: number,
   doing: Doing,
 ): void {
-  // Nobody waits for most of what many expiries free.
+  // In a mass expiry, most freed domains have no waiters.
   const wanted = new Set(freed.map(nameOf).filter((name) => state.queues.has(name)));
   if (wanted.size === 0) return;
   const passed = new Set(lists.flatMap(({ detached }) => detached));
   for (const name of wanted) handOver(state, name, passed, atUnixMs, doing);
 }
 
-/** Grants the free `place` to `waiter`; returns the lease. */
+/** Removes `waiter` from its queue and grants it `target`, a free domain or slot. Returns the lease. */
 export function grantWaiter(state: State, place: Domain, waiter: Waiter, atUnixMs: number, doing: Doing): Lease {
   leaveQueue(state, waiter);
   const lease = grantPlace(state, place, waiter, atUnixMs, doing);
@@ -56,7 +56,7 @@ export function grantWaiter(state: State, place: Domain, waiter: Waiter, atUnixM
   return lease;
 }
 
-/** Grants the free `place` to whoever asked so, by the entry that is being applied; returns the lease. */
+/** Grants `target`, a free domain or slot, with the current revision as its token. Returns the lease. */
 export function grantPlace(
   state: State,
   place: Domain,

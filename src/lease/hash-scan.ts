@@ -1,17 +1,20 @@
 /**
- * Collects the records of one revision in small steps, while later entries are applied. The scan walks the sorted names.
- * Before an entry changes a name that the scan has not reached, {@link beforeChange} collects that name early. Records are
- * immutable, so a reference keeps the old value.
+ * Collects the records of one revision in small steps, while later entries are applied. The scan walks the sorted
+ * names. Before an entry changes a name that the scan has not reached, {@link beforeChange} collects that name early.
+ * Records are immutable, so a reference keeps the old value.
  */
 import type { Domain } from '../base/ids.js';
 import { from } from './fifo.js';
 import { namesFrom } from './names.js';
 import type { HashScan, State } from './state.js';
 
-/** Names that one look into the sorted list returns. */
+/** The number of names that one step reads from the sorted list. */
 const NAMES_PER_READ = 64;
 
-/** Begins a scan of the current revision. Semaphores and finished requests have small limits, so they are copied at once. */
+/**
+ * Begins a scan of the current revision. Semaphores and finished requests have small limits, so they are copied at
+ * once.
+ */
 export function createScan(state: State): HashScan {
   return {
     cursor: '',

@@ -1,8 +1,7 @@
 /**
- * A digest of the whole state, to compare members at one revision. It is a sum over the logical records (each live
- * lease, waiter, cool-down, counting name and remembered request) and the summary with the applied revision, so neither
- * the order in which a member holds them nor the rhythm in which it cuts them into records makes a difference: two members
- * at one revision agree or have diverged.
+ * A digest of the whole state, used to compare members at one revision. It is the sum of the digests of the summary and
+ * of each lease, waiter, cool-down, semaphore and finished request. The sum depends neither on iteration order nor on
+ * how a member's snapshots group the records. Members with different hashes at one revision have therefore diverged.
  */
 import { addDigest, digestText, digestValue } from '../base/digest.js';
 import { collectNext, createScan } from './hash-scan.js';
@@ -16,7 +15,7 @@ const CHARACTER_COST = 0.01;
 
 /**
  * Computes the hash of the revision at the first `next()`, as 16 hex digits. Entries may be applied between the steps.
- * Each step yields its cost. The caller must run it to its end, because the state serves the scan until then.
+ * Each step yields its cost. The caller must run it to its end, because the scan stays registered until then.
  */
 export function* hashInSteps(state: State): Generator<number, string> {
   let sum = digestValue(summaryFields(state));

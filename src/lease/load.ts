@@ -1,4 +1,4 @@
-/** A state from its records, as a start or a received snapshot brings them. What contradicts itself is refused. */
+/** Builds the state from its records, at startup or from a received snapshot. Inconsistent records are rejected. */
 import { BigMap } from '../base/big-map.js';
 import { leasedDomainFault, MAX_SLOTS, prefixFault, slotOf } from '../base/domain.js';
 import type { History, Revision } from '../base/revision.js';
@@ -30,7 +30,7 @@ export class CorruptState extends Error {
   }
 }
 
-/** The cost of sorting one record by kind, and of loading it, in about microseconds. */
+/** The cost of sorting one record by kind, and of loading it, in approximate microseconds. */
 const SORT_COST = 0.5;
 const LOAD_COST = 10;
 
@@ -45,11 +45,11 @@ interface Sorted {
 }
 
 /**
- * The state that `summary` and `records` describe, as it was when the entry at `appliedRevision` had been applied. The
- * order of the records does not matter. Finished requests at or below `summary.forgotten` are discarded, so every member
- * knows exactly the same ids however its records are cut.
+ * Builds the state at `appliedRevision` from `summary` and `records`, which may come in any order. Finished requests at
+ * or below `summary.forgotten` are discarded. Every member then knows the same request ids, however its snapshots
+ * grouped them.
  *
- * Throws {@link CorruptState} when the records cannot be those of one state.
+ * Throws {@link CorruptState} if the records are inconsistent.
  */
 export function createState(
   summary: StateSummary,
@@ -75,11 +75,11 @@ export function* loadInSteps(
   checkLimits(limits);
   demand(
     appliedRevision >= history.base,
-    () => `its revision ${appliedRevision} lies before the history's base ${history.base}`,
+    () => `its revision ${appliedRevision} is below the incarnation's base ${history.base}`,
   );
   demand(
     forgotten <= appliedRevision,
-    () => `it has forgotten up to ${forgotten}, beyond its own revision ${appliedRevision}`,
+    () => `requests are evicted up to revision ${forgotten}, above the applied revision ${appliedRevision}`,
   );
   const state: State = {
     revision: appliedRevision,
@@ -104,7 +104,7 @@ export function* loadInSteps(
     scans: [],
   };
   const sorted = yield* sort(state, records);
-  // Slots are checked against their names, so the names come first.
+  // Slots are checked against their semaphores, so semaphores are loaded first.
   for (const [key, counting] of sorted.counting) {
     loadCounting(state, key, counting);
     yield LOAD_COST;
@@ -127,7 +127,7 @@ function checkLimits(limits: StateLimits): void {
   const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, countingNames, prefixes } = limits;
   demand(
     Number.isSafeInteger(finishedRequests) && finishedRequests >= 1,
-    () => `it is to keep ${finishedRequests} finished requests; at least 1 is needed`,
+    () => `its limit of finished requests is ${finishedRequests}; the minimum is 1`,
   );
   const numbers = { queue, leasesPerPrincipal, waitersPerPrincipal, countingNames };
   for (const [name, limit] of Object.entries(numbers)) {
@@ -135,12 +135,15 @@ function checkLimits(limits: StateLimits): void {
   }
   for (const { prefix, ...quota } of prefixes) {
     const fault = prefixFault(prefix);
-    demand(fault === undefined, () => `its quota below ${prefix} ${fault ?? ''}`);
+    demand(fault === undefined, () => `the quota prefix ${prefix} ${fault ?? ''}`);
     for (const [name, limit] of Object.entries(quota)) {
-      demand(Number.isSafeInteger(limit) && limit >= 0, () => `its limit of ${name} below ${prefix} is ${limit}`);
+      demand(Number.isSafeInteger(limit) && limit >= 0, () => `its limit of ${name} for prefix ${prefix} is ${limit}`);
     }
   }
-  demand(new Set(prefixes.map(({ prefix }) => prefix)).size === prefixes.length, () => 'two quotas have one prefix');
+  demand(
+    new Set(prefixes.map(({ prefix }) => prefix)).size === prefixes.length,
+    () => 'two quotas have the same prefix',
+  );
 }
 
 function* sort(state: State, records: Iterable<StateRecord>): Generator<number, Sorted> {
@@ -170,10 +173,10 @@ function* sort(state: State, records: Iterable<StateRecord>): Generator<number, 
 
 function loadCounting(state: State, key: string, counting: CountingName): void {
   const { name, slots } = counting;
-  demand(name === key, () => `the record of counting name ${key} is of ${name}`);
-  demand(slotOf(name) === undefined, () => `counting name ${name} is a slot`);
-  demand(!state.slots.has(name), () => `there are two records of counting name ${name}`);
-  demand(Number.isInteger(slots) && slots >= 2 && slots <= MAX_SLOTS, () => `counting name ${name} has ${slots} slots`);
+  demand(name === key, () => `the record of semaphore ${key} holds semaphore ${name}`);
+  demand(slotOf(name) === undefined, () => `semaphore ${name} has the name of a slot`);
+  demand(!state.slots.has(name), () => `there are two records of semaphore ${name}`);
+  demand(Number.isInteger(slots) && slots >= 2 && slots <= MAX_SLOTS, () => `semaphore ${name} has ${slots} slots`);
   state.slots.set(name, createSlots(counting));
   countName(state, counting);
   state.footprint += semaphoreFootprint(counting);
@@ -185,7 +188,7 @@ function loadLease(state: State, key: string, lease: Lease): void {
   demand(!state.leases.has(domain), () => `there are two records of domain ${domain}`);
   demandPlace(state, domain);
   demandRevision(state, token, () => `domain ${domain} is held by token ${token}`);
-  demand(!state.requests.known.has(requestId), () => `request ${requestId} holds two domains, ${domain} is one`);
+  demand(!state.requests.known.has(requestId), () => `request ${requestId} holds two domains, including ${domain}`);
   state.leases.set(domain, lease);
   hold(state.requests, requestId, domain);
   setTaken(state, domain, true);
@@ -196,24 +199,27 @@ function loadLease(state: State, key: string, lease: Lease): void {
 
 function loadCoolDown(state: State, key: string, coolDown: CoolDown): void {
   const { domain, since } = coolDown;
-  demand(domain === key, () => `the cool-down of domain ${key} is of ${domain}`);
+  demand(domain === key, () => `the record of domain ${key} holds a cool-down of ${domain}`);
   demand(!state.coolDowns.has(domain), () => `there are two cool-downs of domain ${domain}`);
-  demand(!state.leases.has(domain), () => `domain ${domain} is held and closed`);
+  demand(!state.leases.has(domain), () => `domain ${domain} has both a lease and a cool-down`);
   demandPlace(state, domain);
-  demandRevision(state, since, () => `domain ${domain} is closed since ${since}`);
+  demandRevision(state, since, () => `the cool-down of ${domain} began at ${since}`);
   state.coolDowns.set(domain, coolDown);
   addName(state.names, domain);
   state.footprint += coolDownFootprint(coolDown);
   setTaken(state, domain, true);
 }
 
-/** Slots have a name that counts so far; what is no slot is no counting name. */
+/** A slot must belong to a semaphore that has that many slots. Any other domain must not be a semaphore's name. */
 function demandPlace(state: State, domain: Lease['domain']): void {
   const slot = slotOf(domain);
-  if (slot === undefined) demand(!state.slots.has(domain), () => `counting name ${domain} is held as a whole`);
+  if (slot === undefined) demand(!state.slots.has(domain), () => `semaphore ${domain} is used as an exclusive domain`);
   else {
     const slots = state.slots.get(slot.name)?.counting.slots ?? 0;
-    demand(leasedDomainFault(domain) === undefined && slot.number < slots, () => `${domain} is no slot of its name`);
+    demand(
+      leasedDomainFault(domain) === undefined && slot.number < slots,
+      () => `${domain} is not a slot of a semaphore`,
+    );
   }
 }
 
@@ -221,13 +227,13 @@ function* loadWaiters(state: State, waiters: Sorted['waiters'][number][]): Gener
   waiters.sort(([left], [right]) => left - right);
   for (const [position, [key, waiter]] of waiters.entries()) {
     const { domain, queuedAt, requestId, slots } = waiter;
-    demand(queuedAt === key, () => `the record of the waiter of ${key} is of ${queuedAt}`);
-    demand(key !== waiters[position - 1]?.[0], () => `there are two waiters of ${key}`);
-    demandRevision(state, queuedAt, () => `request ${requestId} waits since ${queuedAt}`);
-    demand(!state.requests.known.has(requestId), () => `request ${requestId}, which waits, is there twice`);
+    demand(queuedAt === key, () => `the waiter record ${key} holds a waiter queued at ${queuedAt}`);
+    demand(key !== waiters[position - 1]?.[0], () => `there are two waiters queued at ${key}`);
+    demandRevision(state, queuedAt, () => `request ${requestId} was queued at ${queuedAt}`);
+    demand(!state.requests.known.has(requestId), () => `waiting request ${requestId} appears twice`);
     demand(
       slotOf(domain) === undefined && slots === (state.slots.get(domain)?.counting.slots ?? 1),
-      () => `request ${requestId} waits for one of ${slots} slots of ${domain}, which has not so many`,
+      () => `request ${requestId} waits for one of ${slots} slots of ${domain}, which has a different slot count`,
     );
     wait(state.requests, waiter);
     const queue = state.queues.get(domain);
@@ -240,7 +246,7 @@ function* loadWaiters(state: State, waiters: Sorted['waiters'][number][]): Gener
   }
 }
 
-/** Checks one `finished` record and gathers what of it is not forgotten. */
+/** Checks one `finished` record and adds its requests that are not evicted to `into`. */
 function loadBatch(
   state: State,
   lastRevision: Revision,
@@ -268,21 +274,21 @@ function loadBatches(state: State, keys: Revision[]): void {
 }
 
 function* loadFinished(state: State, requests: FinishedRequest[]): Generator<number, void> {
-  // Any order within one revision would do: such requests are evicted together, and nothing else looks at the order.
+  // The order within one revision does not matter: those requests are evicted together.
   requests.sort((left, right) => left.finishedAt - right.finishedAt);
   for (const request of requests) {
     const { requestId, domain, finishedAt, token } = request;
-    // It may lie at or below the base: a restored history keeps the ends of the one before it.
+    // `finishedAt` is not checked against the base: a request may have finished in an earlier incarnation.
     demand(
       finishedAt <= state.revision,
-      () => `request ${requestId} finished at ${finishedAt}, beyond the revision ${state.revision}`,
+      () => `request ${requestId} finished at ${finishedAt}, above the applied revision ${state.revision}`,
     );
-    demand(!state.requests.known.has(requestId), () => `request ${requestId} is finished, and there twice`);
+    demand(!state.requests.known.has(requestId), () => `finished request ${requestId} appears twice`);
     if (token !== undefined) {
       demand(token < finishedAt, () => `request ${requestId} finished at ${finishedAt}, not after its token ${token}`);
       demand(
         state.leases.get(domain)?.token !== token && ended(state.requests, domain, token) === undefined,
-        () => `token ${token} of ${domain} was granted twice, to request ${requestId} too`,
+        () => `token ${token} of ${domain} was granted twice, once to request ${requestId}`,
       );
     }
     remember(state.requests, request);
@@ -290,10 +296,10 @@ function* loadFinished(state: State, requests: FinishedRequest[]): Generator<num
   }
 }
 
-/** No revision lies before this history or after what is applied. `what` begins the sentence. */
+/** Checks that `revision` is above the base and not above the applied revision. `what` begins the error message. */
 function demandRevision(state: State, revision: Revision, what: () => string): void {
-  demand(revision > state.history.base, () => `${what()}, not above the history's base ${state.history.base}`);
-  demand(revision <= state.revision, () => `${what()}, beyond the revision ${state.revision}`);
+  demand(revision > state.history.base, () => `${what()}, not above the incarnation's base ${state.history.base}`);
+  demand(revision <= state.revision, () => `${what()}, above the applied revision ${state.revision}`);
 }
 
 function demand(condition: boolean, fault: () => string): void {

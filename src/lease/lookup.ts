@@ -1,4 +1,4 @@
-/** Questions to the state. Nothing here changes it. */
+/** Read-only queries of the state. */
 import type { EndedView, EndReason } from '../base/api.js';
 import { AssertionFailed } from '../base/assert.js';
 import { nameOf } from '../base/domain.js';
@@ -12,29 +12,29 @@ import { slotDomain } from './slots.js';
 import type { State } from './state.js';
 import type { Asked, CoolDown, FinishedRequest, Lease, Waiter } from './types.js';
 
-/** What the state knows of a request id. */
+/** The state of a known request id. */
 export type FoundRequest =
   | { readonly type: 'live'; readonly lease: Lease }
   | { readonly type: 'waiting'; readonly waiter: Waiter }
   | { readonly type: 'finished'; readonly request: FinishedRequest };
 
-/** The live lease of `domain`; undefined when nobody holds it. */
+/** Returns the live lease of `domain`, or undefined if it is not held. */
 export function leaseOf(state: State, domain: Domain): Lease | undefined {
   return state.leases.get(domain);
 }
 
-/** The lease (domain, token) if it lives. */
+/** Returns the lease (domain, token) if it is live. */
 export function liveLease(state: State, { domain, token }: LeaseKey): Lease | undefined {
   const lease = state.leases.get(domain);
   return lease?.token === token ? lease : undefined;
 }
 
-/** All live leases, in no order that means anything. */
+/** Returns all live leases, in unspecified order. */
 export function liveLeases(state: State): Iterable<Lease> {
   return state.leases.values();
 }
 
-/** How many leases live. */
+/** Returns the number of live leases. */
 export function liveCount(state: State): number {
   return state.leases.size;
 }
@@ -44,38 +44,38 @@ export function currentToken(state: State, domain: Domain): Revision {
   return state.leases.get(domain)?.token ?? ZERO_REVISION;
 }
 
-/** The request with this id; undefined when it never took effect, or that is forgotten. */
+/** Returns the request with this id, or undefined if it never took effect or its record was evicted. */
 export function findRequest(state: State, id: RequestId): FoundRequest | undefined {
   const known = state.requests.known.get(id);
   if (known === undefined) return undefined;
   if (isFinished(known)) return { type: 'finished', request: known };
   if (typeof known === 'object') return { type: 'waiting', waiter: known };
   const lease = state.leases.get(known);
-  if (lease?.requestId !== id) throw new AssertionFailed(`request ${id} should hold ${known} and does not`);
+  if (lease?.requestId !== id) throw new AssertionFailed(`request ${id} should hold ${known} but does not`);
   return { type: 'live', lease };
 }
 
-/** The request that had been granted the lease (domain, token), if that is over and not forgotten. */
+/** Returns the finished request that held the lease (domain, token), unless its record was evicted. */
 export function finishedLease(state: State, { domain, token }: LeaseKey): FinishedRequest | undefined {
   return ended(state.requests, domain, token);
 }
 
-/** What the live lease's acquire asked for. */
+/** Returns the terms of the Acquire that created a live lease. */
 export function askedFor(state: State, { domain, ttlMs, holder, coolDownMs }: Lease): Asked {
   return { ttlMs, holder, coolDownMs, slots: slotsOf(state, nameOf(domain)) ?? 1 };
 }
 
-/** How many slots a counting name has; undefined for a name that does not count. */
+/** Returns the slot count of a semaphore, or undefined if `name` is not a semaphore. */
 export function slotsOf(state: State, name: Domain): number | undefined {
   return state.slots.get(name)?.counting.slots;
 }
 
-/** Who waits for a domain or a counting name, first come first. Not to be changed. */
+/** Returns the waiters of a domain or semaphore in FIFO order. The caller must not modify the queue. */
 export function queueOf(state: State, name: Domain): Readonly<Queue> {
   return state.queues.get(name) ?? [];
 }
 
-/** 1 is next. */
+/** Returns the waiter's queue position, counted from 1. */
 export function position(state: State, waiter: Waiter): number {
   return placeOf(state.queues.get(waiter.domain) ?? [], waiter) + 1;
 }
@@ -85,22 +85,24 @@ export function coolDownOf(state: State, domain: Domain): CoolDown | undefined {
   return state.coolDowns.get(domain);
 }
 
-/** All cool-downs, in no order that means anything. */
+/** Returns all cool-downs, in unspecified order. */
 export function coolDowns(state: State): Iterable<CoolDown> {
   return state.coolDowns.values();
 }
 
-/** All queues by name, in no order that means anything. */
+/** Returns all queues with their names, in unspecified order. */
 export function queues(state: State): Iterable<readonly [Domain, Readonly<Queue>]> {
   return state.queues;
 }
 
-/** At most `limit` names with `prefix` behind `after`, in byte order: what is held, closed or waited for. */
+/**
+ * Returns at most `limit` names that start with `prefix` and sort after `after`. Each has a lease, cool-down or queue.
+ */
 export function listNames(state: State, prefix: string, after: string, limit: number): readonly Domain[] {
   return namesFrom(state.names, prefix, after, limit);
 }
 
-/** A lease in the way of whoever wants `name`: the one there is, or that of the lowest slot that is held. */
+/** Returns the lease that blocks an Acquire of `name`. For a semaphore, that is the lease of the lowest held slot. */
 export function leaseInTheWay(state: State, name: Domain): Lease | undefined {
   const slots = slotsOf(state, name);
   if (slots === undefined) return state.leases.get(name);
@@ -112,15 +114,15 @@ export function leaseInTheWay(state: State, name: Domain): Lease | undefined {
 }
 
 /**
- * How the lease `ref`, which must not be live, ended. Of a lease that is not remembered it can be said that it is
- * - `earlier_history`, if its token is not above this history's base,
- * - `never_granted`, if its token is above `forgotten`: it would have ended above its token, so it would be remembered,
+ * Describes how the lease `ref` ended. It must not be live. If the state has no record of it, the reason is:
+ * - `earlier_history`, if the token is at or below this incarnation's base;
+ * - `never_granted`, if the token is above `forgotten`. A lease ends above its token, so its record would still exist;
  * - `unspecified` otherwise.
  */
 export function describeEnd(state: State, ref: LeaseKey): EndedView {
   const { domain, token } = ref;
   if (liveLease(state, ref) !== undefined)
-    throw new AssertionFailed(`lease ${token} of ${domain} is live and has no end`);
+    throw new AssertionFailed(`lease ${token} of ${domain} is live and has not ended`);
   const request = finishedLease(state, ref);
   if (request !== undefined) return endedRequest(state, request);
   return {
@@ -132,7 +134,7 @@ export function describeEnd(state: State, ref: LeaseKey): EndedView {
   };
 }
 
-/** How `request` ended, and who holds its domain now. */
+/** Describes how `request` ended, with the current token of its domain. */
 export function endedRequest(state: State, request: FinishedRequest): EndedView {
   const { domain, token, reason, by, note } = request;
   return {

@@ -1,6 +1,6 @@
 /**
- * The only functions that change a state, each keeping all of its indexes in step and noting what the next cut has to
- * write. They assert what must hold before; `apply.ts` asserts what must hold after.
+ * The functions through which commands modify the state. Each updates all indexes and marks the records that the next
+ * snapshot must write. They assert their preconditions; `apply.ts` asserts the postconditions.
  */
 import { assert, AssertionFailed } from '../base/assert.js';
 import type { Domain, RequestId } from '../base/ids.js';
@@ -16,7 +16,7 @@ import { createSlots, setTaken } from './slots.js';
 import type { State } from './state.js';
 import type { Asked, CoolDown, CountingName, FinishedRequest, Lease, StateLimits, Waiter } from './types.js';
 
-// The messages are built only when they are needed: these checks run for every entry.
+// These checks run for every entry, so their messages are built only on failure.
 
 /** Makes `lease` the live lease of its domain, at the revision that is being applied. */
 export function grant(state: State, lease: Lease): void {
@@ -28,8 +28,8 @@ export function grant(state: State, lease: Lease): void {
   if (held !== undefined) {
     throw new AssertionFailed(`${domain} is granted at ${token} while token ${held.token} is live`);
   }
-  if (state.coolDowns.has(domain)) throw new AssertionFailed(`${domain} is granted at ${token} while it is closed`);
-  // Two grants of one domain at one revision would be two leases with one token (L11).
+  if (state.coolDowns.has(domain)) throw new AssertionFailed(`${domain} is granted at ${token} during its cool-down`);
+  // Two grants of one domain at one revision would create two leases with the same token.
   if (ended(state.requests, domain, token) !== undefined) {
     throw new AssertionFailed(`${domain} is granted at ${token} a second time`);
   }
@@ -43,10 +43,10 @@ export function grant(state: State, lease: Lease): void {
   count(state, 'leases', lease, 1);
 }
 
-/** Replaces the live lease `lease` by itself with a new version and what is left of it for a leader that starts now. */
+/** Replaces the live lease with a copy that has the next version and the given checkpoint. Undefined clears it. */
 export function setCheckpoint(state: State, lease: Lease, checkpointLeftMs: number | undefined): void {
   const { domain, token, requestId, holder, metadata, ttlMs, coolDownMs, grantedAtUnixMs, owner, principal } = lease;
-  // Field by field: a copy by spreading has another hidden class, and slows down everything that reads leases.
+  // A spread would give the copy a different hidden class in V8, which slows down all code that reads leases.
   const changed: Lease = {
     domain,
     token,
@@ -66,7 +66,7 @@ export function setCheckpoint(state: State, lease: Lease, checkpointLeftMs: numb
   state.leases.set(lease.domain, changed);
 }
 
-/** Ends the live lease `lease` and remembers its request. */
+/** Ends the live lease `lease` and records its request as finished. */
 export function end(
   state: State,
   lease: Lease,
@@ -91,11 +91,11 @@ export function end(
   finish(state, { requestId, domain, finishedAt: state.revision, token, reason, by, note, owner, asked });
 }
 
-/** Puts `waiter`, of the revision that is being applied, at the end of its queue. */
+/** Appends `waiter` to its queue. Its `queuedAt` must be the revision that is being applied. */
 export function joinQueue(state: State, waiter: Waiter): void {
   const { domain, queuedAt } = waiter;
   if (queuedAt !== state.revision) {
-    throw new AssertionFailed(`a waiter for ${domain} at revision ${state.revision} is of ${queuedAt}`);
+    throw new AssertionFailed(`a waiter that joins ${domain} at revision ${state.revision} has queuedAt ${queuedAt}`);
   }
   beforeChange(state, domain);
   state.footprint += requestFootprint(waiter);
@@ -108,7 +108,7 @@ export function joinQueue(state: State, waiter: Waiter): void {
   markDirty(state, state.changes.dirty.waiter, waiter, false, recordBytes.asked(waiter));
 }
 
-/** Takes `waiter` out of its queue. Its request is granted or finished next. */
+/** Removes `waiter` from its queue. The caller must then grant or finish its request. */
 export function leaveQueue(state: State, waiter: Waiter): void {
   const { domain } = waiter;
   beforeChange(state, domain);
@@ -123,7 +123,10 @@ export function leaveQueue(state: State, waiter: Waiter): void {
   markDirty(state, state.changes.dirty.waiter, waiter, true, recordBytes.waiterKey);
 }
 
-/** Remembers the end of a request that was never granted: a waiter that left its queue, or an id that never came (F6). */
+/**
+ * Records a request as finished without a grant. It is a waiter that left its queue, or an unknown id that was
+ * withdrawn. The record prevents a late Acquire with that id from being granted.
+ */
 export function finishUngranted(
   state: State,
   request: { readonly requestId: RequestId; readonly domain: Domain; readonly owner: string },
@@ -132,16 +135,17 @@ export function finishUngranted(
 ): void {
   const { requestId, domain, owner } = request;
   const held = state.requests.known.get(requestId);
-  if (typeof held === 'string') throw new AssertionFailed(`request ${requestId} holds ${held} and ends ungranted`);
+  if (typeof held === 'string')
+    throw new AssertionFailed(`request ${requestId} holds ${held} but ends without a grant`);
   const finishedAt = state.revision;
   finish(state, { requestId, domain, finishedAt, token: undefined, reason, by: '', note: '', owner, asked });
 }
 
-/** Closes a domain or a slot that nobody holds. */
+/** Starts the cool-down of a domain or slot that is not held. */
 export function close(state: State, coolDown: CoolDown): void {
   const { domain } = coolDown;
   if (state.leases.has(domain) || state.coolDowns.has(domain)) {
-    throw new AssertionFailed(`${domain} is closed at ${state.revision} while it is held or closed`);
+    throw new AssertionFailed(`${domain} starts a cool-down at ${state.revision} while it has a lease or a cool-down`);
   }
   beforeChange(state, domain);
   state.footprint += coolDownFootprint(coolDown);
@@ -151,10 +155,11 @@ export function close(state: State, coolDown: CoolDown): void {
   setTaken(state, domain, true);
 }
 
-/** Opens what `coolDown` closed. */
+/** Ends `coolDown`, which frees its domain or slot. */
 export function open(state: State, coolDown: CoolDown): void {
   const { domain } = coolDown;
-  if (state.coolDowns.get(domain) !== coolDown) throw new AssertionFailed(`${domain} is opened and was not closed so`);
+  if (state.coolDowns.get(domain) !== coolDown)
+    throw new AssertionFailed(`${domain} ends a cool-down that is not current`);
   beforeChange(state, domain);
   state.footprint -= coolDownFootprint(coolDown);
   markDirty(state, state.changes.dirty.coolDown, domain, true, recordBytes.domainKey(domain));
@@ -163,30 +168,30 @@ export function open(state: State, coolDown: CoolDown): void {
   setTaken(state, domain, false);
 }
 
-/** Makes a name a counting one, for good. */
+/** Makes a name a semaphore. This is permanent. */
 export function beginCounting(state: State, counting: CountingName): void {
   const { name } = counting;
-  if (state.slots.has(name)) throw new AssertionFailed(`${name} counts already`);
+  if (state.slots.has(name)) throw new AssertionFailed(`${name} is already a semaphore`);
   markDirty(state, state.changes.dirty.counting, name, false, recordBytes.counting(counting));
   state.slots.set(name, createSlots(counting));
   state.footprint += semaphoreFootprint(counting);
   countName(state, counting);
 }
 
-/** Allows grants from here. */
+/** Ends the grant freeze. */
 export function endHold(state: State): void {
   state.holding = false;
   state.changes.bytes += recordBytes.summary;
 }
 
-/** Other limits are in force from here. What is held and waits stays, whatever it comes to: only what is new is refused. */
+/** Replaces the limits. Existing leases and waiters stay, even above a new limit. */
 export function setLimits(state: State, limits: StateLimits): void {
   state.limits = limits;
   recountPrefixes(state);
   state.changes.bytes += recordBytes.summary;
 }
 
-/** Forgets the oldest finished requests beyond the limit. Called once for an entry, after its command. */
+/** Evicts the oldest finished requests above the limit. Called once for each command, after it is applied. */
 export function forgetOldest(state: State): void {
   const { changes, requests, limits } = state;
   if (requests.order.length <= limits.finishedRequests) return;
@@ -200,7 +205,7 @@ export function forgetOldest(state: State): void {
   }
 }
 
-/** A name is shown for as long as there is anything to say of it. */
+/** Removes `name` from the sorted names once it has no lease, queue or cool-down. */
 function dropName({ names, leases, queues, coolDowns }: State, name: Domain): void {
   if (!leases.has(name) && !queues.has(name) && !coolDowns.has(name)) removeName(names, name);
 }
@@ -210,7 +215,10 @@ function finish(state: State, request: FinishedRequest): void {
   state.changes.bytes += recordBytes.finished(request);
 }
 
-/** Notes that the record `key`, which was there until now or was not, changes and takes `bytes` in the next cut. */
+/**
+ * Marks the record `key` as changed. `wasThere` is whether it existed until now; `bytes` is its size in the next
+ * snapshot.
+ */
 function markDirty<Key>(
   { changes }: State,
   dirty: Map<Key, { readonly stored: boolean; bytes: number }>,
@@ -220,7 +228,8 @@ function markDirty<Key>(
 ): void {
   const known = dirty.get(key);
   if (known === undefined) {
-    // Untouched since the last cut, so that cut holds what the state holds now.
+    // This is the first change since the last snapshot, so that snapshot has the record exactly if it existed until
+    // now.
     dirty.set(key, { stored: wasThere, bytes });
     changes.bytes += bytes;
   } else {

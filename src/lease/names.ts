@@ -1,16 +1,16 @@
 /**
- * The names that a List shows, in byte order: domains and slots that are held or closed, names that are waited for. Kept
- * as blocks of at most some hundreds, so that one more name, one less, and the next page cost microseconds among a million.
- * Names are ASCII, whose order as text is that of their bytes.
+ * The sorted set of names that List returns: all domains, slots and semaphores with a lease, cool-down or queue. It is
+ * stored in blocks of at most 512 names, so an insert, a removal or a page takes microseconds among a million names.
+ * Names are ASCII, so string order equals byte order.
  */
 import type { Domain } from '../base/ids.js';
 
-/** Blocks in order, each in order, none empty. */
+/** Sorted blocks of sorted names. No block is empty. */
 export type Names = Domain[][];
 
 const BLOCK = 512;
 
-/** Adds `name`, if it is not there. */
+/** Adds `name` unless it is present. */
 export function addName(names: Names, name: Domain): void {
   const at = blockOf(names, name);
   const block = names[at];
@@ -24,7 +24,7 @@ export function addName(names: Names, name: Domain): void {
   if (block.length > BLOCK) names.splice(at + 1, 0, block.splice(BLOCK / 2));
 }
 
-/** Takes `name` out, if it is there. */
+/** Removes `name` if it is present. */
 export function removeName(names: Names, name: Domain): void {
   const at = blockOf(names, name);
   const block = names[at];
@@ -35,7 +35,9 @@ export function removeName(names: Names, name: Domain): void {
   if (block.length === 0) names.splice(at, 1);
 }
 
-/** At most `limit` names that begin with `prefix`, from the first behind `after` on; '' for the first of all. */
+/**
+ * Returns at most `limit` names that start with `prefix` and sort after `after`. Pass '' to start at the first name.
+ */
 export function namesFrom(names: Names, prefix: string, after: string, limit: number): Domain[] {
   const found: Domain[] = [];
   const start = after > prefix ? after : prefix;
@@ -65,7 +67,7 @@ function rankOf(names: Names, name: string): number {
   return rank;
 }
 
-/** The first block that ends at or behind `name`; the last one for a name behind all. */
+/** Returns the first block whose last name is at or after `name`, or else the last block. */
 function blockOf(names: Names, name: string): number {
   let low = 0;
   let high = names.length - 1;
@@ -77,7 +79,7 @@ function blockOf(names: Names, name: string): number {
   return low;
 }
 
-/** Where `name` is in `block`, or belongs. */
+/** Returns the index of `name` in `block`, or its insertion point. */
 function placeIn(block: readonly Domain[], name: string): number {
   let low = 0;
   let high = block.length;

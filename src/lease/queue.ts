@@ -1,29 +1,33 @@
 /**
- * The waiters of one domain or counting name, first come first served. Their order is the revision that queued them, a
- * field of the record: a member that loaded its table has the same queue as its peers (S4).
+ * The FIFO queue of one domain or semaphore. Waiters are ordered by the revision that queued them. That revision is
+ * stored in the record, so a member that loads its state from disk gets the same order as its peers.
  */
 import { AssertionFailed } from '../base/assert.js';
 import type { RequestId } from '../base/ids.js';
 import type { Waiter } from './types.js';
 
-/** Ascending by `queuedAt`. A queue has at most some thousands of waiters, so taking one out of the middle is cheap. */
+/**
+ * Ascending by `queuedAt`. A queue typically has at most a few thousand waiters, so removal from the middle is cheap.
+ */
 export type Queue = Waiter[];
 
-/** Puts `waiter`, who is the newest of all, at the end. */
+/** Appends `waiter`, which must be newer than all others. */
 export function enqueue(queue: Queue, waiter: Waiter): void {
   const last = queue.at(-1);
   if (last !== undefined && last.queuedAt >= waiter.queuedAt) {
-    throw new AssertionFailed(`request ${waiter.requestId} is queued at ${waiter.queuedAt}, behind ${last.queuedAt}`);
+    throw new AssertionFailed(
+      `request ${waiter.requestId} is queued at ${waiter.queuedAt}, not after ${last.queuedAt}`,
+    );
   }
   queue.push(waiter);
 }
 
-/** Takes `waiter`, who is in the queue, out of it. */
+/** Removes `waiter`, which must be in the queue. */
 export function dequeue(queue: Queue, waiter: Waiter): void {
   queue.splice(placeOf(queue, waiter), 1);
 }
 
-/** The place of `waiter`, who is in the queue; 0 is the first. */
+/** Returns the index of `waiter`, which must be in the queue. */
 export function placeOf(queue: Queue, waiter: Waiter): number {
   let low = 0;
   let high = queue.length;
@@ -33,11 +37,11 @@ export function placeOf(queue: Queue, waiter: Waiter): number {
     else high = middle;
   }
   if (queue[low] !== waiter)
-    throw new AssertionFailed(`request ${waiter.requestId} should wait for ${waiter.domain} and does not`);
+    throw new AssertionFailed(`request ${waiter.requestId} is missing from the queue of ${waiter.domain}`);
   return low;
 }
 
-/** The first waiter who is not among `passed`. */
+/** Returns the first waiter that is not in `skipped`. */
 export function firstBut(queue: Queue, passed: ReadonlySet<RequestId>): Waiter | undefined {
   return queue.find(({ requestId }) => !passed.has(requestId));
 }

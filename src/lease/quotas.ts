@@ -1,6 +1,6 @@
 /**
- * How much each principal has, and how much lies below each prefix with a quota. Counted as leases and waiters come and
- * go, so a question costs no scan.
+ * Counts the leases and waiters of each principal and of each prefix that has a quota. The counts are updated
+ * incrementally, so a quota check needs no scan.
  */
 import { AssertionFailed } from '../base/assert.js';
 import { countNames } from './names.js';
@@ -9,13 +9,13 @@ import type { CountingName, QuotaKind, Result, StateLimits } from './types.js';
 
 const NONE: Readonly<Counted> = { leases: 0, waiters: 0 };
 
-/** A lease or a waiter, as far as quotas look at it. */
+/** The fields of a lease or waiter that quotas use. */
 interface Owned {
   readonly domain: string;
   readonly principal: string;
 }
 
-/** Nothing counted. */
+/** Returns counts of zero. */
 export function createCounts({ prefixes }: StateLimits): Counts {
   return {
     names: new Map(),
@@ -24,7 +24,7 @@ export function createCounts({ prefixes }: StateLimits): Counts {
   };
 }
 
-/** One more (`by` = 1) or one less (`by` = −1) of what. Principals that have nothing are forgotten. */
+/** Adds (`by` = 1) or removes (`by` = −1) a lease or waiter. A principal with neither is dropped from the map. */
 export function count({ counts }: State, what: keyof Counted, { domain, principal }: Owned, by: 1 | -1): void {
   let counted = counts.principals.get(principal);
   if (counted === undefined) {
@@ -37,13 +37,13 @@ export function count({ counts }: State, what: keyof Counted, { domain, principa
   for (const [prefix, below] of counts.prefixes) if (domain.startsWith(prefix)) below[what] += by;
 }
 
-/** One more counting name, which is never forgotten. */
+/** Counts a new semaphore against its creator. Semaphores are never removed. */
 export function countName({ counts: { names } }: State, { principal }: CountingName): void {
   names.set(principal, (names.get(principal) ?? 0) + 1);
 }
 
 /**
- * Begins to count below the prefixes that have a quota now. One that had a quota before keeps its count. A new one
+ * Updates the prefix counts after the limits changed. A prefix that already had a quota keeps its count. A new prefix
  * is counted without visiting its leases, because an entry is applied in one step.
  */
 export function recountPrefixes(state: State): void {
@@ -65,12 +65,14 @@ function below({ names, leases, queues, coolDowns }: State, prefix: string): Cou
   return counted;
 }
 
-/** The answer to an acquire whose grant would be one too many; undefined when there is room. */
+/** Returns the rejection if one more lease would exceed a quota, or undefined. */
 export function overLeases(state: State, owned: Owned): Result | undefined {
   return overBoth(state, owned) ?? overPrefix(state, 'leases', owned);
 }
 
-/** The answer to an acquire that would be one waiter too many; undefined when there is room, for its lease too. */
+/**
+ * Returns the rejection if one more waiter would exceed a quota, or undefined. A waiter also counts as a future lease.
+ */
 export function overWaiters(state: State, owned: Owned): Result | undefined {
   const { principal } = owned;
   const limit = state.limits.waitersPerPrincipal;
@@ -78,7 +80,9 @@ export function overWaiters(state: State, owned: Owned): Result | undefined {
   return overBoth(state, owned) ?? overPrefix(state, 'waiters', owned);
 }
 
-/** The answer to an acquire that would begin one counting name too many; undefined when there is room. */
+/**
+ * Returns the rejection if one more semaphore would exceed the cluster's limit or the principal's share, or undefined.
+ */
 export function overNames(state: State, { principal }: Owned): Result | undefined {
   const { countingNames } = state.limits;
   const left = countingNames - state.slots.size;

@@ -1,20 +1,21 @@
 /**
- * The state as records for the state table (design 6). A domain that is held is one record, and so are a waiter, a
- * cool-down and a counting name; the requests that finished
- * between two cuts are one record together, removed when all in it are forgotten. Every object in a record is immutable,
- * so a cut shares them with the state and still is the state at exactly one revision, however long it waits for the disk (S4).
+ * Converts the state to records for the state table. Each lease, waiter, cool-down and semaphore is one record. The
+ * requests that finished between two snapshots share one record, which is removed once all of them are evicted.
+ *
+ * All objects in a record are immutable. A snapshot therefore shares them with the state and still describes exactly
+ * one revision, however long its write waits. If later changes leaked into it, replaying the log would diverge.
  */
 import type { Revision } from '../base/revision.js';
 import { at, type Fifo, from, push } from './fifo.js';
 import { type State, summaryOf } from './state.js';
 import type { FinishedRequest, RecordKey, StateChanges, StateRecord } from './types.js';
 
-/** Requests in one record of {@link allRecords}, unless more finished at one revision. */
+/** The number of requests in one record of {@link allRecords}, unless more finished at one revision. */
 const REQUESTS_PER_RECORD = 1_000;
 
 /**
- * What changed since the last call, or since the state was created, at the revision applied now; and forgets it: the
- * caller owns the changes and must bring them to the table, in the order taken.
+ * Returns the changes since the last call, or since the state was created, and resets the change log. The caller must
+ * write all changes to the state table, in the order in which it took them.
  */
 export function takeChanges(state: State): StateChanges {
   const { changes, requests } = state;
@@ -54,12 +55,14 @@ export function takeChanges(state: State): StateChanges {
   return { summary: summaryOf(state), put, remove };
 }
 
-/** About how many bytes {@link takeChanges} would write now; 0 when nothing changed. */
+/** Estimates the size of the changes that {@link takeChanges} would return, in bytes; 0 if there are none. */
 export function changedBytes(state: State): number {
   return state.changes.bytes;
 }
 
-/** The whole state as records, grouped otherwise than the table's: for a copy of a state that has no table. */
+/**
+ * Returns the whole state as records, for copying a state that has no table. Finished requests are grouped by count.
+ */
 export function* allRecords(state: State): Iterable<StateRecord> {
   for (const [domain, counting] of state.slots) yield { type: 'counting', domain, counting: counting.counting };
   for (const [domain, lease] of state.leases) yield { type: 'domain', domain, lease };

@@ -1,4 +1,7 @@
-/** The commands that end leases and waits: Release, Withdraw, ForceRelease, Expire, EndWait. Each hands over in the same entry. */
+/**
+ * The commands that end leases and waits: Release, Withdraw, ForceRelease, Expire and EndWait. Each hands a freed
+ * domain to the next waiter in the same entry.
+ */
 import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import { ZERO_REVISION } from '../base/revision.js';
@@ -11,8 +14,8 @@ import type { State } from './state.js';
 import type { Doing, FinishedRequest, Lease, Result, Waiter } from './types.js';
 
 /**
- * Ends the lease (domain, token) if it lives. A late or repeated Release harms nobody: it names the lease that it ends,
- * and an earlier copy's success is answered as success. What is bound to an owner answers nobody else.
+ * Ends the lease (domain, token) if it is live. The command names the token, so a late or repeated Release cannot end a
+ * newer lease. A repeat of a successful Release also succeeds. Only the owner may release a lease that has one.
  */
 export function release(state: State, command: CommandOf<'release'>, doing: Doing): Result {
   const lease = liveLease(state, command);
@@ -29,8 +32,8 @@ export function release(state: State, command: CommandOf<'release'>, doing: Doin
 }
 
 /**
- * Ends what the request was granted, takes it out of its queue, or remembers an unknown id as over, so that an Acquire with
- * it that comes later does nothing. Afterwards the request holds nothing and waits for nothing, whatever had become of it.
+ * Ends the request's lease or removes it from its queue. An unknown id is recorded as finished, so that an Acquire
+ * which the Withdraw overtook has no effect. In every case the request then neither holds nor waits.
  */
 export function withdraw(state: State, command: CommandOf<'withdraw'>, doing: Doing): Result {
   const { requestId, domain } = command;
@@ -50,7 +53,10 @@ export function withdraw(state: State, command: CommandOf<'withdraw'>, doing: Do
   return { type: 'withdrawn' };
 }
 
-/** Ends the lease (domain, token) whoever holds it. It names the token, so a repetition cannot hit the next holder (S12). */
+/**
+ * Ends the lease (domain, token), whatever its owner. The command names the token, so a retry cannot end the next
+ * lease.
+ */
 export function forceRelease(state: State, command: CommandOf<'forceRelease'>, doing: Doing): Result {
   const lease = liveLease(state, command);
   if (lease !== undefined) {
@@ -62,9 +68,11 @@ export function forceRelease(state: State, command: CommandOf<'forceRelease'>, d
 }
 
 /**
- * Ends each listed lease that is still what the proposer saw. A lease whose version rose was checkpointed or voided in
- * between, so the leader decides anew; an entry of another term than its proposer's is the work of a leader that was
- * deposed meanwhile and does nothing at all (F5, raft 5.2). A lease that asked for a cool-down leaves its domain closed.
+ * Ends each listed lease whose version is still the one that the proposer saw. A higher version means that a Checkpoint
+ * or ClearCheckpoint was applied in between; the leader then decides again. If the lease has a cool-down, it starts.
+ *
+ * The command is ignored unless the entry has the proposer's term. A decision from an earlier term cannot account for
+ * the renewals that later leaders acknowledged.
  */
 export function expire(state: State, command: CommandOf<'expire'>, term: number, doing: Doing): void {
   if (command.term !== term) return;
@@ -83,8 +91,9 @@ export function expire(state: State, command: CommandOf<'expire'>, term: number,
 }
 
 /**
- * Ends the wait of each listed request. One that an entry in between granted loses that grant again: the proposer answered
- * nothing for it since it proposed this, so nobody can have been told (F7); hence the term, as in {@link expire}.
+ * Removes each listed waiter. If an entry in between granted the request, that lease ends. No client can know of the
+ * grant, because the proposer sends no response for the id while its EndWait is in flight. That holds only for the
+ * proposer, so the command is ignored unless the entry has the proposer's term.
  */
 export function endWait(state: State, command: CommandOf<'endWait'>, term: number, doing: Doing): void {
   if (command.term !== term) return;
@@ -96,7 +105,7 @@ export function endWait(state: State, command: CommandOf<'endWait'>, term: numbe
     endLease(state, found.lease, 'left_queue', doing);
     freed.push(found.lease.domain);
   }
-  // All have ended first: nothing is handed to a request whose wait this very entry ends.
+  // The handoff comes last, so that it cannot grant to a waiter that this same entry removes.
   handOverAll(state, freed, command.waits, command.atUnixMs, doing);
 }
 

@@ -1,12 +1,13 @@
 /**
- * What the state knows of request ids: those that hold a lease or wait, for as long as they do, and those that are over
- * and still remembered (design 7, F6). A request is remembered from the entry that ends it until at least
- * `limits.finishedRequests` younger ones exist; `forgotten` says how far back the memory reaches, and that is what makes
- * once-only hold however late a copy arrives: an id takes effect above the revision its client had seen when it made the
- * id, hence ends above it too; so if `seen >= forgotten`, its record is still here.
+ * The request table, which makes each request id take effect at most once. An id stays in the table while it holds a
+ * lease or waits. After it finishes, it stays until at least `limits.finishedRequests` newer ids have finished.
  *
- * Eviction follows `finishedAt`, a field of the record, so a member that loaded its table in key order evicts the same
- * ids as its peers (S4). Requests that ended at one revision leave together: `forgotten` could not tell them apart.
+ * `forgotten` is the highest finish revision that was evicted. An id takes effect above its `seenRevision`, the
+ * revision that the client knew when it created the id, so it also finishes above it. If `seenRevision >= forgotten`,
+ * its record therefore cannot have been evicted. Any other unknown id is rejected as too old.
+ *
+ * Eviction follows the stored field `finishedAt`, so a member that loaded its records in key order evicts the same ids
+ * as its peers. Requests that finished at one revision are evicted together, because `forgotten` cannot separate them.
  */
 import { AssertionFailed } from '../base/assert.js';
 import { BigMap } from '../base/big-map.js';
@@ -16,34 +17,36 @@ import { addByLease, type ByLease, findByLease, removeByLease } from './by-lease
 import { at, createFifo, type Fifo, push, shift } from './fifo.js';
 import type { FinishedRequest, Waiter } from './types.js';
 
-/** Changed only by the functions of this file. */
+/** Only the functions of this file modify the table. */
 export interface RequestTable {
-  /** By id: the domain that the request holds, itself as a waiter, or how it ended. One map, because every Acquire asks. */
+  /**
+   * Maps an id to the domain that it holds, its waiter or its finished request. One map means one lookup per Acquire.
+   */
   readonly known: BigMap<RequestId, Domain | Waiter | FinishedRequest>;
   /** The finished requests, ascending by `finishedAt`. */
   readonly order: Fifo<FinishedRequest>;
   /** The finished requests that had a lease. */
   readonly byLease: ByLease;
-  /** The greatest `finishedAt` evicted. */
+  /** The highest `finishedAt` that was evicted. */
   forgotten: Revision;
 }
 
-/** A table that knows nothing and has forgotten everything up to `forgotten`. */
+/** Returns an empty table in which all requests up to revision `forgotten` count as evicted. */
 export function createRequests(forgotten: Revision): RequestTable {
   return { known: new BigMap(), order: createFifo(), byLease: new Map(), forgotten };
 }
 
-/** True for what is over. */
+/** Whether an entry of `known` is a finished request. */
 export function isFinished(known: Domain | Waiter | FinishedRequest | undefined): known is FinishedRequest {
   return typeof known === 'object' && 'finishedAt' in known;
 }
 
-/** The request that held (domain, token), if that is over and not forgotten. */
+/** Returns the finished request that held the lease (domain, token), unless it was evicted. */
 export function ended(table: RequestTable, domain: Domain, token: Revision): FinishedRequest | undefined {
   return findByLease(table.byLease, domain, token);
 }
 
-/** Notes that `requestId`, which must be unknown or wait, holds `domain`. */
+/** Records that `requestId` holds `domain`. The id must be unknown or waiting. */
 export function hold(table: RequestTable, requestId: RequestId, domain: Domain): void {
   const known = table.known.get(requestId);
   if (typeof known === 'string' || isFinished(known)) {
@@ -52,15 +55,17 @@ export function hold(table: RequestTable, requestId: RequestId, domain: Domain):
   table.known.set(requestId, domain);
 }
 
-/** Notes that `waiter`, whose id must be unknown, waits. */
+/** Records that `waiter` waits. Its id must be unknown. */
 export function wait(table: RequestTable, waiter: Waiter): void {
   if (table.known.has(waiter.requestId)) {
-    throw new AssertionFailed(`request ${waiter.requestId} is known and queued again, for ${waiter.domain}`);
+    throw new AssertionFailed(`request ${waiter.requestId} is already known but is queued for ${waiter.domain}`);
   }
   table.known.set(waiter.requestId, waiter);
 }
 
-/** Remembers the end of `request`, which must be its only one and not lie before any in the table. */
+/**
+ * Records a finished request. It must not have finished before, and must not be older than any request in the table.
+ */
 export function remember(table: RequestTable, request: FinishedRequest): void {
   const { requestId, finishedAt, token } = request;
   const newest = at(table.order, table.order.length - 1);
@@ -78,13 +83,13 @@ export function remember(table: RequestTable, request: FinishedRequest): void {
 }
 
 /**
- * Forgets the oldest requests, all of one revision together, while at least `keep` (1 or more) remain. `evicted` gets
- * each of them. Amortised constant time.
+ * Evicts the oldest requests, one whole revision at a time, as long as at least `keep` (1 or more) remain. Calls
+ * `evicted` for each. Takes amortised constant time.
  */
 export function evict(table: RequestTable, keep: number, evicted: (request: FinishedRequest) => void): void {
   for (;;) {
     const oldest = at(table.order, 0);
-    // The requests of the oldest revision are at most `excess` exactly if the one behind that many is younger.
+    // `behind` is the oldest request that must stay. The oldest revision can be evicted only if `behind` is newer.
     const behind = at(table.order, table.order.length - keep);
     if (oldest === undefined || behind === undefined || behind.finishedAt === oldest.finishedAt) return;
     for (

@@ -1,22 +1,23 @@
-/** When a request id, or a lease, is used by somebody else or for something else than it was made for. */
+/** Detects a request id or lease that is used by a different owner or with different terms. */
 import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import type { Asked } from './types.js';
 
-/** Who a request id is bound to: `owner` is an authenticated subject, or '' when it binds nobody. */
+/** `owner` is the authenticated subject that a request id is bound to, or '' if it is unbound. */
 interface Bound {
   readonly owner: string;
 }
 
-/** True when `caller` may not use what is bound to `bound.owner`. */
+/** Whether `bound` has an owner other than `caller`. */
 export function isForeign(bound: Bound, caller: Bound): boolean {
   return bound.owner !== '' && bound.owner !== caller.owner;
 }
 
 /**
- * The first field in which an Acquire differs from what its id stands for, as the API names them: 'owner', 'domain',
- * 'ttl_ms', 'holder', 'cool_down_ms' or 'slots'; undefined when it is the same. The owner comes first, so that a stranger
- * learns nothing of the rest. `asked` is undefined where only a withdrawal of the id is known, which says nothing more.
+ * Returns the first field in which an Acquire differs from the known request with its id, or undefined. Fields have
+ * their API names: 'owner', 'domain', 'ttl_ms', 'holder', 'cool_down_ms' or 'slots'. The owner is compared first, so
+ * another principal learns nothing about the other fields. `asked` is undefined if the id is known only from a
+ * Withdraw.
  */
 export function differenceFrom(
   known: Bound & { readonly domain: Domain },

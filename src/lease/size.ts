@@ -2,8 +2,8 @@ import type { Domain } from '../base/ids.js';
 import type { CountingName, FinishedRequest, Lease, Waiter } from './types.js';
 
 /**
- * About how many bytes the parts of a cut take. Names are counted in characters, which are bytes but for rare ones: the
- * estimate decides when a cut is due, nothing else.
+ * Estimated sizes of the records in a snapshot, in bytes. Each character counts as one byte. That is exact enough,
+ * because the estimate only decides when a snapshot is due.
  */
 export const recordBytes = {
   summary: 32,

@@ -1,6 +1,6 @@
 /**
- * The replicated state: which leases live, who waits, which requests are over. It lives in memory; `records.ts` says what
- * of it goes to disk, `load.ts` makes it of that, `change.ts` holds the only functions that change it.
+ * The replicated state: live leases, waiters and finished requests. It is held in memory. `mutate.ts` modifies it,
+ * `records.ts` converts it to records for the disk, and `load.ts` rebuilds it from those records.
  */
 import type { BigMap } from '../base/big-map.js';
 import type { Domain } from '../base/ids.js';
@@ -11,24 +11,24 @@ import type { Queue } from './queue.js';
 import type { RequestTable } from './requests.js';
 import type { CoolDown, CountingName, FinishedRequest, Lease, StateLimits, StateSummary, Waiter } from './types.js';
 
-/** The state at one revision. Others read `revision` and use the functions of this folder for the rest. */
+/** The state at one revision. Other modules read it through the functions of this folder where those exist. */
 export interface State {
   /** The revision of the last entry applied. */
   revision: Revision;
   readonly history: History;
-  /** Replaced as a whole: a cut may still hold the one before. */
+  /** Replaced, never modified, because a snapshot in flight may refer to the previous object. */
   limits: StateLimits;
-  /** Grants are held back until EndHold (F14). */
+  /** True during the grant freeze, which an EndHold ends. The freeze lets leases of an earlier incarnation run out. */
   holding: boolean;
   /** By domain, or by slot. */
   readonly leases: BigMap<Domain, Lease>;
-  /** By domain or counting name; none is empty. */
+  /** By domain or semaphore. No queue is empty. */
   readonly queues: Map<Domain, Queue>;
   /** By domain, or by slot. */
   readonly coolDowns: BigMap<Domain, CoolDown>;
-  /** The counting names. */
+  /** The semaphores, by name. */
   readonly slots: Map<Domain, Slots>;
-  /** Of all of these that a List shows. */
+  /** The sorted keys of `leases`, `queues` and `coolDowns`, for List. */
   readonly names: Names;
   readonly requests: RequestTable;
   readonly counts: Counts;
@@ -43,7 +43,7 @@ export interface State {
 export interface HashScan {
   /** All names up to this one are collected; '' before the first. */
   cursor: string;
-  /** Names behind the cursor that are collected already. */
+  /** Names after the cursor that are already collected. */
   readonly early: Set<Domain>;
   /** The collected records. The caller empties these lists. */
   readonly leases: Lease[];
@@ -53,34 +53,34 @@ export interface HashScan {
   readonly finished: FinishedRequest[];
 }
 
-/** A counting name and which of its slots are taken: held, or closed by a cool-down. */
+/** A semaphore and its taken slots. A slot is taken while it has a lease or a cool-down. */
 export interface Slots {
   readonly counting: CountingName;
   readonly taken: boolean[];
-  /** How many are. */
+  /** The number of taken slots. */
   count: number;
 }
 
-/** What somebody, or a prefix, has. */
+/** The quota usage of one principal or prefix. */
 export interface Counted {
   leases: number;
   waiters: number;
 }
 
-/** By principal and by prefix. */
+/** The quota usage by principal and by prefix. */
 export interface Counts {
-  /** Counting names by who began them. */
+  /** The number of semaphores that each principal created. */
   readonly names: Map<string, number>;
   readonly principals: Map<string, Counted>;
-  /** Replaced with the limits. */
+  /** Replaced when the limits change. */
   prefixes: ReadonlyMap<string, Counted>;
 }
 
-/** What has changed since the last cut was taken. */
+/** The changes since the last snapshot. */
 export interface ChangeLog {
-  /** The revision of the last cut: requests that finished above it are in no record yet. */
+  /** The revision of the last snapshot. Requests that finished above it are not in a record yet. */
   takenAt: Revision;
-  /** The records that changed, by kind and what they are of. */
+  /** The changed records, by kind and key. */
   readonly dirty: {
     readonly domain: Map<Domain, Dirty>;
     readonly waiter: Map<Waiter, Dirty>;
@@ -89,21 +89,21 @@ export interface ChangeLog {
   };
   /** The key of every `finished` record that the table holds, ascending. */
   readonly batches: Fifo<Revision>;
-  /** Those of them that hold nothing but forgotten requests. */
+  /** The keys of `finished` records whose requests are all evicted. The next snapshot removes these records. */
   outdated: Revision[];
-  /** Estimate of the next cut's size in bytes. */
+  /** The estimated size of the next snapshot's changes, in bytes. */
   bytes: number;
 }
 
-/** A record that changed since the last cut. */
+/** A record that changed since the last snapshot. */
 export interface Dirty {
-  /** Whether the last cut has it, so that a cut without it must remove it. */
+  /** Whether the last snapshot has the record. If so, deleting it from the state must also delete it from the table. */
   readonly stored: boolean;
-  /** What it adds to {@link ChangeLog.bytes}. */
+  /** The record's share of {@link ChangeLog.bytes}. */
   bytes: number;
 }
 
-/** The part of the state that goes into a cut's meta record. */
+/** Returns the part of the state that goes into a snapshot's meta record. */
 export function summaryOf(state: State): StateSummary {
   return { forgotten: state.requests.forgotten, holding: state.holding, limits: state.limits };
 }

@@ -1,76 +1,77 @@
 /**
- * The vocabulary of the replicated state machine. `apply` uses nothing but state and entry: no clock, no randomness.
- * Every order in the state is a field of a record, never the insertion order of a Map (S4).
+ * The types of the replicated state machine. `apply` uses only the state and the entry: no clock and no randomness.
+ * Every order in the state comes from a field of a record, never from the insertion order of a Map. A restarted member
+ * loads its records in key order and would otherwise diverge from its peers.
  */
 import type { EndedView, Metadata } from '../base/api.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
 import type { PrefixQuota } from '../base/shared-limits.js';
 
-/** The grant of one domain, or of one slot of a counting name, to one holder. Identified by (domain, token). */
+/** The grant of one domain, or of one slot of a semaphore, to one holder. It is identified by (domain, token). */
 export interface Lease {
-  /** What is owned; for a slot its own name, `name#k`. */
+  /** The domain; `name#k` for a slot. */
   readonly domain: Domain;
   /** The revision of the entry that granted it: the fencing token. */
   readonly token: Revision;
-  /** The id of the acquire that it answers; kept for as long as the lease lives. */
+  /** The id of the Acquire that was granted. The state keeps it while the lease is live. */
   readonly requestId: RequestId;
   readonly holder: string;
   readonly metadata: Metadata;
   readonly ttlMs: number;
-  /** How long the domain stays closed if this lease expires; 0 for not at all. */
+  /** The cool-down that follows if this lease expires; 0 for none. */
   readonly coolDownMs: number;
-  /** The leader's wall clock when it proposed the granting entry; for people, decides nothing. */
+  /** The leader's wall clock when it proposed the granting entry. Informational only. */
   readonly grantedAtUnixMs: number;
-  /** Who may use the request id: the certificate's subject, or '' when it binds nobody. */
+  /** The certificate subject that may use the request id, or '' if the id is unbound. */
   readonly owner: string;
-  /** Whose quota it counts against. */
+  /** The principal whose quota the lease counts against. */
   readonly principal: string;
-  /** Checkpoints and Voids of this lease applied so far (Expire compares it). */
+  /** The number of Checkpoints and ClearCheckpoints applied to this lease. Expire compares it. */
   readonly version: number;
-  /** Set while a Checkpoint is applied and not voided: what is left of the lease for a leader that starts now. */
+  /** The remaining time that a new leader gives the lease. A Checkpoint sets it, and a ClearCheckpoint clears it. */
   readonly checkpointLeftMs: number | undefined;
 }
 
-/** A queued acquire. Its place in the queue is the order of `queuedAt`. */
+/** A queued Acquire. The queue is ordered by `queuedAt`. */
 export interface Waiter {
-  /** What it waits for: a domain or a counting name. */
+  /** The domain or semaphore that it waits for. */
   readonly domain: Domain;
-  /** The revision of the entry that queued it; one entry queues at most one. */
+  /** The revision of the entry that queued it. It is unique, because an entry queues at most one waiter. */
   readonly queuedAt: Revision;
   readonly requestId: RequestId;
   readonly holder: string;
   readonly metadata: Metadata;
   readonly ttlMs: number;
   readonly coolDownMs: number;
-  /** 1 for an exclusive domain, else the number of slots of the name. */
+  /** 1 for an exclusive domain, or the semaphore's slot count. */
   readonly slots: number;
-  /** How long it may wait in all. Only leaders measure it: from the queueing entry, a new leader from its no-op. */
+  /** The total time that it may wait. The leader counts from the queueing entry; a new leader restarts at its no-op. */
   readonly waitMs: number;
-  /** The leader's wall clock at the proposal; for people, decides nothing. */
+  /** The leader's wall clock at the proposal. Informational only. */
   readonly queuedAtUnixMs: number;
   readonly owner: string;
   readonly principal: string;
 }
 
-/** A domain, or a slot, that is closed after an expiry until an EndCoolDown. */
+/** The period after an expiry in which a domain or slot is not granted. An EndCoolDown ends it. */
 export interface CoolDown {
   readonly domain: Domain;
-  /** The revision of the expiry: what EndCoolDown compares. */
+  /** The revision of the expiry. EndCoolDown compares it. */
   readonly since: Revision;
   readonly ms: number;
 }
 
-/** A name whose slots are counted. It exists from its first grant on, for good (F12). */
+/** A name with several slots. Its first grant creates it, and it is never removed. */
 export interface CountingName {
   readonly name: Domain;
   /** 2–1 000. */
   readonly slots: number;
-  /** Who began it: it counts against that principal's share of the names. */
+  /** The principal that created it. It counts against that principal's share of semaphores. */
   readonly principal: string;
 }
 
-/** What an acquire asked for, domain apart: the same id must come with the same. */
+/** The terms of an Acquire, apart from the domain. A retry with the same id must have the same terms. */
 export interface Asked {
   readonly ttlMs: number;
   readonly holder: string;
@@ -78,17 +79,17 @@ export interface Asked {
   readonly slots: number;
 }
 
-/** How a request ended: a released, expired or withdrawn lease, or a request that was over before any grant. */
+/** A request whose lease has ended, or that ended without a grant. */
 export interface FinishedRequest {
   readonly requestId: RequestId;
-  /** What it was granted; a domain or a name when it was over before. */
+  /** The granted domain or slot, or the requested name if there was no grant. */
   readonly domain: Domain;
-  /** The revision of the entry that ended it; the order of eviction. */
+  /** The revision of the entry that ended it. Requests are evicted in this order. */
   readonly finishedAt: Revision;
-  /** The token that it had been granted; undefined when it was over before a grant. */
+  /** The granted token, or undefined if there was no grant. */
   readonly token: Revision | undefined;
   readonly reason: 'expired' | 'released' | 'withdrawn' | 'force_released' | 'earlier_history' | 'left_queue';
-  /** For `force_released`. */
+  /** The operator of a force-release. This field and `note` are '' for other reasons. */
   readonly by: string;
   readonly note: string;
   readonly owner: string;
@@ -96,41 +97,41 @@ export interface FinishedRequest {
   readonly asked: Asked | undefined;
 }
 
-/** The limits that `apply` uses: state, set by Genesis. An operator may change those of {@link ChangeableLimits}. */
+/** The replicated limits that `apply` uses. Genesis sets them; an operator may change the {@link ChangeableLimits}. */
 export interface StateLimits {
-  /** Finished requests that are kept at least. */
+  /** The minimum number of finished requests that are kept. */
   readonly finishedRequests: number;
-  /** Waiters of one domain or name. */
+  /** The maximum number of waiters for one domain or semaphore. */
   readonly queue: number;
   /**
-   * Leases that one principal may hold, with its waiting requests, each of which may become one: else waiting would evade
-   * it. A waiter's grant is not refused for it.
+   * The maximum number of leases and waiters of one principal together. Waiters count because a grant to a waiter is
+   * never rejected, so queueing would otherwise bypass the limit.
    */
   readonly leasesPerPrincipal: number;
-  /** Requests of one principal that may wait. */
+  /** The maximum number of waiters of one principal. */
   readonly waitersPerPrincipal: number;
   /**
-   * Counting names, which are never forgotten. One principal may begin no more than are left for all others then: half of
-   * them, if it is the first.
+   * The maximum number of semaphores, which are never removed. A principal may create another one only while it has
+   * fewer than remain available, so the first principal can take at most half.
    */
   readonly countingNames: number;
-  /** What all principals together may have below a prefix. */
+  /** Quotas for all domains that start with a prefix, across all principals. */
   readonly prefixes: readonly PrefixQuota[];
 }
 
-/** Those that the entry `limits` changes; the rest is fixed by Genesis. */
+/** The limits that the `limits` command can change. Genesis fixes the others. */
 export type ChangeableLimits = Pick<StateLimits, 'queue' | 'leasesPerPrincipal' | 'waitersPerPrincipal' | 'prefixes'>;
 
-/** What one entry did, for the caller that proposed it. */
+/** The result of an entry, for the client whose request it carries. */
 export type Result =
-  /** A new grant, or a known id whose lease lives. */
+  /** A new grant, or a known id whose lease is live. */
   | { readonly type: 'granted'; readonly lease: Lease }
-  /** In the queue; see `position` in `lookup.ts` for where. `current` is one of the leases in the way. */
+  /** The request waits. `current` is a lease that blocks it. */
   | { readonly type: 'queued'; readonly waiter: Waiter; readonly current: Lease | undefined }
   | { readonly type: 'notGranted'; readonly reason: RefusalReason; readonly current: Lease | undefined }
-  /** A quota is used up: whose, of what, and how much it is. */
+  /** A quota is exhausted. `of` names the principal, prefix or cluster that it belongs to. */
   | { readonly type: 'overQuota'; readonly of: string; readonly what: QuotaKind; readonly limit: number }
-  /** A known id, over. */
+  /** The id is known and has finished. */
   | { readonly type: 'ended'; readonly ended: EndedView }
   | { readonly type: 'tooOld'; readonly forgotten: Revision }
   /** The id was used with other contents or by another owner; `difference` names the field. */
@@ -138,34 +139,34 @@ export type Result =
   | { readonly type: 'released'; readonly released: boolean; readonly ended: EndedView | undefined }
   | { readonly type: 'withdrawn' }
   | { readonly type: 'forceReleased'; readonly released: boolean; readonly currentToken: Revision }
-  /** What was in force before, and is from here. */
+  /** The limits before and after the entry. */
   | { readonly type: 'limitsChanged'; readonly before: StateLimits; readonly after: StateLimits }
-  /** Outcome of an internal command or a no-op: nobody waits for more than the fact that it is applied. */
+  /** The result of an internal command, a no-op or a configuration entry. No client waits for it. */
   | { readonly type: 'done' };
 
-/** Why an acquire is answered "not granted" by an entry. */
+/** The reason why an entry did not grant an Acquire. */
 export type RefusalReason = 'held' | 'recovering' | 'queue_full' | 'cool_down' | 'slots_differ';
-/** What quotas count. */
+/** The resource that a quota counts, as error messages name it. */
 export type QuotaKind = 'leases' | 'leases and waiters' | 'waiters' | 'counting names';
 
-/** Everything that one entry changed. */
+/** The result and all effects of one entry. */
 export interface Applied {
   readonly result: Result;
-  /** Leases that this entry granted, each of another domain, all with its revision as token. */
+  /** The leases that this entry granted. Their domains differ, and their token is the entry's revision. */
   readonly granted: readonly Lease[];
-  /** Leases that this entry ended, with why. */
+  /** The leases that this entry ended, with the reasons. */
   readonly ended: readonly { readonly lease: Lease; readonly reason: FinishedRequest['reason'] }[];
   /** The request that this entry put into a queue. */
   readonly queued: Waiter | undefined;
   /** Waiters that left their queue, granted or not. */
   readonly left: readonly Waiter[];
-  /** Domains and slots that this entry closed. */
+  /** The cool-downs that this entry started. */
   readonly closed: readonly CoolDown[];
-  /** Domains and slots that it opened again. */
+  /** The cool-downs that this entry ended. */
   readonly opened: readonly CoolDown[];
 }
 
-/** {@link Applied} but for the result, while it is gathered. */
+/** Collects the effects of an entry while it is applied: the mutable form of {@link Applied}, without the result. */
 export interface Doing {
   readonly granted: Lease[];
   readonly ended: { readonly lease: Lease; readonly reason: FinishedRequest['reason'] }[];
@@ -175,17 +176,17 @@ export interface Doing {
   readonly opened: CoolDown[];
 }
 
-/** What the state table stores: the state is the sum of its records. */
+/** A record of the state table. The records and the summary together describe the whole state. */
 export type StateRecord =
-  /** A domain or slot that is held; absent when nobody holds it. */
+  /** A held domain or slot. A free domain has no record. */
   | { readonly type: 'domain'; readonly domain: Domain; readonly lease: Lease }
   | { readonly type: 'waiter'; readonly queuedAt: Revision; readonly waiter: Waiter }
   | { readonly type: 'coolDown'; readonly domain: Domain; readonly coolDown: CoolDown }
   | { readonly type: 'counting'; readonly domain: Domain; readonly counting: CountingName }
-  /** The requests that finished between two cuts, in order; the key is the last one's revision. */
+  /** The requests that finished between two snapshots, in order. The key is the last request's revision. */
   | { readonly type: 'finished'; readonly lastRevision: Revision; readonly requests: readonly FinishedRequest[] };
 
-/** Names a record. */
+/** The key of a record. */
 export type RecordKey =
   | { readonly type: 'domain'; readonly domain: Domain }
   | { readonly type: 'coolDown'; readonly domain: Domain }
@@ -193,16 +194,16 @@ export type RecordKey =
   | { readonly type: 'waiter'; readonly queuedAt: Revision }
   | { readonly type: 'finished'; readonly lastRevision: Revision };
 
-/** The part of the state that is in a cut's meta record. */
+/** The part of the state that is stored in a snapshot's meta record. */
 export interface StateSummary {
-  /** The greatest finish revision evicted; an unknown id that has seen less is refused. */
+  /** The highest finish revision that was evicted. An unknown id with a lower `seenRevision` is rejected. */
   readonly forgotten: Revision;
-  /** Grants are held back (after forming with a hold) until EndHold. */
+  /** True during the grant freeze, which lasts from a bootstrap with `holdMs` until an EndHold. */
   readonly holding: boolean;
   readonly limits: StateLimits;
 }
 
-/** The changes since the last cut. */
+/** The changes since the last snapshot. */
 export interface StateChanges {
   readonly summary: StateSummary;
   readonly put: readonly StateRecord[];

@@ -84,7 +84,7 @@ describe('acquire with a known id', () => {
     expect(next(state, again)).toMatchObject({ result: { type: 'granted', lease: expected }, ...NOTHING });
   });
 
-  it('answers a lease that is over with its end, and with who holds the domain now (F8)', () => {
+  it('answers a lease that is over with its end, and with who holds the domain now', () => {
     const state = emptyState();
     const first = granted(state, 'a', 1);
     next(state, forceRelease(first));

@@ -1,4 +1,4 @@
-/** EndWait (F7): ends waits, and what was granted to them since it was proposed. */
+/** EndWait removes waiters, and revokes grants made to them since it was proposed. */
 import { describe, expect, it } from 'vitest';
 import { describeEnd, findRequest, leaseOf, liveCount, queueOf } from '../../src/lease/lookup.js';
 import type { State } from '../../src/lease/state.js';

@@ -37,7 +37,7 @@ describe('a grant', () => {
     }).toThrow(/while token \d+ is live/);
   });
 
-  it('of a domain that was granted and given up within the same entry fails at the end of the first (L11)', () => {
+  it('of a domain that was granted and given up within the same entry fails at the end of the first', () => {
     const state = emptyState();
     state.revision = rev(1);
     const first = lease(1, rev(1));
@@ -47,7 +47,7 @@ describe('a grant', () => {
     }).toThrow(/not after its grant/);
   });
 
-  it('with a token that an ended lease had fails, whatever let that one end (L11)', () => {
+  it('with a token that an ended lease had fails, whatever let that one end', () => {
     const state = emptyState();
     const first = granted(state, 'a', 1);
     next(state, release(first));
@@ -106,7 +106,7 @@ describe('an end', () => {
     };
     expect(() => {
       over(1);
-    }).toThrow(/holds a and ends ungranted/);
+    }).toThrow(/holds a but ends without a grant/);
     over(2);
     expect(() => {
       over(2);
@@ -118,13 +118,13 @@ describe('what an entry says it did', () => {
   it('must be in the state afterwards: a grant that was lost fails', () => {
     const state = emptyState();
     state.leases.set = () => state.leases;
-    expect(() => granted(state, 'a', 1)).toThrow(/the grant of a .* is not what the state holds/);
+    expect(() => granted(state, 'a', 1)).toThrow(/the grant of a .* does not match the state/);
   });
 
   it('must be gone from the state afterwards: an end that was lost fails', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     state.leases.delete = () => true;
-    expect(() => next(state, release(lease))).toThrow(/the end of lease \d+ of a .* is not what the state holds/);
+    expect(() => next(state, release(lease))).toThrow(/the end of lease \d+ of a .* does not match the state/);
   });
 });

@@ -1,4 +1,4 @@
-/** Hand-over (design 7): whatever frees a domain grants it to the next waiter in the same entry. */
+/** Handoff: the entry that frees a domain also grants it to the next waiter. */
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';
 import { describeEnd, findRequest, finishedLease, leaseOf, liveCount, queueOf } from '../../src/lease/lookup.js';

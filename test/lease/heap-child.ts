@@ -1,8 +1,8 @@
 /**
- * One member, alone in its cluster, driven by hand: nothing but the replica and its state lives here, so what the heap
- * gains is theirs. Needs `--expose-gc`. Arguments: what to do, how often in all, after how often the heap is first looked
- * at, how many finished requests are kept, how many bytes of log
- * and of changes for watchers. Prints the bytes in use at both moments as JSON.
+ * Drives a single-member cluster in a process of its own, so that all heap growth belongs to the replica and its state.
+ * Needs `--expose-gc`. The arguments are the workload, the total number of operations, the number after which the heap
+ * is first measured, the number of finished requests to keep, and the bytes of log and watch events to keep. Prints
+ * both heap measurements as JSON.
  */
 import type { AcquireCall, Call } from '../../src/base/api.js';
 import type { DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../src/base/ids.js';
@@ -54,7 +54,7 @@ let nowMs = 1_000;
 let nextId = 1;
 const results = new Map<number, CallResult>();
 
-/** Hands over `events`, and what the disk says to what follows from them, until nothing follows. */
+/** Steps the replica with `events`, then with the completions of its writes, until it is idle. */
 function run(...events: Event[]): void {
   let inbox = events;
   while (inbox.length > 0) {
@@ -73,20 +73,20 @@ function tick(ms: number): void {
   run({ type: 'tick' });
 }
 
-/** Makes the calls together; what each came to, in order, once all are answered. */
+/** Submits the calls together and returns their responses in order. */
 function make(calls: readonly Call[]): CallResult[] {
   const principal = { name: 'addr:heap', authenticated: false };
   const first = nextId;
   nextId += calls.length;
   run(...calls.map((call, at): Event => ({ type: 'call', id: first + at, principal, timeoutMs: 10_000, call })));
   for (let ticks = 0; results.size < calls.length; ticks++) {
-    if (ticks > 100) throw new Error(`only ${results.size} of ${calls.length} calls are answered`);
+    if (ticks > 100) throw new Error(`only ${results.size} of ${calls.length} calls got a response`);
     tick(10);
   }
   const found = calls.map((_, at) => results.get(first + at));
   results.clear();
   return found.map((result) => {
-    if (result?.type !== 'answer') throw new Error(`a call came to ${JSON.stringify(result)}`);
+    if (result?.type !== 'answer') throw new Error(`a call had the result ${JSON.stringify(result)}`);
     return result;
   });
 }
@@ -99,25 +99,25 @@ function acquireOf(domain: string, waitMs = 0): AcquireCall {
   return { type: 'acquire', ...asks, metadata: [], coolDownMs: 0, slots: 1, seenRevision: ZERO_REVISION };
 }
 
-/** The outcome of each acquire must be this one. */
+/** Checks that each acquire has the wanted outcome. */
 function acquireAll(calls: readonly AcquireCall[], wanted: string): Revision[] {
   return make(calls).map((result) => {
     const outcome = result.type === 'answer' && result.answer.type === 'acquire' ? result.answer.outcome : undefined;
     const got = outcome?.type === 'notGranted' ? outcome.reason : outcome?.type;
-    if (got !== wanted) throw new Error(`an acquire came to ${got ?? 'nothing'}, not to ${wanted}`);
+    if (got !== wanted) throw new Error(`an acquire had the outcome ${got ?? 'nothing'}, not ${wanted}`);
     return outcome?.type === 'granted' ? outcome.lease.token : ZERO_REVISION;
   });
 }
 
 const KINDS: Readonly<Record<string, (from: number) => void>> = {
-  /** Tries that find the domain held. */
+  /** Acquires that do not wait and find the domain held. */
   failed: () => {
     acquireAll(
       Array.from({ length: BATCH }, () => acquireOf('held')),
       'held',
     );
   },
-  /** Waiters whose wait is over. */
+  /** Waiters that time out. */
   timedOut: () => {
     acquireAll(
       Array.from({ length: BATCH }, () => acquireOf('held', 10)),
@@ -135,7 +135,7 @@ const KINDS: Readonly<Record<string, (from: number) => void>> = {
 };
 
 const once = KINDS[kind];
-if (once === undefined) throw new Error(`${kind} is none of ${Object.keys(KINDS).join(', ')}`);
+if (once === undefined) throw new Error(`${kind} is not one of ${Object.keys(KINDS).join(', ')}`);
 while (replica.context.leadership?.ready === undefined) tick(10);
 acquireAll([acquireOf('held')], 'granted');
 
@@ -148,7 +148,7 @@ let before: number | undefined;
 for (let done = 0; done < Number(all); done += BATCH) {
   if (done >= Number(early)) before ??= inUse();
   once(done);
-  // The clock goes on, so that cuts come when they are due.
+  // The clock advances, so that snapshots become due.
   tick(10);
 }
 console.log(JSON.stringify({ before, after: inUse() }));

@@ -1,4 +1,4 @@
-/** Short ways to drive a state machine in tests: revisions are counted, fields have defaults. */
+/** Helpers that drive the lease state machine. They count revisions and fill in default fields. */
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { STATE_LIMITS } from '../../src/base/limits.js';
 import { type History, type Revision, ZERO_REVISION } from '../../src/base/revision.js';
@@ -24,11 +24,11 @@ import type {
 
 export const BASE = 1_796_000_000_000_000 as Revision;
 export const HISTORY: History = { base: BASE, start: 0 };
-/** What {@link acquire} asks for. */
+/** The default terms of {@link acquire}. */
 export const ASKED = { ttlMs: 15_000, holder: 'worker', coolDownMs: 0, slots: 1 } as const;
-/** The leader's wall clock in commands that free something. */
+/** The leader's wall clock in commands that may free a domain. */
 export const FREED_AT = 1_796_000_000_456;
-/** What an entry changed that changed nothing. */
+/** The effects of an entry that changed nothing. */
 export const NOTHING: Omit<Applied, 'result'> = {
   granted: [],
   ended: [],
@@ -38,7 +38,7 @@ export const NOTHING: Omit<Applied, 'result'> = {
   opened: [],
 };
 
-/** The revision `offset` entries after the beginning of the history. */
+/** The revision `offset` entries after the base. */
 export function rev(offset: number): Revision {
   return (BASE + offset) as Revision;
 }
@@ -68,7 +68,7 @@ export function summary({
   return { forgotten, holding, limits: { ...STATE_LIMITS, finishedRequests: keep, ...limits } };
 }
 
-/** An empty state at the beginning of a history. */
+/** An empty state at the start of an incarnation. */
 export function emptyState(more: SummaryOptions = {}): State {
   return createState(summary(more), HISTORY, BASE, []);
 }
@@ -117,11 +117,11 @@ export function granted(state: State, name: string, request: number, more: Parti
 /** Queues a request for `name` and returns the waiter; throws when it is not queued. */
 export function queued(state: State, name: string, request: number, more: Partial<AcquireCommand> = {}): Waiter {
   const result = resultOf(state, acquire(state, name, request, { waitMs: 60_000, ...more }));
-  if (result.type !== 'queued') throw new Error(`${name} was not queued for: ${JSON.stringify(result)}`);
+  if (result.type !== 'queued') throw new Error(`${name} was not queued: ${JSON.stringify(result)}`);
   return result.waiter;
 }
 
-/** What a command that frees something carries; `detached` are numbers of requests. */
+/** The skip list and timestamp of a command that may free a domain. `detached` holds request numbers. */
 function freeing(detached: readonly number[]): { readonly detached: readonly RequestId[]; readonly atUnixMs: number } {
   return { detached: detached.map(id), atUnixMs: FREED_AT };
 }
@@ -166,12 +166,12 @@ export function endCoolDown(
 
 export const END_HOLD: Command = { type: 'endHold', term: 1 };
 
-/** Grants and releases `count` requests of other domains, numbered from `first`, to push older ones out of the table. */
+/** Grants and releases `count` requests of other domains, numbered from `first`, to evict older requests. */
 export function others(state: State, count: number, first: number): void {
   for (let i = 0; i < count; i++) next(state, release(granted(state, `other/${i}`, first + i)));
 }
 
-/** Everything in a state, sorted, for comparison with a model. */
+/** The contents of a state, sorted, for comparison with a model. */
 export interface Contents {
   readonly leases: Lease[];
   readonly waiters: Waiter[];
@@ -204,7 +204,7 @@ export function contents(records: Iterable<StateRecord>): Contents {
   return inOrder(found);
 }
 
-/** Sorts each list by what is unique in it. */
+/** Sorts each list by its unique key. */
 export function inOrder({ leases, waiters, coolDowns, counting, finished }: Contents): Contents {
   return {
     leases: leases.toSorted((left, right) => left.token - right.token || byText(left.domain, right.domain)),
@@ -221,7 +221,7 @@ function byText(left: string, right: string): number {
   return left < right ? -1 : left > right ? 1 : 0;
 }
 
-/** What a state store keeps: the records by key, and the meta of the last cut. */
+/** A state table: the records by key, and the meta record of the last snapshot. */
 export interface Table {
   readonly records: Map<string, StateRecord>;
   summary: StateSummary;
@@ -232,11 +232,11 @@ export function createTable(state: State): Table {
   return { records: new Map(), summary: summaryOf(state), revision: state.revision };
 }
 
-/** Takes a cut of `state` into `table`, as the store does. Removing what is not there is a fault of the state. */
+/** Saves a snapshot of `state` to `table`, as the store does. Throws if it removes a record that does not exist. */
 export function cut(table: Table, state: State): StateChanges {
   const changes = takeChanges(state);
   for (const key of changes.remove) {
-    if (!table.records.delete(keyText(key))) throw new Error(`the cut removes ${keyText(key)}, which is not there`);
+    if (!table.records.delete(keyText(key))) throw new Error(`the snapshot removes the missing record ${keyText(key)}`);
   }
   for (const record of changes.put) table.records.set(keyText(record), record);
   table.summary = changes.summary;
@@ -244,7 +244,7 @@ export function cut(table: Table, state: State): StateChanges {
   return changes;
 }
 
-/** The state that a restart finds; its records come in the order of their keys. */
+/** Loads the state as a restart does, with the records in key order. */
 export function load(table: Table): State {
   const sorted = [...table.records].sort(([left], [right]) => byText(left, right)).map(([, record]) => record);
   return createState(table.summary, HISTORY, table.revision, sorted);

@@ -64,7 +64,7 @@ describe('apply, over random commands with small limits', () => {
           const command = commandOf(one, model);
           model.apply(0, command);
           const { granted } = next(state, command, 0);
-          // Several grants of one entry share its token, so each is of another domain (L11).
+          // Several grants of one entry share its token, so each is of another domain.
           expect(new Set(granted.map(({ domain }) => domain)).size).toBe(granted.length);
           for (const { domain, token } of granted) {
             expect(token).toBeGreaterThan(newest.get(domain) ?? 0);

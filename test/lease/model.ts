@@ -1,6 +1,6 @@
 /**
- * The lease rules written down a second time, with plain arrays and nothing to be fast with, to compare `apply` with.
- * It also keeps what a real state forgets: every grant there ever was.
+ * A reference model of the lease rules, with plain arrays and no optimisations, for comparison with `apply`. Unlike the
+ * real state, it remembers every grant.
  */
 import type { EndedView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
@@ -24,7 +24,7 @@ const DONE: Result = { type: 'done' };
 
 export class Model {
   leases: Lease[] = [];
-  /** All queues in one list, in the order in which they came. */
+  /** All queues in one list, in order of arrival. */
   waiters: Waiter[] = [];
   coolDowns: CoolDown[] = [];
   counting: CountingName[] = [];
@@ -120,7 +120,7 @@ export class Model {
     return { type: 'granted', lease: this.grant(place, command, command.atUnixMs) };
   }
 
-  /** Nothing is free of what an unknown id asks for. */
+  /** Queues or rejects a new request that cannot be granted now. */
   private join(command: CommandOf<'acquire'>): Result {
     const { domain: name, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, owner, principal } = command;
     const current = this.inTheWay(name);
@@ -219,7 +219,7 @@ export class Model {
     this.handOver(freed, domains, atUnixMs);
   }
 
-  /** Whoever is in one of the lists is passed over. */
+  /** Grants the freed domains to their waiters, except those in any of the skip lists. */
   private handOver(freed: readonly Domain[], lists: readonly Passing[], atUnixMs: number): void {
     if (this.holding) return;
     for (const name of freed) {
@@ -279,7 +279,7 @@ export class Model {
     return undefined;
   }
 
-  /** Who waits for `name`, in order. */
+  /** The waiters of `name`, in order. */
   queue(name: Domain): Waiter[] {
     return this.waiters.filter((one) => one.domain === name);
   }
@@ -288,7 +288,7 @@ export class Model {
     return this.counting.find((one) => one.name === name)?.slots;
   }
 
-  /** What there is of `name`, lowest first: itself or its slots; as many as are asked for if it does not count yet. */
+  /** The domain `name`, or its slots in order. A semaphore that does not exist yet has the requested slot count. */
   private places(name: Domain, asked: number): Domain[] {
     const slots = this.slotsOf(name) ?? asked;
     if (slots === 1) return [name];
@@ -322,7 +322,7 @@ export class Model {
     return { lease, reason, by, note, currentToken: this.current(domain) };
   }
 
-  /** The lease (domain, token) if it lives. */
+  /** The lease (domain, token) if it is live. */
   live({ domain, token }: LeaseKey): Lease | undefined {
     return this.leases.find((one) => one.domain === domain && one.token === token);
   }

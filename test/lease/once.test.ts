@@ -1,4 +1,4 @@
-/** Exactly once (contract 5, F6), with a table that remembers three requests, so that everything comes late. */
+/** A request id takes effect at most once. The table keeps only three requests, so most retries follow an eviction. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';

@@ -1,4 +1,4 @@
-/** Random operations for the comparison with the model: small pools, so that ids, domains and tokens meet often. */
+/** Random operations for the comparison with the model. Small pools make ids, domains and tokens collide often. */
 import fc from 'fast-check';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
@@ -19,20 +19,20 @@ export const SMALL_LIMITS: Partial<StateLimits> = {
   ],
 };
 
-/** A lease named without knowing what there is: counted back from the newest grant, perhaps a little wrong. */
+/** Picks a lease by counting back from the newest grant. The pick may be made slightly wrong on purpose. */
 interface LeasePick {
   readonly back: number;
   readonly wrong: 'no' | 'domain' | 'token' | 'version' | 'base';
   readonly passed: number;
 }
-/** A request named by what has become of it, or by its number. */
+/** Picks a request by its state or by its number. */
 interface RequestPick {
   readonly among: 'waiters' | 'leases' | 'all';
   readonly at: number;
   readonly passed: number;
 }
 
-/** A command, with what depends on the state left open. `passed` has a bit for each waiter of the queue. */
+/** A command without the fields that depend on the state. `passed` has one bit for each waiter, set to skip it. */
 export type Operation =
   | {
       readonly type: 'acquire';
@@ -64,10 +64,10 @@ export type Operation =
 
 const REQUESTS = 32;
 const OWNERS = ['', '', 'CN=a', 'CN=b'];
-/** Of d/0 to d/3 the last two count. */
+/** The slot counts of d/0 to d/3. The last two are semaphores. */
 const SLOTS = [1, 1, 2, 3];
 const pool = (size: number): fc.Arbitrary<number> => fc.nat({ max: size - 1 });
-// Mostly the same owner, holder and TTL, or nearly everything would be refused.
+// Mostly the same owner, holder and TTL, or most commands would be rejected.
 const mostlyZero = (size: number): fc.Arbitrary<number> =>
   fc.oneof({ arbitrary: fc.constant(0), weight: 6 }, { arbitrary: pool(size), weight: 1 });
 const passed = fc.oneof({ arbitrary: fc.constant(0), weight: 2 }, { arbitrary: pool(8), weight: 1 });
@@ -88,7 +88,7 @@ const leasePicks = fc.array(leasePick, { maxLength: 6, size: 'max' });
 const owner = mostlyZero(OWNERS.length);
 const term = mostlyZero(2);
 
-/** Above and below what there is. */
+/** Limits both above and below the current usage. */
 const limitsChange: fc.Arbitrary<Partial<ChangeableLimits>> = fc.record(
   {
     queue: pool(5),
@@ -152,7 +152,7 @@ export const operation: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ type: fc.constant('noop' as const) }) },
 );
 
-/** The command that `operation` stands for in the state that `model` shows. */
+/** Resolves `operation` to a command, using the state of `model`. */
 export function commandOf(operation: Operation, model: Model): Command | undefined {
   const atUnixMs = model.revision / 1_000;
   switch (operation.type) {
@@ -230,7 +230,7 @@ function ownerOf(operation: { readonly owner: number }): string {
   return OWNERS[operation.owner] ?? '';
 }
 
-/** The waiters of `name` whose bits are set; and one who does not wait, who must make no difference. */
+/** The waiters of `name` whose bits are set, plus an id that is not waiting and must have no effect. */
 function detachedOf(name: Domain, bits: number, model: Model): RequestId[] {
   if (bits === 0) return [];
   const waiting = model.queue(name).filter((_, at) => (bits & (1 << at)) !== 0);
@@ -244,7 +244,7 @@ function requestOf({ among, at }: RequestPick, model: Model): { readonly request
   return { requestId: found.requestId, name: bare(found.domain) };
 }
 
-/** The lease as it is now, if it lives, else as it was granted; or a wrong name of it. */
+/** Resolves a pick to the live lease, to the lease as it was granted, or to a wrong reference to it. */
 function leaseOf(
   { back, wrong, passed: bits }: LeasePick,
   model: Model,

@@ -61,7 +61,7 @@ describe('an acquire that may wait, of a held domain', () => {
     expect([first, second, third, elsewhere].map((one) => position(state, one))).toEqual([1, 2, 3, 1]);
     next(state, withdraw('a', 4));
     expect([first, third].map((one) => position(state, one))).toEqual([1, 2]);
-    expect(() => position(state, second)).toThrow(/should wait for a and does not/);
+    expect(() => position(state, second)).toThrow(/is missing from the queue of a/);
     expect(queueOf(state, domain('a'))).toEqual([first, third]);
   });
 
@@ -123,7 +123,7 @@ describe('a known id that waits', () => {
     expect(queueOf(state, domain('a'))).toEqual([waiter]);
   });
 
-  it('keeps its place while everything else is forgotten around it (F6)', () => {
+  it('keeps its place while everything else is forgotten around it', () => {
     const state = emptyState({ keep: 2 });
     granted(state, 'a', 1);
     const command = acquire(state, 'a', 2, WAIT);

@@ -206,12 +206,16 @@ describe('a state made of records', () => {
       /record of domain b holds a lease of a/,
       [{ ...lease, domain: domain('b') } as StateRecord],
     ],
-    ['a token of the base', /not above the history's base/, [leaseRecord('a', 1, BASE)]],
-    ['a token of the future', /beyond the revision/, [leaseRecord('a', 1, rev(6))]],
+    ['a token of the base', /not above the incarnation's base/, [leaseRecord('a', 1, BASE)]],
+    ['a token of the future', /above the applied revision/, [leaseRecord('a', 1, rev(6))]],
     ['one request that holds two domains', /holds two domains/, [lease, leaseRecord('b', 1, rev(3))]],
-    ['a request that lives and is over', /is finished, and there twice/, [lease, batch(over(1, rev(5)))]],
-    ['a request that is over twice', /is finished, and there twice/, [batch(over(1, rev(4))), batch(over(1, rev(5)))]],
-    ['a request over in the future', /beyond the revision/, [batch(over(1, rev(6)))]],
+    ['a request that lives and is over', /finished request \S+ appears twice/, [lease, batch(over(1, rev(5)))]],
+    [
+      'a request that is over twice',
+      /finished request \S+ appears twice/,
+      [batch(over(1, rev(4))), batch(over(1, rev(5)))],
+    ],
+    ['a request over in the future', /above the applied revision/, [batch(over(1, rev(6)))]],
     ['a request over before its grant', /not after its token/, [batch(over(1, rev(3), { token: rev(3) }))]],
     ['a token that lives and is over', /was granted twice/, [lease, batch(over(2, rev(5), { token: rev(4) }))]],
     [
@@ -231,8 +235,10 @@ describe('a state made of records', () => {
   });
 
   it('refuses a summary that cannot be', () => {
-    expect(() => createState(summary(), HISTORY, rev(-1), [])).toThrow(/before the history's base/);
-    expect(() => createState(summary({ forgotten: rev(6) }), HISTORY, rev(5), [])).toThrow(/beyond its own revision/);
-    expect(() => createState(summary({ keep: 0 }), HISTORY, rev(5), [])).toThrow(/at least 1 is needed/);
+    expect(() => createState(summary(), HISTORY, rev(-1), [])).toThrow(/below the incarnation's base/);
+    expect(() => createState(summary({ forgotten: rev(6) }), HISTORY, rev(5), [])).toThrow(
+      /evicted up to revision \d+, above the applied revision/,
+    );
+    expect(() => createState(summary({ keep: 0 }), HISTORY, rev(5), [])).toThrow(/the minimum is 1/);
   });
 });

@@ -166,7 +166,7 @@ describe('force-release', () => {
     expect(describeEnd(state, lease)).toMatchObject({ reason: 'force_released', by: 'ann', note: 'stuck' });
   });
 
-  it('repeated after a lost answer, leaves the next holder alone and names it (S12)', () => {
+  it('repeated after a lost answer, leaves the next holder alone and names it', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     const command = forceRelease(lease);
@@ -252,6 +252,6 @@ describe('how a lease ended', () => {
   it('is no question about a live lease', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
-    expect(() => describeEnd(state, lease)).toThrow(/is live and has no end/);
+    expect(() => describeEnd(state, lease)).toThrow(/is live and has not ended/);
   });
 });

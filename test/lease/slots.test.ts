@@ -1,4 +1,4 @@
-/** Counting names (F12): n slots with one queue; the number is fixed for good. */
+/** Semaphores: n slots with one queue. The first grant fixes n permanently. */
 import { describe, expect, it } from 'vitest';
 import { findRequest, leaseInTheWay, leaseOf, position, queueOf, slotsOf } from '../../src/lease/lookup.js';
 import type { State } from '../../src/lease/state.js';
