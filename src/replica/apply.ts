@@ -1,4 +1,4 @@
-/** Committed entries become state; each result goes to whoever waits for it, in this leader's own term only. */
+/** Applies committed entries. A leader then responds to the requests for which it proposed them in its current term. */
 import { assert } from '../base/assert.js';
 import { revisionAt } from '../base/revision.js';
 import { apply } from '../lease/apply.js';
@@ -20,21 +20,21 @@ import { settleWaits } from './waiters/queue.js';
 import { countFreeing } from './waiters/skip.js';
 import { changesLost, noteChanges } from './watch/delivery.js';
 
-/** Applies everything up to `index`, which is committed. */
+/** Applies all entries up to the commit index `index`. */
 export function applyUpTo(context: Context, index: number): void {
   for (const entry of entriesBetween(context.raft, context.applied, index)) applyEntry(context, entry);
-  assert(context.applied === index, () => `applied ${context.applied} of ${index} committed`);
+  assert(context.applied === index, () => `applied index ${context.applied} is not the commit index ${index}`);
   step(context.raft, { type: 'applied', index });
 }
 
-/** The state machine is replaced by the snapshot that was received. */
+/** Replaces the state with the received snapshot. */
 export function restore(context: Context, meta: SnapshotMeta): void {
   const { incoming, genesis } = context;
   assert(
     incoming?.state !== undefined && incoming.meta.index === meta.index && incoming.meta.term === meta.term,
     () => `no staged snapshot at ${meta.index}`,
   );
-  assert(meta.index > context.applied, () => `snapshot at ${meta.index} is behind the applied ${context.applied}`);
+  assert(meta.index > context.applied, () => `snapshot at ${meta.index} is not after applied index ${context.applied}`);
   context.incoming = undefined;
   const revision = revisionAt(genesis.history, meta.index);
   const before = context.lease.limits;
@@ -82,7 +82,10 @@ function takePending(leadership: Leadership | undefined, entry: Entry): PendingE
   return pending;
 }
 
-/** The clock first, then the caller, then what waited for the fate of a lease. */
+/**
+ * Updates the leader after an entry. The timers come first, so that responses see them. The entry's own request is
+ * next, followed by the requests that waited for the outcome of an ended lease.
+ */
 function settle(
   context: Context,
   leadership: Leadership,
@@ -93,7 +96,7 @@ function settle(
   if (pending !== undefined) measure(context, leadership, applied, pending);
   countFreeing(leadership, pending?.frees ?? [], -1);
   const released = applied.ended.flatMap(({ lease }) => stopTiming(leadership.clock, lease.domain, lease.token));
-  // A waiter's time begins when it is granted; its call may have come long before.
+  // A waiter's TTL starts at the grant, because its call may have arrived long before.
   const { nowMs } = context.time;
   const from = applied.left.length > 0 ? nowMs : (pending?.served?.arrivedAt ?? nowMs);
   for (const lease of applied.granted) startTiming(leadership.clock, lease, from, leaderTtl(lease.ttlMs));
@@ -102,7 +105,7 @@ function settle(
   if (pending !== undefined) {
     const { command } = pending;
     if (command.type === 'expire' || command.type === 'checkpoint') leadership.timedOnTheWay -= command.leases.length;
-    assert(leadership.timedOnTheWay >= 0, () => `${leadership.timedOnTheWay} leases are on their way`);
+    assert(leadership.timedOnTheWay >= 0, () => `the count of leases in flight is ${leadership.timedOnTheWay}`);
     answerEntry(context, leadership, pending, applied);
     pending.resume?.();
     watchSeen(context, pending);
@@ -110,7 +113,7 @@ function settle(
   for (const resume of released) resume();
 }
 
-/** Only who appended an entry counts it, so that none is counted twice in a cluster; before the clock forgets the ended. */
+/** Only the proposer measures an entry, so the cluster counts it once. Must run before the ended timers are removed. */
 function measure({ meter, time }: Context, { clock }: Leadership, applied: Applied, pending: PendingEntry): void {
   if (meter === undefined) return;
   meter.committed(time.nowMs - pending.at, applied);

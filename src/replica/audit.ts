@@ -1,6 +1,6 @@
 /**
- * Audit lines: who lost what and who did it, and who set which limits, always; who was granted and who gave back what, by option. The leader that
- * applies the entry tells of it; a request id is a bearer secret (S6), so lines carry a digest of it.
+ * The audit log. Expiries, force-releases and limit changes are always logged; grants and releases are optional. The
+ * leader that applies the entry writes the line. A request id is a bearer secret, so lines contain only its digest.
  */
 import { assert } from '../base/assert.js';
 import { digestString, digestText } from '../base/digest.js';
@@ -11,7 +11,7 @@ import { limitTexts } from './limits.js';
 import type { Context } from './state.js';
 import type { LogFields } from './types.js';
 
-/** Tells what the entry at `revision` ended and granted. */
+/** Writes the audit lines for the entry at `revision`. */
 export function audit(context: Context, command: Command | undefined, applied: Applied, revision: Revision): void {
   const { auditGrants, auditReleases } = context.options;
   for (const { lease, reason } of applied.ended) {
@@ -24,14 +24,14 @@ export function audit(context: Context, command: Command | undefined, applied: A
         tell(context, 'lease force-released', lease, { reason, by, note, revision });
         break;
       }
-      // `left_queue`: granted to a waiter that was gone, and taken back before anybody was told.
+      // `left_queue` means that an EndWait revoked a grant before any client learned of it.
       case 'released':
       case 'withdrawn':
       case 'left_queue':
         if (auditReleases) tell(context, 'lease released', lease, { reason, revision }, true);
         break;
       case 'earlier_history':
-        // Decided when a history is restored, not by an entry.
+        // No entry ends a lease with this reason.
         break;
     }
   }
@@ -40,9 +40,9 @@ export function audit(context: Context, command: Command | undefined, applied: A
   for (const lease of applied.granted) tell(context, 'lease granted', lease, { ttlMs: lease.ttlMs }, true);
 }
 
-/** What each limit was and is. */
+/** Logs each limit, with its previous value if it changed. */
 function tellOfChange(context: Context, { by }: CommandOf<'limits'>, result: Result, revision: Revision): void {
-  assert(result.type === 'limitsChanged', () => `a change of limits came to ${result.type}`);
+  assert(result.type === 'limitsChanged', () => `a limits command had the result ${result.type}`);
   const [before, after] = [limitTexts(result.before), limitTexts(result.after)];
   const changes = Object.entries(after).map(([name, now]) => {
     const was = before[name] ?? '';

@@ -1,9 +1,9 @@
-/** Many items in few entries. */
+/** Packs the items of internal commands into entries of bounded size. */
 import { MAX_INTERNAL_COMMAND_BYTES } from '../base/limits.js';
 
 /**
- * Splits so that each part stays below the limit of an internal command. `sizeOf` is about the bytes of an item behind
- * `before`, which is undefined for the first of a part.
+ * Splits `items` into batches of at most {@link MAX_INTERNAL_COMMAND_BYTES}; a larger item gets its own batch. `sizeOf`
+ * estimates the bytes of an item that follows `before`, which is undefined for the first item of a batch.
  */
 export function* batches<T>(items: readonly T[], sizeOf: (item: T, before: T | undefined) => number): Generator<T[]> {
   let batch: T[] = [];

@@ -1,6 +1,6 @@
 /**
- * The life of a leadership: it begins with the role, serves from the moment its own no-op is applied, times leases,
- * and is thrown away as a whole when the node steps down (S9.1).
+ * The lifecycle of the leader's state. It is created when this node is elected and starts serving when its no-op is
+ * applied. All of it is discarded at step-down, so no timer or request survives into a later term.
  */
 import { assert } from '../base/assert.js';
 import { BigMap } from '../base/big-map.js';
@@ -22,15 +22,15 @@ import { createWaits, holdEnded, takeOverWaits } from './waiters/queue.js';
 import { freeingBatches } from './waiters/skip.js';
 import { scanWaits } from './waiters/timeouts.js';
 
-/** What could not be proposed, because a hand-over is under way or there is too much work, is tried again after this. */
+/** The delay before retrying a proposal that a leadership transfer or overload blocked, in milliseconds. */
 const RETRY_MS = 50;
 /**
- * Leases that one tick brings on their way, of {@link MAX_DUE_A_TICK} that may be: while a majority writes one half, all
- * members apply the other. In one go the leader and the followers would work in turn.
+ * The leases that one tick may put into Expire and Checkpoint entries: half of the {@link MAX_DUE_PER_TICK} that may be
+ * in flight. One half is then replicated while the other is applied, so the leader and followers work in parallel.
  */
 const TIMED_A_TICK = MAX_DUE_A_TICK / 2;
 
-/** The core's role, term or leader changed: begins or ends the leadership to match. */
+/** Creates or discards the leader's state after the Raft role, term or leader changed. */
 export function followRole(context: Context): void {
   const { raft } = context;
   const { term } = raft.hard;
@@ -38,7 +38,7 @@ export function followRole(context: Context): void {
   const { leadership } = context;
   if (leadership !== undefined && (!leads || leadership.term !== term)) {
     context.leadership = undefined;
-    // Only a leader checks this again, so a follower would keep it for ever.
+    // Only a leader updates this alarm, so a follower would never clear it.
     context.alarms.delete('headroom');
     for (const { to, keepUntil } of context.outgoing.values()) {
       if (keepUntil === undefined) context.out.push({ type: 'abortSnapshot', to });
@@ -75,9 +75,12 @@ export function followRole(context: Context): void {
   }
 }
 
-/** The own no-op is applied: every Expire of earlier terms is decided, and each lease gets its time from here. */
+/**
+ * Starts the timers and the queued requests once the leader's no-op is applied. Every Expire of an earlier term has
+ * then been applied or can never commit, so none can end a lease that this leader renews.
+ */
 export function becomeReady(context: Context, leadership: Leadership): void {
-  assert(leadership.ready === undefined, () => `term ${leadership.term} is ready twice`);
+  assert(leadership.ready === undefined, () => `the leader of term ${leadership.term} is already ready`);
   const { nowMs } = context.time;
   leadership.ready = { since: nowMs };
   takeOver(leadership.clock, liveLeases(context.lease), nowMs);
@@ -86,13 +89,15 @@ export function becomeReady(context: Context, leadership: Leadership): void {
   serveWaiting(context, leadership);
 }
 
-/** What the passing of time makes a leader propose. Called after all waiting input is handled. */
+/**
+ * Proposes the internal commands that are due. Called after the step's other events, so pending renewals come first.
+ */
 export function leaderTick(context: Context, leadership: Leadership): void {
   const { ready, clock } = leadership;
   if (ready === undefined) return;
   const { nowMs } = context.time;
   timeFound(clock, context.options.timedPerTick);
-  // No faster than they are applied, or calls would wait behind all leases that are due together.
+  // Limits the leases in flight, so that client calls do not queue behind a mass expiry.
   const limit = Math.min(TIMED_A_TICK, Math.max(0, MAX_DUE_A_TICK - leadership.timedOnTheWay));
   // A renewal that arrived in time may still wait for its step, and its lease must not expire meanwhile.
   const dueAt = Math.min(nowMs, waitingSince(leadership.holderCalls), waitingSince(leadership.largeRenewals));
@@ -124,13 +129,13 @@ function proposeExpire(context: Context, leadership: Leadership, due: readonly T
     const batch = part.map(({ item }) => item);
     const leases = part.map(({ item: { domain, token }, detached }) => {
       const lease = leaseOf(context.lease, domain);
-      assert(lease?.token === token, () => `timed lease ${domain} is not the live one`);
+      assert(lease?.token === token, () => `the timer of ${domain} does not belong to its live lease`);
       return { domain, token, version: lease.version, detached };
     });
     const atUnixMs = context.time.unixMs;
     const command = { type: 'expire', term: leadership.term, leases, atUnixMs } as const;
     const resume = (): void => {
-      // Those that ended were taken from the clock when the entry was applied; what is left was decided otherwise.
+      // Applying the entry removed the timers of the expired leases. For the others, the Expire had no effect.
       for (const timed of batch) {
         if (timed.live && timed.expiring !== undefined) {
           for (const each of expireIgnored(clock, timed, context.time.nowMs)) each();
@@ -170,8 +175,9 @@ export function revisionHeadroomUs({ genesis, raft, time }: Readonly<Context>): 
 }
 
 /**
- * Warns when a history formed again now might begin below the next revision (F2). A young history is close to the clock
- * by nature: what counts is that it used up more than half of the time since its base, or that its base is ahead.
+ * Warns if a new bootstrap might choose a base below the tokens already issued. A young cluster's revision is always
+ * close to the clock. The alarm therefore needs less than an hour of headroom, and also revisions that have used more
+ * than half of the time since the base. A base that is ahead of the clock meets both conditions.
  */
 function watchHeadroom(context: Context): void {
   const { history } = context.genesis;
@@ -185,7 +191,7 @@ function watchHeadroom(context: Context): void {
   const seconds = Math.floor(Math.abs(headroomUs) / 1_000_000);
   const text =
     `the next revision is ${headroomUs < 0 ? `${seconds} s ahead of` : `only ${seconds} s behind`} the wall clock ` +
-    '(a floor, a fast clock at forming, or a clock that is behind now): forming or restoring this cluster again needs --floor';
+    '(caused by a floor, a fast clock at bootstrap, or a clock that is now behind): bootstrapping this cluster again needs --floor';
   context.alarms.set('headroom', text);
   if (!known) log(context, 'warn', text);
 }

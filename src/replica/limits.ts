@@ -1,12 +1,12 @@
 /**
- * The replicated limits as operators know them, against those that this member is configured with: the configuration begins
- * a history, then the state has them and the entry `limits` changes them.
+ * Converts and compares the replicated limits. The configured limits are used only at bootstrap. After that the limits
+ * are part of the state, and only the `limits` command changes them.
  */
 import { LIMIT_NAMES, type LimitsChange, type PrefixQuota, type SharedLimits } from '../base/shared-limits.js';
 import type { ChangeableLimits } from '../lease/types.js';
 import { type Context, log } from './state.js';
 
-/** Under the names of the configuration. */
+/** Converts limits from the state's field names to the configuration's. */
 export function sharedLimits({
   queue,
   leasesPerPrincipal,
@@ -16,7 +16,7 @@ export function sharedLimits({
   return { queueLimit: queue, leasesPerPrincipal, waitersPerPrincipal, prefixQuotas: prefixes };
 }
 
-/** Under the names of the state. */
+/** Converts a change from the configuration's field names to the state's. */
 export function stateChange({ queueLimit, prefixQuotas, ...same }: LimitsChange): Partial<ChangeableLimits> {
   return {
     ...(queueLimit === undefined ? {} : { queue: queueLimit }),
@@ -25,31 +25,31 @@ export function stateChange({ queueLimit, prefixQuotas, ...same }: LimitsChange)
   };
 }
 
-/** One line when the two differ, with each setting that does; undefined when they agree. */
+/** Returns an alarm that lists each configured limit which differs from the cluster's, or undefined if none does. */
 export function limitsAlarm(configured: ChangeableLimits, inForce: ChangeableLimits): string | undefined {
   const [own, shared] = [limitTexts(configured), limitTexts(inForce)];
   const differences = Object.keys(own)
     .filter((name) => own[name] !== shared[name])
     .map((name) => `${name} ${own[name] ?? ''}, not ${shared[name] ?? ''}`);
   if (differences.length === 0) return undefined;
-  return `this node is configured with other limits than the cluster has, which count: ${differences.join('; ')}. Correct its configuration, or the cluster's limits by fencepost limits set`;
+  return `the limits configured on this node differ from the cluster's, which take precedence: ${differences.join('; ')}. Correct the node's configuration, or run fencepost limits set`;
 }
 
-/** Other limits are in force than `before`: says so if this member is configured otherwise. */
+/** Warns if the cluster's limits have changed from `before` and differ from this node's configuration. */
 export function tellOfLimits(context: Context, before: ChangeableLimits): void {
   const { options, lease } = context;
   const alarm = limitsAlarm(options.limits, lease.limits);
   if (alarm !== undefined && alarm !== limitsAlarm(options.limits, before)) log(context, 'warn', alarm);
 }
 
-/** Each limit as the configuration writes it, by name. */
+/** Formats each limit in the configuration's syntax, by name. */
 export function limitTexts(limits: ChangeableLimits): Readonly<Record<string, string>> {
   const shared = sharedLimits(limits);
   const numbers = LIMIT_NAMES.map((name) => [name, String(shared[name])] as const);
   return { ...Object.fromEntries(numbers), prefixQuotas: quotasText(shared.prefixQuotas) };
 }
 
-/** In one order: theirs does not count. */
+/** Sorts the quotas, so that equal sets give equal strings. */
 function quotasText(quotas: readonly PrefixQuota[]): string {
   const texts = quotas.map(({ prefix, leases, waiters }) => `${prefix}=${leases}/${waiters}`);
   return texts.length === 0 ? 'none' : texts.sort().join(',');

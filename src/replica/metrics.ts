@@ -1,18 +1,18 @@
-/** What a replica tells whoever counts and times. Told in passing, not by effects: without a meter that costs nothing. */
+/** The replica's metrics hooks. They are direct calls and not effects, so they cost nothing when there is no meter. */
 import type { Applied } from '../lease/types.js';
 
-/** Must neither throw nor call the replica. Times are milliseconds of the replica's monotonic clock. */
+/** Receives measurements. A method must neither throw nor call the replica. Durations are monotonic milliseconds. */
 export interface Meter {
-  /** A write to the log is durable, so long after it was handed to the store. */
+  /** A log write became durable `ms` after it was submitted to the store. */
   written(ms: number): void;
   /** This leader appended a command. */
   proposed(): void;
-  /** This leader refused a call's command for overload. */
+  /** This leader rejected a client's command because of overload. */
   refused(): void;
-  /** This leader applied a command that it had appended so long before. */
+  /** This leader applied a command `ms` after it appended it. */
   committed(ms: number, applied: Applied): void;
-  /** This leader ended a lease, so long after its deadline. */
+  /** This leader expired a lease `lateMs` after its deadline. */
   expired(lateMs: number): void;
-  /** A majority confirmed that this member leads. */
+  /** A majority confirmed a ReadIndex round of this leader. */
   confirmed(): void;
 }

@@ -1,17 +1,18 @@
 /**
- * The ports through which effects leave and events come back: submit and complete, never promises. Each has a twin in
- * memory (`testing/`) that injects faults, and one suite that both pass.
+ * The ports that carry out the replica's effects. A port accepts an effect and later reports an event; only the
+ * snapshot reader uses promises. `src/testing` has in-memory implementations that inject faults and pass the same test
+ * suites.
  */
 import type { Header } from '../base/api.js';
 import type { Command } from '../lease/commands.js';
 import type { Configuration, LogWrite } from '../raft/types.js';
 import type { CallId, CallResult, Cut, Effect, Loaded, SnapshotChunk } from './types.js';
 
-/** The bytes in an entry. Pure and total: `decode` throws on bytes that no version of `encode` made. */
+/** Encodes and decodes entry payloads. All methods are pure. `decode` throws on bytes that no release has encoded. */
 export interface EntryCodec {
   encode(command: Command): Uint8Array;
   decode(bytes: Uint8Array): Command;
-  /** A configuration comes back with its entry: the core looks into it. */
+  /** There is no matching decoder here: a configuration entry reaches the Raft core already decoded. */
   encodeConfiguration(configuration: Configuration): Uint8Array;
 }
 
@@ -34,14 +35,16 @@ export type PeerEffect = Extract<
   }
 >;
 
-/** The way to the other members. What cannot be sent is dropped: Raft repeats. Reports by events to the executor. */
+/**
+ * Sends to other members and reports events to the executor. An unsendable message is dropped, because Raft retries.
+ */
 export interface PeerPort {
   perform(effect: PeerEffect): void;
-  /** A chunk that arrived is durable here: its sender may go on. */
+  /** Acknowledges that a received chunk is durable, so that its sender may continue. */
   chunkStaged(request: number, sequence: number): void;
 }
 
-/** The way back to this node's clients. */
+/** Sends responses to this node's clients. */
 export interface ClientPort {
   answer(id: CallId, header: Header, result: CallResult): void;
 }
@@ -49,51 +52,51 @@ export interface ClientPort {
 /** The effects that go to the watchers of this node. */
 export type WatchEffect = Extract<Effect, { readonly type: 'watchNews' | 'watchFailed' }>;
 
-/** The way to this node's watchers. Reports `watchReady` and `watchClosed` to the executor. */
+/** Sends to this node's watchers. Reports `watchReady` and `watchClosed` to the executor. */
 export interface WatchPort {
   perform(effect: WatchEffect): void;
 }
 
-/** What the writes of a store report. A failed write is reported once and ends the process; nothing is reported after. */
+/** Receives the completions of a store's writes. A failed write is reported once, and nothing is reported after it. */
 export interface StoreListener {
   written(seq: number): void;
   cutWritten(index: number): void;
   staged(request: number, sequence: number): void;
-  /** The disk refused a write or a sync: end the process with exit code 74, retry nothing. */
+  /** A write or sync failed. The process must exit with code 74 and must not retry. */
   failed(error: Error): void;
 }
 
 /**
- * The log: hard state and entries, one write in flight, each synced before it is reported. Shares one queue with
- * {@link StateStore}: writes are carried out in the order submitted.
+ * Stores the hard state and the log entries. One write is in flight at a time, and each is synced before it is
+ * reported. It shares one queue with {@link StateStore}, so all writes run in the order of submission.
  */
 export interface LogStore {
   write(write: LogWrite): void;
 }
 
-/** The table of the state machine's records, in cuts; and the staging prefix of a snapshot being received. */
+/** Saves snapshots to the state table, and stages a received snapshot under a separate key prefix. */
 export interface StateStore {
   cut(cut: Cut): void;
   stage(chunk: SnapshotChunk): void;
-  /** The newest durable cut as a consistent iterator; later cuts do not disturb it. */
+  /** Opens a consistent iterator over the newest durable snapshot. Later snapshots do not affect it. */
   openSnapshot(): SnapshotReader;
 }
 
-/** Reads one cut from the first record to the last. */
+/** Reads one snapshot from its first record to its last. */
 export interface SnapshotReader {
-  /** Next records, about `maxBytes` of them, in chunk form (term and request are filled in by the sender); undefined after the last chunk. */
+  /** Returns the next chunk of about `maxBytes`, or undefined after the last. The sender adds the omitted fields. */
   next(maxBytes: number): Promise<Omit<SnapshotChunk, 'term' | 'request' | 'sequence'> | undefined>;
   close(): Promise<void>;
 }
 
-/** Both halves of one data directory, opened. */
+/** The log and the state table of an open data directory. */
 export interface Store extends LogStore, StateStore {
-  /** What was found at the start. */
+  /** The contents at startup. */
   readonly loaded: Loaded;
-  /** Drops the records and entries of `loaded`. They would keep every lease of the start in memory after it has ended. */
+  /** Drops the records and entries of `loaded`, which would otherwise keep ended leases in memory. */
   releaseLoaded(): void;
   /** Starts reporting. Called once, before the first write. */
   listen(listener: StoreListener): void;
-  /** Waits for what is under way, syncs MARK and closes. */
+  /** Waits for the writes in flight, syncs `MARK` and closes the store. */
   close(): Promise<void>;
 }

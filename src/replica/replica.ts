@@ -1,6 +1,6 @@
 /**
- * One member: raft, lease state machine, lease clock, pending requests, routing and cuts. Events in, effects out; no
- * promise, no timer, no I/O. This file only dispatches: each duty has its own file.
+ * The logic of one member: Raft, the lease state machine, timers, routing and snapshots. It turns events into effects
+ * and uses no promises, system timers or I/O. This file only dispatches to the other files of the module.
  */
 import { assert } from '../base/assert.js';
 import { createRandom, nextUint32 } from '../base/random.js';
@@ -52,29 +52,31 @@ import { deliverChanges } from './watch/delivery.js';
 import { createWatching } from './watch/state.js';
 import { endWatchers, openWatch, scanWatchers, stoppingWatch, watchClosed, watchReady } from './watch/subscriptions.js';
 
-/** A tick that comes late stands for at most this many, so that a node that wakes does not fire all its time-outs. */
+/**
+ * A late tick counts as at most this many, so that a node which resumes from a pause does not fire all its timeouts.
+ */
 const MAX_TICKS_AT_ONCE = 10;
-/** A stopping node waits this long for its hand-over and for the calls that it took, in election time-outs. */
+/** How long a stopping node waits for its leadership transfer and its open calls, in maximum election timeouts. */
 const STOP_WAITS = 2;
 
 /** One member of a cluster. */
 export interface Replica {
   /**
-   * Handles a batch of events and returns what to do, in order. Ticks are handled last: input that waited during a
-   * stall is seen before anything expires or times out (design 7).
+   * Handles a batch of events and returns the effects to perform, in order. Ticks are handled last, so input that
+   * queued up during a stall is seen before anything expires or times out.
    */
   step(time: Time, events: readonly Event[]): Effect[];
-  /** For status, tests and checks; never changed from outside. */
+  /** Exposed for status, tests and checkers, which must not modify it. */
   readonly context: Readonly<Context>;
 }
 
-/** A member with the state that its disk held. `meter` is told what it does. */
+/** Creates a member from the contents of its disk. `meter` receives its measurements. */
 export function createReplica(options: ReplicaOptions, codec: EntryCodec, loaded: Loaded, meter?: Meter): Replica {
   const context = createContext(options, codec, loaded, meter);
   return {
     context,
     step(time, events) {
-      assert(context.out.length === 0, 'a step begins while another is under way');
+      assert(context.out.length === 0, 'a step began during another step');
       context.time = time;
       handle(context, watchLoop(context));
       resumeDeferred(context);
@@ -94,7 +96,7 @@ function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loade
   const last = entries.at(-1)?.index ?? anchor.index;
   assert(
     snapshot.index >= anchor.index && snapshot.index <= last,
-    () => `cut at ${snapshot.index} outside the log ${anchor.index}–${last}`,
+    () => `snapshot at ${snapshot.index} is outside the log ${anchor.index}–${last}`,
   );
   const raft = createRaft(raftOptions(options, codec, nextUint32(createRandom(options.seed))), {
     hard,
@@ -255,7 +257,7 @@ function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
   }
 }
 
-/** Goes on with the work that earlier steps had no budget for. */
+/** Continues the work for which earlier steps had no budget. */
 function resumeDeferred({ leadership, reads }: Context): void {
   if (leadership !== undefined) {
     resumePaced(leadership.holderCalls);
@@ -269,7 +271,7 @@ function tick(context: Context): void {
   const { time, options } = context;
   const since = context.lastTickAt === undefined ? options.tickMs : time.nowMs - context.lastTickAt;
   const ticks = Math.min(MAX_TICKS_AT_ONCE, Math.floor(since / options.tickMs));
-  // What is left of a tick counts for the next one; what a long stall left over does not.
+  // A fraction of a tick carries over to the next one. The excess after a long stall is dropped.
   context.lastTickAt =
     ticks === MAX_TICKS_AT_ONCE
       ? time.nowMs
@@ -286,7 +288,7 @@ function tick(context: Context): void {
   handle(context, loadSnapshot(context));
 }
 
-/** Gathers what the batch brought about, until nothing more follows from it. */
+/** Collects the effects of the batch. It loops, because handling an effect can produce further effects. */
 function finishStep(context: Context): void {
   for (;;) {
     if (context.leadership !== undefined) {
@@ -308,7 +310,7 @@ function finishStep(context: Context): void {
 }
 
 function handle(context: Context, effects: readonly RaftEffect[]): void {
-  // The core is at the end of its step already: nothing of it is handled as leader by a node that stopped leading.
+  // The Raft core has already finished its step. If it stepped down, none of these effects may be handled as leader.
   if (effects.some(({ type }) => type === 'roleChanged')) followRole(context);
   for (const effect of effects) handleOne(context, effect);
   returnResults(context);
@@ -351,7 +353,7 @@ function handleOne(context: Context, effect: RaftEffect): void {
       log(
         context,
         'error',
-        `leader ${effect.leader.node} says that this node is no member: fencepost status says what to do`,
+        `leader ${effect.leader.node} reports that this node is not a member: run fencepost status for the next step`,
       );
       return;
     case 'logShrank':
@@ -360,7 +362,7 @@ function handleOne(context: Context, effect: RaftEffect): void {
     case 'proposed':
     case 'pendingRound':
     case 'rejected':
-      assert(false, () => `${effect.type} answers a proposal and reaches nobody here`);
+      assert(false, () => `the effect ${effect.type} should have been handled by the proposer`);
   }
 }
 
@@ -377,9 +379,10 @@ function takeForwarded(context: Context, event: Extract<Event, { type: 'forwarde
     proposed: false,
     done: false,
   };
-  // One hop: a node that does not lead says so and passes nothing on (S6). Nor does it serve a copy that was meant for an
-  // earlier leadership of its own: the peer may have passed the call to the leader in between, and its client has that
-  // answer. What reached the log of an earlier term is decided before a leader answers anything; this would come after.
+  // A forwarded call is never forwarded again; two nodes with outdated views could otherwise pass it back and forth.
+  // A copy addressed to an earlier term of this node is also rejected. The peer may since have sent the call to another
+  // leader and returned that response. Entries of earlier terms are decided before a leader responds to anything, but
+  // this copy would take effect after the response.
   if (context.leadership?.term !== term) complete(context, served, { type: 'notLeader', outcome: 'not-done' });
   else serve(context, context.leadership, served);
 }
@@ -389,7 +392,9 @@ function dropForwarded(context: Context, key: string): void {
   if (served !== undefined) abandon(context, served);
 }
 
-/** Tells health when this node begins or stops to be able to serve: it leads and is ready, or knows who leads. */
+/**
+ * Reports changes of this node's health. It can serve if it is a ready leader or knows the leader, and is not stopping.
+ */
 function showServing(context: Context): void {
   const leader = leaderOf(context.raft)?.node;
   const leads = leader === context.options.self.node;
@@ -403,7 +408,7 @@ function showServing(context: Context): void {
 function stopWhenIdle(context: Context): void {
   const { stopping, options, time } = context;
   if (stopping === undefined || stopping.done) return;
-  // Not with the end of the leadership: the vote for the next leader is still on its way then.
+  // The transfer is complete only when the next leader is known. At step-down this node's vote may still be needed.
   if (context.leadership === undefined && leaderOf(context.raft) !== undefined) stopping.handingOver = false;
   const idle = !stopping.handingOver && context.calls.size === 0;
   if (!idle && time.nowMs - stopping.since < STOP_WAITS * options.electionMaxMs) return;

@@ -1,6 +1,6 @@
 /**
- * What one member holds in memory, shared by the files of this room. `replica.ts` alone creates it; each other file
- * owns the part that it names and reads the rest.
+ * The in-memory state of one member, shared by the files of this module. `replica.ts` creates it. Times are monotonic
+ * milliseconds unless a name says otherwise.
  */
 import type { ChangeMembersCall, ForwardableCall } from '../base/api.js';
 import type { BigMap } from '../base/big-map.js';
@@ -31,179 +31,181 @@ import type {
 } from './types.js';
 import type { Watching } from './watch/state.js';
 
-/** A client's call that this node took, until it is answered (design 8, "any node takes any call"). */
+/** A call that this node accepted from a client and has not responded to yet. This node need not be the leader. */
 export interface EntryCall extends Due {
   readonly id: CallId;
   readonly principal: Principal;
   readonly call: ForwardableCall;
-  /** Monotonic; while no leader has it, it is given up then, so that the answer still arrives … */
+  /** The timeout of a parked call. It is earlier than `deadline`, so that the response still reaches the client. */
   readonly answerBy: number;
-  /** … and a little later while one has it that may hold it until then. */
+  /** The timeout while a leader has the call. For a long poll, it is slightly later than `respondBy`. */
   readonly giveUpAt: number;
   readonly deadline: number;
-  /** An acquire that is queued then is answered so; counted here over all forwards (design 8). */
+  /** The end of the long poll, when a waiting acquire gets `queued`. Forwarding the call again does not extend it. */
   readonly holdUntil: number;
   /** The heap that the call takes, in bytes. */
   readonly footprint: number;
-  /** True once an attempt that is over may have reached a log: from then on a failure says `unknown`. */
+  /** True once an earlier attempt may have reached a log. Every later failure then has the outcome `unknown`. */
   attempted: boolean;
   at:
     | {
         readonly type: 'held';
         readonly since: number;
-        /** Not to be forwarded again before. */ readonly notBefore: number;
+        /** The earliest time at which it may be forwarded again. */
+        readonly notBefore: number;
       }
     | { readonly type: 'forwarded'; readonly to: NodeId }
     | { readonly type: 'served'; readonly served: Served };
 }
 
-/** A call that this node serves as leader, until it is answered or the node stops leading. */
+/** A call that this node handles as leader. It exists until the call is completed or the node steps down. */
 export interface Served {
   readonly origin:
     | { readonly type: 'own'; readonly id: CallId }
     | { readonly type: 'peer'; readonly node: NodeId; readonly id: CallId };
   readonly principal: Principal;
   readonly call: ForwardableCall;
-  /** When it reached this leader: what a lease's clock counts from. */
+  /** The time at which it reached this leader. A renewal counts from it. */
   readonly arrivedAt: number;
-  /** The last index of the log then: an entry behind it was appended after the call came. */
+  /** The last log index at its arrival. An entry with a higher index was appended after the call arrived. */
   readonly arrivedBehind: number;
-  /** An acquire that is queued then is answered so. */
+  /** The end of the long poll, when a waiting acquire gets `queued`. */
   readonly holdUntil: number;
   /** True once an entry was appended for it. */
   proposed: boolean;
-  /** True once answered, cancelled or handed back; whoever still waits for it drops it. */
+  /** True once it is completed, cancelled or returned for rerouting. It then gets no further result. */
   done: boolean;
 }
 
-/** What waits for a confirmation round. */
+/** A callback that waits for a ReadIndex round. */
 export interface RoundWaiter {
   readonly round: number;
   readonly resume: () => void;
 }
 
-/** What a proposal of this leader's term waits for. */
+/** An entry that this leader proposed and has not applied yet. */
 export interface PendingEntry {
   readonly term: number;
   readonly command: Command;
-  /** When it was appended. */
+  /** The time at which it was appended. */
   readonly at: number;
-  /** The call that it answers. */
+  /** The request that gets its result; undefined for an internal command. */
   readonly served: Served | undefined;
-  /** Run after it is applied; for internal commands. */
+  /** Runs after an internal command is applied. */
   readonly resume: (() => void) | undefined;
-  /** The names of which it frees a place, once for each place; see `passing.ts`. */
+  /** One name for each domain or slot that the entry may free; see `waiters/skip.ts`. */
   readonly frees: readonly Domain[];
 }
 
-/** Exists while this node is leader of `term`; thrown away as a whole when it steps down (S9.1). */
+/** The leader's state for one term. It is discarded at step-down, so a re-elected node cannot use outdated timers. */
 export interface Leadership {
   readonly term: number;
-  /** Set when the own no-op is applied; nothing is served before. */
+  /** Set when the leader's no-op is applied. No request starts before that. */
   ready: { readonly since: number } | undefined;
-  /** Open calls, by where they came from: see `originKey`. */
+  /** The open requests, by {@link originKey}. */
   readonly served: Map<string, Served>;
   /** By index. */
   readonly pending: Map<number, PendingEntry>;
   /** In the order of their rounds. */
   readonly rounds: RoundWaiter[];
   readonly clock: ExpiryClock;
-  /** How many leases are in this leader's Expires and Checkpoints that are not applied yet. */
+  /** The number of leases in this leader's Expire and Checkpoint entries that are not applied yet. */
   timedOnTheWay: number;
-  /** Leases with renewals that wait for a Void which is not appended yet. */
+  /** The leases whose renewals wait for a ClearCheckpoint that is not appended yet. */
   readonly voidsWanted: Timed[];
-  /** Calls that arrived before `ready`, or while leadership is being handed over. */
+  /** The requests that arrived before `ready`, or that a leadership transfer blocked. */
   readonly waiting: Served[];
-  /** Calls that wait for a later step, because too many arrived at once. Renewals and releases wait behind no others. */
+  /** Calls deferred to a later step. Renewals and releases have their own queues, so other calls cannot delay them. */
   readonly holderCalls: PacedQueue;
   readonly largeRenewals: PacedQueue;
   readonly otherCalls: PacedQueue;
   /** The heap that the acquires in `pending` may add to the state, in bytes. */
   proposedFootprint: number;
   readonly waits: Waits;
-  /** By domain or slot. */
+  /** The cool-down timers, by domain or slot. */
   readonly cooling: BigMap<Domain, Cooling>;
   readonly coolingDue: DueList<Cooling>;
-  /** The cool-downs that this leader found, as far as it does not time them yet; undefined when it times all. */
+  /** The inherited cool-downs that have no timer yet; undefined once all have one. */
   coolingFound: FoundCoolDowns | undefined;
-  /** Set while an EndHold is under way. */
+  /** True once this leader has proposed its EndHold. */
   endHoldProposed: boolean;
   /** Keys of the members that were sent a snapshot. */
   readonly sentSnapshot: Set<string>;
-  /** Calls that change the members, and what the audit line of the change under way will say; see `members.ts`. */
+  /** The open membership calls; see `membership/change.ts`. */
   memberWork: MemberWork[];
+  /** The audit fields of the membership change in progress. */
   memberChange: { readonly by: string; readonly change: string } | undefined;
 }
 
-/** A call that changes the members. */
+/** An open membership call. */
 export interface MemberWork {
   readonly served: Served;
   readonly call: ChangeMembersCall;
-  /** The address at which the leader asked who runs there. */
+  /** The peer address that the leader asked for its identity. `found` is the result. */
   asked: string | undefined;
   found: Identity | undefined;
 }
 
-/** One waiter as this leader sees it. `dueAt` is when its next hold, its wait or its grace ends. */
+/** The leader's record of one waiter. `dueAt` is the next end of a long poll, of its wait or of its grace period. */
 export interface Attachment extends Due {
   readonly waiter: Waiter;
-  /** The calls that are held for it. */
+  /** Its open long polls. Retries through different nodes can overlap, so there may be several. */
   readonly calls: Set<Served>;
-  /** Since when there is none; counts only while there is none. */
+  /** The start of its grace period. It is meaningful only while `calls` is empty. */
   silentSince: number;
-  /** False for a waiter whom a new leader found, until it sees a call for it. */
+  /** False for an inherited waiter until one of its calls ends at this leader. */
   seen: boolean;
-  /** When its wait is over. */
+  /** The time at which its `waitMs` runs out. */
   readonly waitUntil: number;
-  /** The held call that was proposed because the domain is free. */
+  /** The long poll that was proposed as an Acquire because the domain is free. */
   offered: Served | undefined;
-  /** Set while an EndWait is open: nothing is answered for the id until its outcome (F7). Holds what waits for that. */
+  /** Set while its EndWait is in flight. `timedOut` says that `waitMs` ran out; `waiting` holds the deferred calls. */
   ending: { readonly over: boolean; readonly waiting: (() => void)[] } | undefined;
 }
 
-/** The queues that a leader found. */
+/** The queues that a new leader inherited. */
 export interface FoundWaiters {
-  /** Those that begin meanwhile may come too. */
+  /** A live iterator, so it may also return queues created since. */
   readonly queues: Iterator<readonly [Domain, Readonly<Queue>]>;
-  /** When the leader began: their grace and their waits count from there, whenever it gets to them. */
+  /** The time at which the leader became ready. Inherited waits and grace periods count from it. */
   readonly from: number;
 }
 
-/** The cool-downs that a leader found. */
+/** The cool-downs that a new leader inherited. */
 export interface FoundCoolDowns {
-  /** Those that begin meanwhile may come too, timed already. */
+  /** A live iterator, so it may also return cool-downs started since. Those already have timers. */
   readonly coolDowns: Iterator<CoolDown>;
-  /** When the leader began: each counts in full from there. */
+  /** The time at which the leader became ready. Each inherited cool-down counts in full from it. */
   readonly from: number;
 }
 
-/** All waiters, at one leader. */
+/** The leader's state for all waiters. */
 export interface Waits {
   readonly attachments: BigMap<RequestId, Attachment>;
-  /** Those who waited when this leader began, as far as it does not know them yet; undefined when it knows all. */
+  /** The inherited waiters that are not tracked yet; undefined once all are. */
   found: FoundWaiters | undefined;
   readonly due: DueList<Attachment>;
-  /** How many places of a name come free, at most, by entries that are not applied yet. */
+  /** By name, the maximum number of domains or slots that the entries in flight may free. */
   readonly freeing: Map<Domain, number>;
-  /** Names whose free place could not be offered to their waiters yet. */
+  /** The names for which `offer` has to run again. */
   readonly unoffered: Set<Domain>;
   offeredAgainAt: number;
 }
 
-/** One closed domain as this leader times it; due at its end, and no more once its EndCoolDown is proposed. */
+/** The leader's timer for one cool-down. It leaves the timer wheel when its EndCoolDown is proposed. */
 export interface Cooling extends Due {
   readonly coolDown: CoolDown;
   readonly until: number;
 }
 
-/** A hand-over that somebody asked for. Outlives the leadership. */
+/** A leadership transfer request. It outlives the leadership in which it started. */
 export interface TransferWaiter {
   readonly served: Served;
   readonly term: number;
   readonly until: number;
 }
 
-/** A snapshot on its way in. */
+/** A snapshot that is being received. */
 export interface Incoming {
   readonly from: Member;
   readonly term: number;
@@ -211,9 +213,9 @@ export interface Incoming {
   readonly meta: SnapshotMeta;
   readonly summary: StateSummary;
   readonly records: StateRecord[];
-  /** The next chunk's number. */
+  /** The sequence number of the next expected chunk. */
   next: number;
-  /** The last chunk's number, once it came. */
+  /** The sequence number of the final chunk, once it has arrived. */
   last: number | undefined;
   /** Builds the state in steps, once the last chunk is staged. */
   loading: Iterator<number, State> | undefined;
@@ -221,23 +223,23 @@ export interface Incoming {
   state: State | undefined;
 }
 
-/** A snapshot on its way out. */
+/** A snapshot that is being sent, or was just sent. */
 export interface Outgoing {
   readonly to: Member;
   /** The snapshot is at this index or a later one. */
   readonly index: number;
-  /** When it began, in monotonic milliseconds. */
+  /** The time at which the transfer started. */
   readonly since: number;
-  /** Set once it has arrived: until then the log behind it is still kept, or the member would need another one (S4.4). */
+  /** Set once the snapshot has arrived. The log after it is kept until this time, or the member would need another. */
   readonly keepUntil: number | undefined;
 }
 
-/** What was last seen of another member's process (S1, S7). */
+/** The last known facts about another member's process. */
 export interface PeerView {
   boot: BootId | undefined;
   directory: DirectoryId | undefined;
   memoryQuotaBytes: number | undefined;
-  /** Set while the stream on which its messages arrive is known to have ended and nothing arrived since. */
+  /** Set when its incoming stream ends, and cleared by its next message. */
   silentSince: number | undefined;
   probesLeft: number;
   nextProbeAt: number;
@@ -251,7 +253,7 @@ export interface LocalReads {
   hash: { readonly revision: Revision; readonly steps: Iterator<number, string>; readonly calls: CallId[] } | undefined;
   /** The calls that arrived later. They share the next hash. */
   readonly nextHash: CallId[];
-  /** What hashing may still spend before the next tick. */
+  /** The budget that hashing may still spend before the next tick. */
   hashBudget: number;
 }
 
@@ -261,7 +263,7 @@ export interface MemoryQuota {
   readonly bytes: number;
 }
 
-/** One member. */
+/** The whole in-memory state of one member. */
 export interface Context {
   readonly options: ReplicaOptions;
   readonly codec: EntryCodec;
@@ -270,15 +272,15 @@ export interface Context {
   readonly raft: Raft;
   /** Replaced as a whole when a snapshot is installed. */
   lease: State;
-  /** Raft index up to which `lease` is applied; equals the commit index after every step. */
+  /** The Raft index up to which `lease` is applied. It equals the commit index after every step. */
   applied: number;
   appliedTerm: number;
   time: Time;
-  /** Effects of the step under way. */
+  /** The effects of the current step. */
   out: Effect[];
   readonly calls: Map<CallId, EntryCall>;
   readonly callsDue: DueList<EntryCall>;
-  /** How many of `calls` are held. */
+  /** The number of `calls` that are parked until a leader is known. */
   held: number;
   /** The heap that `calls` take, and the most that they may take, in bytes. */
   callFootprint: number;
@@ -291,12 +293,12 @@ export interface Context {
   readonly reads: PacedQueue;
   readonly localReads: LocalReads;
   leadership: Leadership | undefined;
-  /** Results of served calls, on their way back to where the calls came from. */
+  /** The results of leader requests that have not been returned to their origins yet. */
   readonly completed: { readonly served: Served; readonly result: CallResult }[];
   transfers: TransferWaiter[];
   readonly peers: Map<NodeId, PeerView>;
   incoming: Incoming | undefined;
-  /** Snapshots on their way out, and those that have just arrived: the log behind them is kept. */
+  /** The snapshots that are being sent or were just sent, by member key. The log after them is kept. */
   readonly outgoing: Map<string, Outgoing>;
   readonly cuts: CutState;
   readonly watchdog: WatchdogState;
@@ -305,50 +307,50 @@ export interface Context {
   diskFree: number | undefined;
   /** Alarms by name, one line each. */
   readonly alarms: Map<string, string>;
-  /** Members that were seen with a shorter log than they acknowledged, with the alarm. See `alarms.ts`. */
+  /** The members that reported a shorter log than they had acknowledged, with the alarm. See `health/alarms.ts`. */
   readonly rolledBack: Map<NodeId, { readonly member: Member; readonly text: string }>;
   /** The alarm about the last client that had seen a higher revision than this node. */
   revisionAhead: { readonly text: string; readonly untilMs: number } | undefined;
-  /** The configuration whose members were told to the surroundings last. */
+  /** The configuration that the last `peers` and `configured` effects described. */
   shownMembers: Configuration | undefined;
   serving: { readonly serving: boolean; readonly leader: NodeId | undefined } | undefined;
   stopping:
-    | { readonly since: number; /** Leadership is to be handed over first. */ handingOver: boolean; done: boolean }
+    | { readonly since: number; /** True until the leadership transfer ends. */ handingOver: boolean; done: boolean }
     | undefined;
   lastTickAt: number | undefined;
 }
 
-/** When to cut, and what the log still holds. */
+/** The state of snapshot saving and log retention. */
 export interface CutState {
-  /** The index of the newest durable cut. */
+  /** The index of the newest durable snapshot. */
   durable: number;
-  /** The cut under way. */
+  /** The snapshot that is being written. */
   underWay: { readonly meta: SnapshotMeta; readonly keepFrom: number } | undefined;
-  /** When the first entry after the last cut was applied. */
+  /** The time at which the first entry after the last snapshot was applied. */
   dirtySince: number | undefined;
-  /** The first index to keep, and the payload bytes from there to `applied`. */
+  /** The first log index to keep, and the size of the entries from there to `applied`, in bytes. */
   keepFrom: number;
   keptBytes: number;
 }
 
-/** Writes under way, by kind, and whether the core was told of a stall. */
+/** The start times of the writes in flight, by name, and whether the Raft core was told of a disk stall. */
 export interface WatchdogState {
   readonly writes: Map<string, number>;
   lastStepAt: number | undefined;
   stalled: boolean;
 }
 
-/** Names an open call at the leader. */
+/** Returns the key of an open request at the leader. */
 export function originKey(origin: Served['origin']): string {
   return origin.type === 'own' ? `own/${origin.id}` : `${origin.node}/${origin.id}`;
 }
 
-/** The effect that ends a call with a failure. */
+/** Wraps a failure as the result of a call. */
 export function failed(failure: Failure): { readonly type: 'failure'; readonly failure: Failure } {
   return { type: 'failure', failure };
 }
 
-/** Puts a line into the log. */
+/** Emits a log line. */
 export function log(context: Context, level: 'info' | 'warn' | 'error', message: string, fields: LogFields = {}): void {
   context.out.push({ type: 'log', level, message, fields, detail: false });
 }

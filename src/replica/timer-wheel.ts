@@ -1,33 +1,33 @@
 /**
- * Items by the time at which each has to be looked at, in steps of some milliseconds: putting one in, moving it and taking
- * it out cost the same however many there are, and nothing is left behind by those that are gone.
+ * A timer wheel with buckets of 20 ms. Adding, moving and removing an item take constant time, and a removed item
+ * leaves nothing behind.
  */
 
-/** What has such a time. Changed only by the functions of this file. */
+/** An item of a timer wheel. Only the functions of this file modify `dueAt`. */
 export interface Due {
-  /** Monotonic milliseconds; Infinity while it is in no list. */
+  /** Monotonic milliseconds; Infinity while the item is not scheduled. */
   dueAt: number;
 }
 
-/** A list of them; an item is in one list at most. */
+/** Items grouped by due time. An item is in at most one wheel. */
 export interface DueList<T extends Due> {
-  /** By step. */
+  /** The non-empty buckets, by number. */
   readonly steps: Map<number, Set<T>>;
-  /** No step before this one holds anything. */
+  /** All buckets below this number are empty. */
   first: number;
 }
 
-/** How late an item may be taken, in milliseconds. */
+/** The width of a bucket in milliseconds, which is also the most that an item is delayed by rounding. */
 const STEP_MS = 20;
-/** What one tick takes from a list: tens of thousands that are due together are done within a second, calls flow between. */
+/** The items that one tick takes. Tens of thousands that are due together finish in a second, with calls in between. */
 export const MAX_DUE_A_TICK = 2_000;
 
-/** An empty list. */
+/** Returns an empty wheel. */
 export function createDueList<T extends Due>(): DueList<T> {
   return { steps: new Map(), first: 0 };
 }
 
-/** Puts `item` in, or moves it; with Infinity it is taken out. */
+/** Schedules or reschedules `item`. Infinity removes it. */
 export function setDue<T extends Due>(list: DueList<T>, item: T, at: number): void {
   const step = stepOf(at);
   if (stepOf(item.dueAt) === step) {
@@ -43,7 +43,7 @@ export function setDue<T extends Due>(list: DueList<T>, item: T, at: number): vo
   else items.add(item);
 }
 
-/** Takes `item` out, if it is in. */
+/** Removes `item` if it is scheduled. */
 export function dropDue<T extends Due>(list: DueList<T>, item: T): void {
   const step = stepOf(item.dueAt);
   const items = list.steps.get(step);
@@ -51,7 +51,7 @@ export function dropDue<T extends Due>(list: DueList<T>, item: T): void {
   item.dueAt = Infinity;
 }
 
-/** Takes out what is due at `now`, at most `limit` items, oldest steps first. */
+/** Removes and returns at most `limit` items that are due at `now`, oldest bucket first. */
 export function takeDue<T extends Due>(list: DueList<T>, now: number, limit = MAX_DUE_A_TICK): T[] {
   const taken: T[] = [];
   const last = Math.floor(now / STEP_MS);
@@ -65,7 +65,7 @@ export function takeDue<T extends Due>(list: DueList<T>, now: number, limit = MA
   return taken;
 }
 
-/** The step at whose beginning what is due `at` is due. */
+/** Returns the first bucket that starts at or after `at`, so an item is never taken early. */
 function stepOf(at: number): number {
   return Math.ceil(at / STEP_MS);
 }

@@ -1,7 +1,6 @@
 /**
- * The vocabulary of one member: events in, effects out. The replica has no promise, no timer and no I/O; whoever runs
- * it (`node/executor.ts`, or a test over memory ports) hands it batches of events with the time, and carries out the
- * effects in the order given.
+ * The events and effects of one member. The replica uses no promises, system timers or I/O. Its driver, which is
+ * `node/executor.ts` or a test, passes it batches of events with the time and performs the returned effects in order.
  */
 import type { Answer, Call, ForwardableCall, Header } from '../base/api.js';
 import type { Failure } from '../base/errors.js';
@@ -22,98 +21,105 @@ import type {
 
 /** The clocks at the moment a batch of events is handled. */
 export interface Time {
-  /** Monotonic milliseconds, may have a fraction. Every decision uses this one. */
+  /** Monotonic milliseconds, possibly fractional. All timers use this clock. */
   readonly nowMs: number;
-  /** Wall clock, whole milliseconds since 1970. Shown to people; decides nothing after forming. */
+  /** The wall clock in whole Unix milliseconds. After bootstrap it is used only for display and for an alarm. */
   readonly unixMs: number;
 }
 
-/** Begins a history (design 3): the snapshot at `history.start`. Every member accepts one in its life. */
+/**
+ * The bootstrap record, which starts an incarnation. It is the snapshot at `history.start`. A directory accepts only
+ * one.
+ */
 export interface Genesis {
   readonly incarnation: Incarnation;
   readonly cluster: string;
   readonly history: History;
-  /** Term at the start: 0 for a new cluster. */
+  /** The term at `history.start`; 0 for a new cluster. */
   readonly startTerm: number;
-  /** Grants are held back for this long by the first leaders; 0 for a new cluster unless the operator says otherwise. */
+  /** The duration of the grant freeze after bootstrap; 0 unless the operator sets it. Each new leader restarts it. */
   readonly holdMs: number;
   readonly limits: StateLimits;
   /** The voters, sorted by node id. */
   readonly members: readonly Member[];
-  /** Digest of the state that the history starts from; '' for none. */
+  /** The digest of the initial state; '' for an empty state. */
   readonly stateDigest: string;
 }
 
-/** What members tell each other of themselves before there is a history; also the first frame of every peer stream. */
+/** A node's identity. It is part of every bootstrap message, and is the first frame of every peer stream. */
 export interface Hello {
   readonly cluster: string;
-  /** '' while forming. */
+  /** '' until the node has a Genesis. */
   readonly incarnation: Incarnation | '';
   readonly node: NodeId;
   readonly directory: DirectoryId;
   readonly boot: BootId;
-  /** The newest wire format that it speaks. */
+  /** The newest wire format that the node supports. */
   readonly format: number;
-  /** The bytes of leases and waiters that it can hold. A node of the first release sends none. */
+  /** The bytes of leases and waiters that the node can hold. A node of the first release sends none. */
   readonly memoryQuotaBytes?: number | undefined;
 }
 
-/** A question, or an offer, while forming. */
+/** A bootstrap message. It asks for the peer's state, and offers the sender's Genesis if it has one. */
 export interface FormRequest {
   readonly hello: Hello;
-  /** Digest of the configured initial members (16 hex digits): all must have been given the same list. */
+  /** The digest of the configured initial members, as 16 hex digits. All initial members must have the same list. */
   readonly initialMembersDigest: string;
-  /** The asker's wall clock, microseconds since 1970. */
+  /** The sender's wall clock in Unix microseconds. */
   readonly unixUs: number;
-  /** Digest of the state that it starts from; '' for none. */
+  /** The digest of the sender's initial state; '' for an empty state. */
   readonly stateDigest: string;
-  /** The record, when it is offered. */
+  /** The sender's Genesis, if it has one. */
   readonly genesis: Genesis | undefined;
   /**
-   * The directory that the speaker's configuration lists for the node spoken to, its own if that is among them; '' for
-   * none. A directory that Genesis does not list accepts the record only from who lists it.
+   * The directory that the sender's configuration lists for the recipient, or '' for none. If it lists several, the
+   * recipient's current one is preferred. A directory that is not in Genesis accepts it only from a sender that lists
+   * it.
    */
   readonly listedDirectory: DirectoryId | '';
 }
 
-/** What the asked one is and has. */
+/** The recipient's state, in response to a bootstrap message. */
 export interface FormResponse extends FormRequest {
-  /** True when it was started with `--form` and has not accepted a record yet. */
+  /** True if the node was started with `--form`, has no Genesis and knows of no existing incarnation. */
   readonly forming: boolean;
 }
 
-/** Whom the configuration in force lists, and where its node is found. */
+/** A member of the current configuration, with its peer address. */
 export interface ListedMember extends Member, MemberAddress {}
 
-/** What the process at an address said of itself. */
+/** The identity that the process at an address reported. */
 export type Identity =
   | {
       readonly type: 'answered';
       readonly cluster: string;
-      /** '' for a directory that belongs to no history yet. */
+      /** '' for a directory that has no Genesis yet. */
       readonly incarnation: Incarnation | '';
       readonly node: NodeId;
       readonly directory: DirectoryId;
     }
-  /** Nothing can be said of it; `reason` is for people. */
+  /** The process could not be identified. `reason` is for the operator. */
   | { readonly type: 'failed'; readonly reason: string };
 
-/** Numbers a client's call at the node that took it. */
+/** Identifies a client's call at the node that accepted it. */
 export type CallId = number;
 
-/** Numbers a watch at the node that serves it. */
+/** Identifies a watch at the node that serves it. */
 export type WatchId = number;
 
-/** How a call ended. `revision` and `leader` are those of the answering state; the entry node completes the header. */
+/**
+ * The result of a call. `revision` is that of the state which produced it; the client's node adds the rest of the
+ * header.
+ */
 export type CallResult =
   | { readonly type: 'answer'; readonly answer: Answer; readonly revision: Header['revision'] }
   | { readonly type: 'failure'; readonly failure: Failure }
-  /** Only over a forward stream: this node does not lead (any more); route the call again. */
+  /** The node is not the leader, so the call must be routed again. Clients never see this result. */
   | { readonly type: 'notLeader'; readonly outcome: Failure['outcome'] };
 
-/** A piece of a snapshot on its way to a follower. */
+/** One part of a snapshot that is sent to a follower. */
 export interface SnapshotChunk {
-  /** The sender's term and the request number of its `sendSnapshot`: names the transfer. */
+  /** The sender's term. Together with the request number of its `sendSnapshot`, it identifies the transfer. */
   readonly term: number;
   readonly request: number;
   /** 0, 1, 2 …; an unexpected number ends the transfer. */
@@ -121,16 +127,16 @@ export interface SnapshotChunk {
   readonly meta: SnapshotMeta;
   readonly summary: StateSummary;
   readonly records: readonly StateRecord[];
-  /** On the last chunk: number of records and sum over all, as the sender's table has them. */
+  /** Set on the last chunk: the number of records and the sum of their checksums in the sender's table. */
   readonly total: { readonly count: number; readonly digest: string } | undefined;
 }
 
-/** Everything that can happen to a member. */
+/** An input to the replica. */
 export type Event =
   | { readonly type: 'tick' }
-  /** From a peer; the transport has checked cluster, incarnation and that `from.node` is whom it says. */
+  /** A Raft message. The transport has checked the cluster name, the incarnation and the sender's node id. */
   | { readonly type: 'message'; readonly message: Message }
-  /** A client's call at this node. `timeoutMs`: what is left of its deadline. Answered by one `answer` effect. */
+  /** A client's call. `timeoutMs` is the time until its deadline. It gets one `answer` effect. */
   | {
       readonly type: 'call';
       readonly id: CallId;
@@ -138,15 +144,15 @@ export type Event =
       readonly timeoutMs: number;
       readonly call: Call;
     }
-  /** The client has gone; nothing is answered any more. */
+  /** The client cancelled the call, which then gets no response. */
   | { readonly type: 'cancel'; readonly id: CallId }
-  /** A client watches here. Its stream is empty: one message may be sent. */
+  /** A client opened a watch. Its stream is ready for one message. */
   | { readonly type: 'watch'; readonly id: WatchId; readonly principal: Principal; readonly call: WatchCall }
-  /** The message that was sent to this watch has left: the next may be. */
+  /** The last message to this watch has been sent, so the stream is ready for the next. */
   | { readonly type: 'watchReady'; readonly id: WatchId }
-  /** The stream of a watch is closed, by whomever: it holds nothing any more. Once for every `watch`. */
+  /** Either side closed the stream of a watch. It occurs exactly once for each `watch`. */
   | { readonly type: 'watchClosed'; readonly id: WatchId }
-  /** A call that a peer took and passes on to the leader of `term`; answered by one `forwardResult` effect. */
+  /** A call that a peer forwards to the leader of `term`. It gets one `forwardResult` effect. */
   | {
       readonly type: 'forwarded';
       readonly from: NodeId;
@@ -154,30 +160,32 @@ export type Event =
       readonly term: number;
       readonly principal: Principal;
       readonly timeoutMs: number;
-      /** How long the call may still be held if it is queued. */
+      /** The remaining time of the call's long poll. */
       readonly holdMs: number;
       readonly call: ForwardableCall;
     }
   | { readonly type: 'forwardCancelled'; readonly from: NodeId; readonly id: CallId }
-  /** The answer to a `forward` effect. */
+  /** The response to a `forward` effect. */
   | { readonly type: 'forwardResult'; readonly from: NodeId; readonly id: CallId; readonly result: CallResult }
-  /** The forward stream to `node` ended: what was under way there has an unknown outcome. */
+  /** The forwarding stream to `node` ended. The calls in flight on it have an unknown outcome. */
   | { readonly type: 'forwardLost'; readonly node: NodeId }
-  /** The forward stream from `node` ended: its calls are gone. */
+  /** The forwarding stream from `node` ended, which cancels its calls. */
   | { readonly type: 'forwarderLost'; readonly node: NodeId }
   /** A stream on which `node`'s messages arrive ended. */
   | { readonly type: 'streamEnded'; readonly node: NodeId }
-  /** A stream on which messages to `node` leave ended. */
+  /** A stream that carries messages to `node` ended. */
   | { readonly type: 'unreachable'; readonly node: NodeId }
-  /** Outcome of a `probe`: ECONNREFUSED, or anything else (a process that took its place says hello with another boot id). */
+  /**
+   * The outcome of a `probe`: ECONNREFUSED or anything else. A restarted process is detected by its `hello` instead.
+   */
   | { readonly type: 'probed'; readonly node: NodeId; readonly outcome: 'refused' | 'other' }
-  /** The answer to an `identify` effect with the same node and address. */
+  /** The result of the `identify` effect with the same node and address. */
   | { readonly type: 'identified'; readonly node: NodeId; readonly peerAddress: string; readonly outcome: Identity }
-  /** A hello arrived on a new stream from `node`. */
+  /** The handshake of a new stream from `node`. */
   | ({ readonly type: 'hello' } & Pick<Hello, 'node' | 'directory' | 'boot' | 'memoryQuotaBytes'>)
   /** The log write with this number is durable. */
   | { readonly type: 'written'; readonly seq: number }
-  /** The cut at this applied index is durable. */
+  /** The snapshot at this applied index is durable. */
   | { readonly type: 'cutWritten'; readonly index: number }
   /** A chunk arrived over the snapshot connection. */
   | { readonly type: 'chunk'; readonly from: Member; readonly chunk: SnapshotChunk }
@@ -185,31 +193,31 @@ export type Event =
   | { readonly type: 'chunksEnded'; readonly from: Member }
   /** The staged chunk is durable. */
   | { readonly type: 'staged'; readonly request: number; readonly sequence: number }
-  /** A transfer to a follower ended; `ok`: everything is staged there. */
+  /** A transfer to a follower ended. `ok` means that the follower has staged all chunks. */
   | { readonly type: 'snapshotSent'; readonly to: Member; readonly index: number; readonly ok: boolean }
   /** Free bytes on the file system of the data directory. */
   | { readonly type: 'diskFree'; readonly bytes: number }
-  /** The process was asked to stop: hand leadership over, refuse new calls, then `stopped`. */
+  /** The process is shutting down. The replica transfers leadership, rejects new calls and then emits `stopped`. */
   | { readonly type: 'stop' };
 
-/** Who calls. */
+/** The identity of a client. */
 export interface Principal {
-  /** For quotas and audit: the certificate's subject, else `addr:` and the address without port. */
+  /** The certificate subject, or else `addr:` and the address without its port. Quotas and the audit log use it. */
   readonly name: string;
-  /** True when `name` is an authenticated subject; only then it binds request ids. */
+  /** True if `name` is an authenticated subject. Only then are request ids bound to it. */
   readonly authenticated: boolean;
 }
 
-/** What a line of the log carries besides its message. */
+/** The structured fields of a log line. */
 export type LogFields = Readonly<Record<string, string | number>>;
 
-/** What the caller does, in order. */
+/** An output of the replica. The driver performs effects in order. */
 export type Effect =
   | { readonly type: 'send'; readonly message: Message }
   | { readonly type: 'persist'; readonly write: LogWrite }
   | { readonly type: 'cut'; readonly cut: Cut }
   | { readonly type: 'answer'; readonly id: CallId; readonly header: Header; readonly result: CallResult }
-  /** The next message of a watch; `compacted` is its last. No other one follows before `watchReady`. */
+  /** The next message of a watch. No other follows before `watchReady`, and none follows `compacted`. */
   | { readonly type: 'watchNews'; readonly id: WatchId; readonly header: Header; readonly news: WatchNews }
   /** A watch ends with an error. */
   | { readonly type: 'watchFailed'; readonly id: WatchId; readonly failure: Failure }
@@ -217,7 +225,9 @@ export type Effect =
       readonly type: 'forward';
       readonly to: NodeId;
       readonly id: CallId;
-      /** The term that `to` leads, as far as this node knows: no other leadership serves this copy of the call. */
+      /**
+       * The term in which this node believes `to` to be the leader. The recipient rejects the call in any other term.
+       */
       readonly term: number;
       readonly principal: Principal;
       readonly timeoutMs: number;
@@ -226,56 +236,59 @@ export type Effect =
     }
   | { readonly type: 'forwardCancel'; readonly to: NodeId; readonly id: CallId }
   | { readonly type: 'forwardResult'; readonly to: NodeId; readonly id: CallId; readonly result: CallResult }
-  /** Connect to `node`'s peer address, beginning now, and report `probed`. */
+  /** Open a new connection to `node`'s peer address, and report `probed`. */
   | { readonly type: 'probe'; readonly node: NodeId }
   /**
-   * The nodes to hold streams with from now on, each once, without this one: at the start, and whenever the
-   * configuration in force changes. What is under way to one that is no longer among them is reported as lost.
+   * The other nodes to keep streams to, each listed once. It is emitted at startup and after each configuration change.
+   * Calls in flight to a node that is no longer listed are reported as lost.
    */
   | { readonly type: 'peers'; readonly peers: readonly MemberAddress[] }
-  /** Ask the process at this address who it is, taking it for `node`; report `identified`. It need be no member. */
+  /**
+   * Ask the process at this address, expected to be `node`, for its identity; report `identified`. It may be a
+   * non-member.
+   */
   | { readonly type: 'identify'; readonly node: NodeId; readonly peerAddress: string }
-  /** Send the newest durable cut, which is at or after `meta`, to this follower; report `snapshotSent`. */
+  /** Send the newest durable snapshot to this follower, and report `snapshotSent`. */
   | {
       readonly type: 'sendSnapshot';
       readonly to: Member;
       readonly term: number;
       readonly request: number;
-      /** It is the first to a learner: the transfer leaves room for the clients. */
+      /** True for a learner's first snapshot, which is throttled to leave capacity for clients. */
       readonly paced: boolean;
     }
   | { readonly type: 'abortSnapshot'; readonly to: Member }
-  /** Write this chunk under the staging prefix, synced; report `staged`. Sequence 0 empties the prefix first. */
+  /** Write and sync this chunk under the staging prefix, and report `staged`. Sequence 0 clears the prefix first. */
   | { readonly type: 'stage'; readonly chunk: SnapshotChunk }
-  /** A chunk is not wanted (wrong sequence, old term): end the stream on which it came. */
+  /** Close the stream on which an unwanted chunk arrived, such as one with a wrong sequence number or an old term. */
   | { readonly type: 'refuseChunks'; readonly from: Member; readonly reason: string }
-  /** All chunks are staged and the core has decided: tell the sender over its snapshot connection. */
+  /** Tell the sender, over its snapshot connection, that all chunks are staged and loaded. */
   | { readonly type: 'chunksDone'; readonly from: Member; readonly request: number }
-  /** Whether this node can serve: it knows a leader and follows it. For health. */
+  /** Whether this node can serve calls, for health checks. */
   | { readonly type: 'serving'; readonly serving: boolean; readonly leader: NodeId | undefined }
-  /** Whom the configuration in force lists, this member too: at the start, and whenever it changes. For forming. */
+  /** All members of the current configuration, for the bootstrap machine. Emitted at startup and after each change. */
   | { readonly type: 'configured'; readonly members: readonly ListedMember[] }
-  /** A line for the log. `audit` lines say who lost what; see `audit.ts`. */
+  /** A log line. See `audit.ts` for the `audit` level. */
   | {
       readonly type: 'log';
       readonly level: 'info' | 'warn' | 'error' | 'audit';
       readonly message: string;
       readonly fields: LogFields;
-      /** Of an audit line: dropped before others are, when there are more than are read. */
+      /** Marks an optional audit line. These are dropped first if the reader of the log falls behind. */
       readonly detail: boolean;
     }
-  /** Answer to `stop`: nothing is under way any more. */
+  /** The response to `stop`: the open calls and the leadership transfer have ended, or the wait for them timed out. */
   | { readonly type: 'stopped' };
 
-/** A cut: the state at exactly `meta.index` (design 6). */
+/** A snapshot to save: the changes that bring the state table to exactly `meta.index`. */
 export interface Cut {
   readonly meta: SnapshotMeta;
   readonly changes: StateChanges;
-  /** The first log index that is still wanted; whole blocks below may go, in the same batch. */
+  /** The first log index to keep. Whole blocks below it may be deleted in the same batch. */
   readonly keepFrom: number;
 }
 
-/** What a member's disk holds after a start. */
+/** The contents of a member's disk at startup. */
 export interface Loaded {
   readonly genesis: Genesis;
   readonly hard: HardState;
@@ -286,18 +299,18 @@ export interface Loaded {
   readonly records: readonly StateRecord[];
 }
 
-/** Fixed at creation. */
+/** The settings of a replica, fixed at its creation. */
 export interface ReplicaOptions {
   readonly self: Member;
-  /** Where each member's peer listener is; from the configuration. */
+  /** The members' peer addresses from the configuration file. */
   readonly addresses: readonly MemberAddress[];
   readonly heartbeatMs: number;
   readonly electionMinMs: number;
   readonly electionMaxMs: number;
   readonly tickMs: number;
-  /** The heap that leases and waiters may take on this node, in bytes. See `memory.ts`. */
+  /** The heap that leases and waiters may take on this node, in bytes. See `health/memory.ts`. */
   readonly memoryQuotaBytes: number;
-  /** See `base/limits.ts` for each. */
+  /** `base/limits.ts` describes this setting and the following ones, and has their defaults. */
   readonly diskFloorBytes: number;
   readonly maxAppendBytes: number;
   readonly maxInflightAppends: number;
@@ -313,16 +326,16 @@ export interface ReplicaOptions {
   readonly logKeepTransferBytes: number;
   readonly maxHeldCalls: number;
   readonly waiterGraceMs: number;
-  /** What this member is configured with; the state says what counts. */
+  /** The configured limits. They are only compared with the replicated limits, which take precedence. */
   readonly limits: StateLimits;
-  /** Audit lines for grants, and for releases and withdrawals; those for losses there are always. */
+  /** Whether to audit grants, and releases and withdrawals. Expiries and force-releases are always audited. */
   readonly auditGrants: boolean;
   readonly auditReleases: boolean;
   readonly watch: WatchLimits;
   readonly seed: number;
 }
 
-/** What the watchers of a node may take; see `WATCH_LIMITS` in `base/limits.ts` for each. */
+/** The limits on one node's watchers. `WATCH_LIMITS` in `base/limits.ts` describes each. */
 export interface WatchLimits {
   readonly ringBytes: number;
   readonly batchBytes: number;

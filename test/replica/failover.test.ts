@@ -4,7 +4,7 @@ import { MemoryCluster } from '../support/memory-cluster.js';
 import { acquireOf, answerOf, expectEqualStates, failureOf, get, granted, others, release, renew } from './helpers.js';
 
 describe('failover', () => {
-  it('elects within 300 ms after a process is gone, not only after a time-out (S1)', async () => {
+  it('elects within 300 ms after a process is gone, not only after a time-out', async () => {
     for (let seed = 1; seed <= 20; seed++) {
       const cluster = new MemoryCluster({ seed });
       const leader = await cluster.untilLeader();

@@ -1,4 +1,4 @@
-/** Short ways to say what a client sends and what it should get. */
+/** Helpers that send client calls and check the types of their responses. */
 import { expect } from 'vitest';
 import type {
   AcquireAnswer,
@@ -44,7 +44,7 @@ export function acquireOf(domain: string, more: Partial<AcquireCall> = {}): Acqu
 }
 
 export function answerOf(result: CallResult): Answer {
-  if (result.type !== 'answer') throw new Error(`expected an answer and got ${JSON.stringify(result)}`);
+  if (result.type !== 'answer') throw new Error(`expected a response and got ${JSON.stringify(result)}`);
   return result.answer;
 }
 
@@ -53,7 +53,7 @@ export function failureOf(result: CallResult): Failure {
   return result.failure;
 }
 
-/** Acquires through a node; the outcome. */
+/** Acquires through a node and returns the outcome. */
 export async function acquire(
   cluster: MemoryCluster,
   node: string,
@@ -61,12 +61,12 @@ export async function acquire(
   timeoutMs = 10_000,
 ): Promise<AcquireAnswer['outcome']> {
   const answer = answerOf(await cluster.answered(cluster.call(node, call, timeoutMs)));
-  if (answer.type !== 'acquire') throw new Error(`an acquire was answered by ${answer.type}`);
+  if (answer.type !== 'acquire') throw new Error(`an acquire got a response of type ${answer.type}`);
   expect(answer.requestId).toBe(call.requestId);
   return answer.outcome;
 }
 
-/** Acquires and must be granted. */
+/** Acquires through a node. Throws unless the lease is granted. */
 export async function granted(
   cluster: MemoryCluster,
   node: string,
@@ -85,13 +85,13 @@ export async function renew(
   ...leases: LeaseRef[]
 ): Promise<RenewAnswer['results']> {
   const answer = answerOf(await cluster.answered(cluster.call(node, { type: 'renew', leases: leases.map(refOf) })));
-  if (answer.type !== 'renew') throw new Error(`a renew was answered by ${answer.type}`);
+  if (answer.type !== 'renew') throw new Error(`a renew got a response of type ${answer.type}`);
   return answer.results;
 }
 
 export async function release(cluster: MemoryCluster, node: string, lease: LeaseRef): Promise<ReleaseAnswer> {
   const answer = answerOf(await cluster.answered(cluster.call(node, { type: 'release', lease: refOf(lease) })));
-  if (answer.type !== 'release') throw new Error(`a release was answered by ${answer.type}`);
+  if (answer.type !== 'release') throw new Error(`a release got a response of type ${answer.type}`);
   return answer;
 }
 
@@ -99,7 +99,7 @@ export async function verify(cluster: MemoryCluster, node: string, lease: LeaseR
   const answer = answerOf(
     await cluster.answered(cluster.call(node, { type: 'verify', lease: refOf(lease), freshness: 'linearizable' })),
   );
-  if (answer.type !== 'verify') throw new Error(`a verify was answered by ${answer.type}`);
+  if (answer.type !== 'verify') throw new Error(`a verify got a response of type ${answer.type}`);
   return answer.outcome;
 }
 
@@ -112,7 +112,7 @@ export async function get(
   const answer = answerOf(
     await cluster.answered(cluster.call(node, { type: 'get', domain: domain as Domain, freshness })),
   );
-  if (answer.type !== 'get') throw new Error(`a get was answered by ${answer.type}`);
+  if (answer.type !== 'get') throw new Error(`a get got a response of type ${answer.type}`);
   return answer;
 }
 
@@ -130,7 +130,7 @@ export function others(cluster: MemoryCluster, node: string): string[] {
   return [...cluster.nodes.keys()].filter((name) => name !== node);
 }
 
-/** Every running node has applied the same and hashes the same. */
+/** Checks that all running nodes have the same applied revision and state hash. */
 export async function expectEqualStates(cluster: MemoryCluster): Promise<void> {
   const hashes = async (): Promise<string[]> => {
     const found: string[] = [];

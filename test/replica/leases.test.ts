@@ -184,7 +184,7 @@ describe('time', () => {
     expect(took).toBeLessThan(1.03 * 10_000 + 1_000 + 0.52 * 10_000 + 1_000 + leaderless);
   });
 
-  it('a renewal cancels the checkpoint before it is answered: the next leader gives the full time (F5)', async () => {
+  it('a renewal cancels the checkpoint before it is answered: the next leader gives the full time', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const lease = await granted(cluster, leader, acquireOf('d', { ttlMs: 10_000 }));

@@ -56,7 +56,7 @@ describe('a change of limits', () => {
       { waitersPerPrincipal: '7', prefixQuotas: 'a=1/2' },
       { waitersPerPrincipal: '7 -> 100000', prefixQuotas: 'a=1/2 -> none' },
     ]);
-    const warnings = lines('warn').filter(({ message }) => message.includes('other limits'));
+    const warnings = lines('warn').filter(({ message }) => message.includes("differ from the cluster's"));
     expect(warnings.map(({ node }) => node).sort()).toEqual([...cluster.nodes.keys()]);
     for (const { message } of warnings)
       expect(message).toContain('waitersPerPrincipal 100000, not 7; prefixQuotas none');

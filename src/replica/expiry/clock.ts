@@ -1,7 +1,9 @@
 /**
- * The leader's lease clock (design 7, "Time"; research 5.2–5.4). Only a leader has one, made when its own no-op is
- * applied and thrown away when it steps down. It uses monotonic durations only and decides nothing by itself: it says
- * which leases are due for a Checkpoint or an Expire; the replicated state machine has the last word.
+ * The leader's lease timers. They start when the leader's no-op is applied and are discarded when it steps down. A
+ * deadline kept from an earlier term would miss the renewals that other leaders acknowledged since.
+ *
+ * The timers use only the monotonic clock. They report which leases are due for a Checkpoint or an Expire; a lease ends
+ * only when the Expire is applied. See docs/internals/leases.md.
  */
 import { assert } from '../../base/assert.js';
 import { BigMap } from '../../base/big-map.js';
@@ -10,43 +12,45 @@ import { CLOCK_DRIFT, EXPIRY_MARGIN_MS } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
 import type { Lease } from '../../lease/types.js';
 
-/** One live lease as the leader times it. */
+/** The leader's timer for one live lease. All times are monotonic milliseconds. */
 export interface Timed {
   readonly domain: Domain;
   readonly token: Revision;
   readonly ttlMs: number;
-  /** Expiry if no renewal comes. Only ever moves later, but for {@link endTime}. */
+  /** The time of expiry unless a renewal arrives. Only {@link expireNow} moves it earlier. */
   deadline: number;
-  /** Arrival of the last renewal, or this leader's start. */
+  /** The arrival of the last renewal, or else the time from which the timer counts. */
   renewedAt: number;
-  /** Index of this leader's newest Checkpoint of the lease, 0 for none. */
+  /** The index of this leader's newest Checkpoint of the lease; 0 for none. */
   checkpointIndex: number;
-  /** Set while an Expire is open: nothing is answered for the lease until its outcome (L2). Holds what waits. */
+  /** Set while an Expire is in flight. Holds the renewals and grant responses that wait for its outcome. */
   expiring: (() => void)[] | undefined;
-  /** What waits for a Void that has not been appended yet. */
+  /** The renewals that wait for a ClearCheckpoint which is not appended yet. */
   voidWanted: (() => void)[] | undefined;
   /** False once the lease has ended. */
   live: boolean;
-  /** The time of its place in the queue. */
+  /** The timer's key in the heap: the time at which it is checked next. */
   queuedAt: number;
 }
 
-/** The leases that lived when a leader began, as far as it does not time them yet. */
+/** The leases that a new leader inherited and has not yet created timers for. */
 interface Found {
-  /** Those that begin to live meanwhile may come too, timed already. */
+  /** A live iterator, so it may also return leases granted since. Those already have timers. */
   readonly leases: Iterator<Lease>;
-  /** When the leader began: their time counts from there, whenever it gets to them. */
+  /** The time at which the leader became ready. Each inherited timer counts from it, whenever it is created. */
   readonly from: number;
 }
 
-/** The leases of one leader, ordered lazily by the time of their next event. */
+/**
+ * All lease timers of one leader. A renewal does not reorder the heap; a timer that is checked too early is requeued.
+ */
 export interface ExpiryClock {
   readonly timed: BigMap<Domain, Timed>;
-  /** A binary heap by `queuedAt`; each live lease that is not expiring is in it exactly once. */
+  /** A binary heap by `queuedAt`. It contains each live timer exactly once, unless an Expire of it is in flight. */
   queue: Timed[];
-  /** How many in the queue have ended; swept when they are the greater part, so that a long TTL keeps no garbage. */
+  /** The number of ended timers in the heap. They are swept once they are the majority, so long TTLs leak no memory. */
   dead: number;
-  /** The place in `queue` at which the sweep goes on. */
+  /** The index in `queue` at which the next sweep continues. */
   sweepAt: number;
   found: Found | undefined;
 }
@@ -56,20 +60,23 @@ export function createClock(): ExpiryClock {
   return { timed: new BigMap(), queue: [], dead: 0, sweepAt: 0, found: undefined };
 }
 
-/** How long the leader lets a lease live after a renewal's arrival: `TTL × 1.01 + 100 ms` (F11, research 5.2 rule 7). */
+/**
+ * Returns how long the leader keeps a lease after a renewal arrives: `TTL × 1.01 + 100 ms`. The factor ensures that a
+ * full TTL passes in real time even if the leader's clock runs 1 % fast.
+ */
 export function leaderTtl(ttlMs: number): number {
   return ttlMs * (1 + CLOCK_DRIFT) + EXPIRY_MARGIN_MS;
 }
 
 /**
- * A leader begins at `from`, with those leases. They are timed by and by (see {@link timeFound}): a million in one go take
- * so long that the leader would step down over it, and the next one as well.
+ * Inherits `leases` at time `from`. {@link startInheritedTimers} creates their timers over several ticks. Creating a
+ * million timers at once would stall this leader until it steps down, and then each of its successors.
  */
 export function takeOver(clock: ExpiryClock, leases: Iterable<Lease>, from: number): void {
   clock.found = { leases: leases[Symbol.iterator](), from };
 }
 
-/** Begins to time at most `limit` of the leases that were taken over and still live. */
+/** Creates the timers of at most `limit` inherited leases that are still live. */
 export function timeFound(clock: ExpiryClock, limit: number): void {
   for (let looks = 0; clock.found !== undefined && looks < limit; looks++) {
     const next = clock.found.leases.next();
@@ -78,33 +85,36 @@ export function timeFound(clock: ExpiryClock, limit: number): void {
   }
 }
 
-/** How a live lease is timed. One that was taken over and had not its turn gets it now. */
+/** Returns the timer of a live lease. Creates it if the lease is inherited and has none yet. */
 export function timedOf(clock: ExpiryClock, lease: Lease): Timed {
   const { timed, found } = clock;
   const known = timed.get(lease.domain);
   if (known === undefined) {
-    assert(found !== undefined, () => `live lease of ${lease.domain} is not timed`);
+    assert(found !== undefined, () => `the live lease of ${lease.domain} has no timer`);
     return startTiming(clock, lease, found.from, leftWhenFound(lease));
   }
-  assert(known.token === lease.token, () => `lease ${lease.token} of ${lease.domain} lives, timed is ${known.token}`);
+  assert(known.token === lease.token, () => `lease ${lease.token} of ${lease.domain} has the timer of ${known.token}`);
   return known;
 }
 
-/** When a live lease expires if no renewal comes; undefined while the leader has not begun. */
+/** Returns the time at which a live lease expires unless it is renewed, or undefined if the leader is not ready. */
 export function deadlineOf({ timed, found }: ExpiryClock, lease: Lease): number | undefined {
   const known = timed.get(lease.domain);
   if (known?.token === lease.token) return known.deadline;
   return found === undefined ? undefined : found.from + leftWhenFound(lease);
 }
 
-/** Its full time, or what its checkpoint left. No entry changes that before the lease is timed. */
+/**
+ * An inherited lease gets its checkpoint, or else a full TTL. This leader changes no checkpoint before the timer
+ * exists.
+ */
 function leftWhenFound({ ttlMs, checkpointLeftMs }: Lease): number {
   return checkpointLeftMs ?? leaderTtl(ttlMs);
 }
 
-/** Begins to time a lease: one that this leader sees granted, from the arrival of its call, or one that it found. */
+/** Starts the timer of a granted or inherited lease. The lease expires `leftMs` after `from`. */
 export function startTiming(clock: ExpiryClock, lease: Lease, from: number, leftMs: number): Timed {
-  assert(clock.timed.get(lease.domain) === undefined, () => `domain ${lease.domain} is timed already`);
+  assert(clock.timed.get(lease.domain) === undefined, () => `domain ${lease.domain} already has a timer`);
   const timed: Timed = {
     domain: lease.domain,
     token: lease.token,
@@ -122,14 +132,16 @@ export function startTiming(clock: ExpiryClock, lease: Lease, from: number, left
   return timed;
 }
 
-/** A renewal arrived at `at`. Never shortens; an expiring lease must wait for its outcome instead. */
+/** Records a renewal that arrived at `at`. It never shortens the lease. No Expire of the lease may be in flight. */
 export function renewTimed(timed: Timed, at: number): void {
-  assert(timed.expiring === undefined, () => `lease ${timed.domain} is renewed while its Expire is open`);
+  assert(timed.expiring === undefined, () => `lease ${timed.domain} is renewed while its Expire is in flight`);
   timed.deadline = Math.max(timed.deadline, at + leaderTtl(timed.ttlMs));
   timed.renewedAt = Math.max(timed.renewedAt, at);
 }
 
-/** The lease has ended; returns what waited for its fate, each once: a Void that is appended later resumes none of it. */
+/**
+ * Removes the timer of an ended lease. Returns its waiting callbacks; a later ClearCheckpoint will not run them again.
+ */
 export function stopTiming(clock: ExpiryClock, domain: Domain, token: Revision): (() => void)[] {
   const timed = clock.timed.get(domain);
   if (timed?.token !== token) return [];
@@ -145,7 +157,7 @@ export function stopTiming(clock: ExpiryClock, domain: Domain, token: Revision):
   return [...expiring, ...voidWanted];
 }
 
-/** Places that one sweep looks at. Over half of the queue is dead then, so sweeps remove more than ends add. */
+/** The heap cells that one sweep visits. Over half of them have ended then, so sweeps remove more than ends add. */
 const SWEEP_PLACES = 8;
 
 /** Removes a few ended leases from the queue. Rebuilding a queue of a million would block the event loop. */
@@ -159,7 +171,7 @@ function sweep(clock: ExpiryClock): void {
   }
 }
 
-/** An Expire of the lease was decided against: it lives and is timed again. Returns what waited for the outcome. */
+/** Requeues the timer of a lease whose Expire had no effect. Returns the callbacks that waited for that outcome. */
 export function expireIgnored(clock: ExpiryClock, timed: Timed, now: number): (() => void)[] {
   const waiting = timed.expiring ?? [];
   timed.expiring = undefined;
@@ -168,8 +180,7 @@ export function expireIgnored(clock: ExpiryClock, timed: Timed, now: number): ((
 }
 
 /**
- * The lease's time is over at `now`, as if its holder had been silent for all of it. Nothing in the product asks for
- * that; `fencepost/testing` does. An Expire that is open already stays as it is.
+ * Makes a lease due for expiry at `now`, unless its Expire is already in flight. Only `fencepost/testing` uses this.
  */
 export function endTime(clock: ExpiryClock, timed: Timed, now: number): void {
   if (timed.expiring !== undefined) return;
@@ -178,19 +189,19 @@ export function endTime(clock: ExpiryClock, timed: Timed, now: number): void {
   enqueue(clock, timed, now);
 }
 
-/** What is due now. */
+/** The timers that are due for an Expire or a Checkpoint. */
 export interface Due {
   readonly expire: readonly Timed[];
   readonly checkpoint: readonly Timed[];
 }
 
-/** For each lease that one call may return, so many are looked at: those that were renewed are only put back. */
+/** One call visits at most this many timers for each that it may return. Renewed timers are visited and requeued. */
 const LOOKS = 10;
 
 /**
- * Takes from the queue what is due at `now`, at most `limit` leases, oldest first; of a great many that come due together
- * the rest is left to the calls after it, so that no call takes long. All that are returned are out of the queue: an
- * Expire that was proposed puts its lease into it again with its outcome, the caller must do it for the rest.
+ * Removes and returns at most `limit` timers that are due at `now`, oldest first. The limit keeps each call short when
+ * many leases are due together. The caller must requeue every returned timer, unless it proposes an Expire for it; the
+ * outcome of that Expire then removes or requeues the timer.
  */
 export function takeDue(clock: ExpiryClock, now: number, limit: number, flagged: (timed: Timed) => boolean): Due {
   const expire: Timed[] = [];
@@ -212,14 +223,14 @@ export function takeDue(clock: ExpiryClock, now: number, limit: number, flagged:
   return { expire, checkpoint };
 }
 
-/** Queues a lease (again) for `at`. */
+/** Adds a timer to the heap, to be checked at `at`. */
 export function enqueue(clock: ExpiryClock, timed: Timed, at: number): void {
   timed.queuedAt = at;
   clock.queue.push(timed);
   moveUp(clock.queue, clock.queue.length - 1, timed);
 }
 
-/** Puts `timed` at `from`, or as far above it as the heap order requires. */
+/** Stores `timer` at index `from`, or as far above it as the heap order requires. */
 function moveUp(queue: Timed[], from: number, timed: Timed): void {
   let place = from;
   while (place > 0) {

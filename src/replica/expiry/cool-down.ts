@@ -1,6 +1,6 @@
 /**
- * Cool-downs at the leader (design 7): it measures how long a domain stays closed after an expiry, in full again at a
- * leader change, and opens it by an entry of its own term.
+ * The leader's cool-down timers. The leader ends a cool-down by proposing an EndCoolDown in its own term. A new leader
+ * does not know how much time has passed, so it restarts each cool-down in full.
  */
 import { assert } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
@@ -12,26 +12,26 @@ import type { Context, Cooling, Leadership } from '../state.js';
 import { setDue, takeDue } from '../timer-wheel.js';
 import { freeingBatches } from '../waiters/skip.js';
 
-/** What could not be proposed, because leadership is being handed over, is tried again after this, in milliseconds. */
+/** The delay before a proposal that a leadership transfer blocked is retried, in milliseconds. */
 const RETRY_MS = 50;
 
-/** This leader begins: every domain stays closed for its full time. Each is timed by and by, as the leases are. */
+/** Inherits all cool-downs, each with its full duration. Their timers are created over several ticks, as for leases. */
 export function takeOverCoolDowns({ lease, time }: Context, leadership: Leadership): void {
   leadership.coolingFound = { coolDowns: coolDowns(lease)[Symbol.iterator](), from: time.nowMs };
 }
 
-/** Begins to time at most `limit` of the cool-downs that were found. */
+/** Creates the timers of at most `limit` inherited cool-downs. */
 function timeFound(leadership: Leadership, limit: number): void {
   for (let looks = 0; leadership.coolingFound !== undefined && looks < limit; looks++) {
     const { coolDowns: found, from } = leadership.coolingFound;
     const next = found.next();
     if (next.done === true) leadership.coolingFound = undefined;
-    // One that began meanwhile is timed already.
+    // A cool-down that started under this leader already has a timer.
     else if (!leadership.cooling.has(next.value.domain)) beginCooling(leadership, next.value, from);
   }
 }
 
-/** What an entry closed and opened. */
+/** Updates the timers for the cool-downs that an entry started or ended. */
 export function settleCoolDowns(context: Context, leadership: Leadership, applied: Applied): void {
   for (const { domain } of applied.opened) leadership.cooling.delete(domain);
   for (const coolDown of applied.closed) beginCooling(leadership, coolDown, context.time.nowMs);
@@ -39,15 +39,15 @@ export function settleCoolDowns(context: Context, leadership: Leadership, applie
 
 function beginCooling({ cooling, coolingDue }: Leadership, coolDown: CoolDown, from: number): void {
   const { domain, ms } = coolDown;
-  assert(!cooling.has(domain), () => `domain ${domain} cools down twice`);
+  assert(!cooling.has(domain), () => `domain ${domain} already has a cool-down timer`);
   const begun: Cooling = { coolDown, until: from + ms, dueAt: Infinity };
   cooling.set(domain, begun);
   setDue(coolingDue, begun, begun.until);
 }
 
 /**
- * What is left of the cool-down of `domain`, in whole milliseconds; of a counting name without a free slot, until the first
- * closed one opens. 0 for none, and where no leader measures it.
+ * Returns the remaining cool-down of `domain` in whole milliseconds. For a semaphore without a free slot, it returns
+ * the time until the first slot's cool-down ends. Returns 0 if there is no cool-down or this node is not the leader.
  */
 export function coolDownLeftMs(context: Context, domain: Domain): number {
   const { time, lease, leadership } = context;
@@ -61,7 +61,7 @@ export function coolDownLeftMs(context: Context, domain: Domain): number {
   return until === Infinity ? 0 : Math.max(0, Math.ceil(until - time.nowMs));
 }
 
-/** When the cool-down of a domain or a slot is over; Infinity without one. */
+/** Returns the time at which the cool-down of a domain or slot ends, or Infinity if it has none. */
 function endOf({ lease }: Context, { cooling, coolingFound }: Leadership, domain: Domain): number {
   const timed = cooling.get(domain);
   if (timed !== undefined) return timed.until;
@@ -69,7 +69,7 @@ function endOf({ lease }: Context, { cooling, coolingFound }: Leadership, domain
   return coolingFound === undefined || found === undefined ? Infinity : coolingFound.from + found.ms;
 }
 
-/** Opens what is due. Called at each tick. */
+/** Proposes an EndCoolDown for the cool-downs that are due. Called at each tick. */
 export function scanCoolDowns(context: Context, leadership: Leadership): void {
   const { nowMs, unixMs } = context.time;
   timeFound(leadership, context.options.timedPerTick);

@@ -1,8 +1,13 @@
 /**
- * Renewals and every answer that says "you hold it" (design 7, Time; research 5.4; F5, L2). Such an answer leaves only
- *  - after a confirmation round that was sent after the call arrived (or an entry appended after it, see serving.ts),
- *  - for a flagged lease after a Void appended after the call arrived is applied in this leader's term,
- *  - while an Expire of the lease is open, not before its outcome.
+ * Renewals. Every response that tells a client that it holds a lease counts as a renewal. The leader sends it only when
+ * all of these conditions are met:
+ *  - A majority has confirmed the leader after the call arrived, by a ReadIndex round or by committing an entry. A
+ *    deposed leader could otherwise renew a lease that its successor expires.
+ *  - If the lease is checkpointed, a ClearCheckpoint that was appended after the call arrived has been applied in this
+ *    term. The next leader would otherwise resume from the checkpoint and expire the lease early.
+ *  - No Expire of the lease is in flight. It could otherwise end the lease right after the response.
+ *
+ * See docs/internals/leases.md.
  */
 import type { LeaseRef } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
@@ -15,9 +20,10 @@ import type { Context, Leadership } from '../state.js';
 import { renewTimed, type Timed, timedOf } from './clock.js';
 
 /**
- * True while a Checkpoint of the lease was decided by this leader and is not applied, and while one is applied and not
- * voided, whoever wrote it. Not only from the moment of apply: a renewal between the two would be shortened by the
- * next leader (F5, schedule A).
+ * Whether the lease has an applied checkpoint from any leader, or a Checkpoint in flight from this one. A lease counts
+ * as checkpointed as soon as the Checkpoint is proposed. If a renewal were acknowledged between proposal and apply, the
+ * next leader would resume from the shorter checkpointed TTL and expire the lease early. See
+ * `test/scenario/lease/F5-A-checkpoint-in-flight.txt`.
  */
 export function isFlagged(context: Context, timed: Timed): boolean {
   if (timed.checkpointIndex > context.applied) return true;
@@ -25,17 +31,17 @@ export function isFlagged(context: Context, timed: Timed): boolean {
   return lease?.token === timed.token && lease.checkpointLeftMs !== undefined;
 }
 
-/** Runs `resume` when a round sent after now is confirmed. Dropped when this node stops leading. */
+/** Runs `resume` once a ReadIndex round sent after now is confirmed. It never runs if this node steps down first. */
 export function afterRound(context: Context, leadership: Leadership, resume: () => void): void {
   const [effect] = step(context.raft, { type: 'confirm' });
   assert(
     effect?.type === 'pendingRound',
-    () => `a ready leader's confirm was answered by ${effect?.type ?? 'nothing'}`,
+    () => `a ready leader asked for a ReadIndex round and got ${effect?.type ?? 'nothing'}`,
   );
   leadership.rounds.push({ round: effect.round, resume });
 }
 
-/** A round is confirmed: all that wait for it or an earlier one go on. */
+/** Resumes all callbacks that wait for the confirmed round or an earlier one. */
 export function roundConfirmed(leadership: Leadership, round: number): void {
   let ready = 0;
   while ((leadership.rounds[ready]?.round ?? Infinity) <= round) ready++;
@@ -43,8 +49,8 @@ export function roundConfirmed(leadership: Leadership, round: number): void {
 }
 
 /**
- * Renews what is live among `refs`, as of the call's arrival, and runs `resume` once the answer may leave. Which of
- * them are live is read by `resume`, from the state then.
+ * Renews the live leases among `refs` as of `arrivedAt`, and runs `resume` once the response may be sent. A lease may
+ * end in the meantime, so `resume` must read the state again.
  */
 export function renewNow(
   context: Context,
@@ -67,7 +73,7 @@ export function renewNow(
   afterRound(context, leadership, settled);
 }
 
-/** The last look before an answer: while an Expire of one of the leases is open, its outcome comes first (L2). */
+/** Runs `resume` once none of the leases has an Expire in flight. One may have been proposed while the call waited. */
 function unlessExpiring(leadership: Leadership, refs: readonly LeaseRef[], resume: () => void): void {
   for (const { domain, token } of refs) {
     const timed = leadership.clock.timed.get(domain);
@@ -80,7 +86,9 @@ function unlessExpiring(leadership: Leadership, refs: readonly LeaseRef[], resum
   resume();
 }
 
-/** As {@link renewNow} for one lease whose answer is confirmed already by its own entry. */
+/**
+ * Like {@link renewNow} for one granted lease, but without a round: the caller has already confirmed the leadership.
+ */
 export function whenAnswerable(
   context: Context,
   leadership: Leadership,
@@ -107,7 +115,7 @@ function renewOne(
 ): void {
   if (timed.expiring !== undefined) {
     timed.expiring.push(() => {
-      // Decided: ended, or alive and timed again. A renewal that waited counts from its own arrival.
+      // The Expire is applied. If the lease survived, the renewal still counts from its arrival.
       if (timed.live) renewOne(context, leadership, timed, arrivedAt, settled);
       else settled();
     });
@@ -125,7 +133,9 @@ function renewOne(
   timed.voidWanted.push(settled);
 }
 
-/** Appends the Voids that are wanted, many in an entry. Called at the end of each step; what is not taken stays wanted. */
+/**
+ * Proposes the needed ClearCheckpoints in batches. Called at the end of each step, which also retries rejected ones.
+ */
 export function proposeVoids(context: Context, leadership: Leadership): void {
   const wanted = leadership.voidsWanted.splice(0).filter((timed) => timed.live);
   for (const batch of batches(wanted, ({ domain }) => 40 + domain.length)) {

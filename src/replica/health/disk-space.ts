@@ -1,9 +1,9 @@
-/** The disk floor (design 6): three nodes hold the same data and fill up together, so the leader looks at all. */
+/** The free-space floor. All members store the same data and fill up together, so the leader considers every voter. */
 import { step } from '../../raft/raft.js';
 import { followers } from '../../raft/view.js';
 import { type Context, log } from '../state.js';
 
-/** True when acquires with unknown ids are refused: the leader, or so many voters that no majority is left, have too little. */
+/** Whether new acquires must be rejected: the leader is below the floor, or no majority of voters is above it. */
 export function diskIsLow(context: Context): boolean {
   if (ownDiskLow(context)) return true;
   const voters = followers(context.raft).filter((each) => each.voter);
@@ -12,7 +12,7 @@ export function diskIsLow(context: Context): boolean {
   return all - low < Math.floor(all / 2) + 1;
 }
 
-/** Free space was measured. */
+/** Records a measurement of free space, and starts or ends the alarm. */
 export function takeDiskFree(context: Context, bytes: number): void {
   const before = ownDiskLow(context);
   context.diskFree = bytes;
@@ -21,7 +21,7 @@ export function takeDiskFree(context: Context, bytes: number): void {
   step(context.raft, { type: 'diskLow', low });
   const floor = context.options.diskFloorBytes;
   if (low) {
-    const text = `${bytes} bytes are free on the data disk, less than the floor of ${floor}: new leases are refused; free space`;
+    const text = `${bytes} bytes are free on the data disk, less than the floor of ${floor}: new leases may be rejected; free some space`;
     context.alarms.set('disk', text);
     log(context, 'warn', text);
   } else {

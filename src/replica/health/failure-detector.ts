@@ -1,7 +1,11 @@
 /**
- * When the leader's process is gone for sure (S1). `peerDown` enters the core only when (1) the stream on which the
- * leader's messages arrive has ended, (2) a connect begun after that was refused, or met another boot id, and
- * (3) nothing from that leader has arrived since. A process that only stopped answering is left to the time-out.
+ * Detects that the leader's process has died, so that the election can start early. The Raft core gets `peerDown` only
+ * if all of these hold, because a false report could depose a healthy leader:
+ *  1. The stream on which the leader's messages arrive has ended.
+ *  2. A later connection attempt got ECONNREFUSED, or a handshake showed a different boot id.
+ *  3. No message from the leader has arrived since.
+ *
+ * A process that merely stops responding is left to the election timeout.
  */
 import type { DirectoryId, NodeId } from '../../base/ids.js';
 import { sameMember } from '../../raft/member.js';
@@ -12,11 +16,11 @@ import { listedMembers } from '../membership/current.js';
 import { type Context, log, type PeerView } from '../state.js';
 import type { Event } from '../types.js';
 
-/** A dying process may still have its listener when its streams are gone: look again a few times. */
+/** A dying process may close its streams before its listener, so the probe is repeated a few times. */
 const PROBES = 5;
 const PROBE_EVERY_MS = 20;
 
-/** A stream on which `node`'s messages arrive ended. */
+/** Handles the end of a stream on which `node`'s messages arrive. Starts probing if `node` is the leader. */
 export function streamEnded(context: Context, node: NodeId): void {
   const peer = viewOf(context, node);
   peer.silentSince = context.time.nowMs;
@@ -24,20 +28,20 @@ export function streamEnded(context: Context, node: NodeId): void {
   if (isLeader(context, node)) probe(context, node, peer);
 }
 
-/** Something from `node` arrived. */
+/** Records that a message from `node` arrived, which clears any suspicion. */
 export function heardFrom(context: Context, node: NodeId): void {
   const peer = context.peers.get(node);
   if (peer !== undefined) peer.silentSince = undefined;
 }
 
-/** A connect to `node`, begun after its stream ended, had this outcome. */
+/** Handles the outcome of a connection attempt that started after `node`'s stream ended. */
 export function probed(context: Context, node: NodeId, outcome: 'refused' | 'other'): RaftEffect[] {
   const peer = viewOf(context, node);
   if (peer.silentSince === undefined || outcome !== 'refused') return [];
   return reportDown(context, node, peer);
 }
 
-/** A hello arrived: who the process is. */
+/** Handles a peer's handshake. A new boot id after its stream ended shows that the previous process has died. */
 export function takeHello(context: Context, hello: Extract<Event, { type: 'hello' }>): RaftEffect[] {
   const { node, directory, boot } = hello;
   const peer = viewOf(context, node);
@@ -53,7 +57,7 @@ export function takeHello(context: Context, hello: Extract<Event, { type: 'hello
   return reportDown(context, node, peer);
 }
 
-/** A line for each node that runs with a directory that is no member. */
+/** Returns an alarm for each member node that runs with a data directory which the configuration does not list. */
 export function directoryAlarms(context: Context): readonly string[] {
   return [...context.peers].flatMap(([node, { directory }]) => {
     const alarm = directory === undefined ? undefined : directoryAlarm(context, node, directory);
@@ -63,15 +67,15 @@ export function directoryAlarms(context: Context): readonly string[] {
 
 function directoryAlarm(context: Context, node: NodeId, directory: DirectoryId): string | undefined {
   const listed = listedMembers(context);
-  // Who is not in its own list has an old one: it has just joined, or is sent nothing any more.
+  // A configuration that omits this node may be outdated: the node has just joined, or no longer receives entries.
   if (!listed.some((member) => sameMember(member, context.options.self))) return undefined;
   const known = listed.filter((member) => member.node === node);
   if (known.length === 0 || known.some((member) => member.directory === directory)) return undefined;
   const others = known.map((member) => member.directory).join(', ');
-  return `node ${node} runs with another data directory (${directory}) than the cluster knows (${others}): its votes are not counted. fencepost member replace ${node} lets the new one take its place`;
+  return `node ${node} runs with data directory ${directory}, but the cluster lists ${others}: its votes are not counted. Run fencepost member replace ${node} to use the new directory`;
 }
 
-/** Looks again where a stream ended and no outcome came yet. Called at each tick. */
+/** Probes the leader again while its stream is down and probes remain. Called at each tick. */
 export function probeAgain(context: Context): void {
   const leader = leaderOf(context.raft)?.node;
   const peer = leader === undefined ? undefined : context.peers.get(leader);

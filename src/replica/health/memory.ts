@@ -1,7 +1,7 @@
 /**
- * Keeps clients from filling the heap. Every member holds every lease, so the leader admits an acquire only if the state
- * still fits the smallest member's quota. Heaps differ between members, so the decision is made before the log and never
- * in `apply`. Each node also limits the calls that it keeps open.
+ * Keeps clients from filling the heap. Every member holds every lease, so the leader admits an acquire only if the
+ * state still fits the smallest member's quota. Heaps differ between members, so the decision is made before the log
+ * and never in `apply`. Each node also limits the calls that it keeps open.
  */
 import type { Call } from '../../base/api.js';
 import { ACQUIRE_SHARE, MIN_MEMORY_QUOTA_BYTES } from '../../base/limits.js';
@@ -20,7 +20,9 @@ const CALL_BYTES = 2_048;
 const RENEWAL_BYTES = 128;
 /** The elements of all large calls of one kind. A new leader gets every open call at once, and must decode them. */
 const MAX_BULK_ELEMENTS = 100_000;
-/** Repeated acquires keep waiters in their queues. They and large renewals get more room than new acquires, but not all. */
+/**
+ * Repeated acquires keep waiters in their queues. They and large renewals get more room than new acquires, but not all.
+ */
 const REPEATED_ACQUIRE_SHARE = 0.875;
 
 /** The quota that limits the cluster. A member that is down keeps its last known quota, since it has to catch up. */
@@ -33,7 +35,9 @@ function smallestQuota(context: Context): MemoryQuota {
   return smallest;
 }
 
-/** Why the leader rejects a new acquire; undefined if it fits. Acquires that are proposed and not yet applied count too. */
+/**
+ * Returns the reason to reject a new acquire, or undefined if it fits. Proposed acquires count before they are applied.
+ */
 export function overMemoryQuota(context: Context, leadership: Leadership, acquire: Requested): string | undefined {
   const { node, bytes } = context.memoryQuota;
   const used = context.lease.footprint + leadership.proposedFootprint;
@@ -58,7 +62,7 @@ export function contentFootprint(call: Call): number {
   return bytes;
 }
 
-/** Why this node takes no further call like `call`; undefined if it has room. */
+/** Returns the reason why this node cannot accept `call`, or undefined if it has room. */
 export function overCallLimit(context: Context, call: Call, bytes: number): string | undefined {
   const { node } = context.options.self;
   const bulk = bulkOf(call);
@@ -84,7 +88,7 @@ function shareOf(context: Context, call: Call): number {
   return repeated ? REPEATED_ACQUIRE_SHARE : ACQUIRE_SHARE;
 }
 
-/** Derives the limits from the members' quotas. Called when the members change and when one introduces itself. */
+/** Derives the limits from the members' quotas. Called when the members change and after each handshake. */
 export function updateMemoryLimits(context: Context): void {
   const quota = smallestQuota(context);
   context.memoryQuota = quota;

@@ -1,62 +1,63 @@
 /**
- * Stalls of the disk and of the loop (P15, design 5). A leader whose oldest write is older than the election time-out,
- * or whose process did not run for that long, steps down before it answers anything, and does not campaign meanwhile.
+ * Detects stalls of the disk and the event loop. A stall is a write, or a gap between steps, that exceeds the maximum
+ * election timeout. A stalled leader steps down, so that a healthy member can take over. A node does not campaign while
+ * its disk is stalled.
  */
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
 import { type Context, log, type WatchdogState } from '../state.js';
 
-/** Nothing under way. */
+/** Returns a watchdog with no writes in flight. */
 export function createWatchdog(): WatchdogState {
   return { writes: new Map(), lastStepAt: undefined, stalled: false };
 }
 
-/** A write was handed to the store. */
+/** Records that a write was submitted to the store. */
 export function writeBegun(context: Context, name: string): void {
   context.watchdog.writes.set(name, context.time.nowMs);
 }
 
-/** For how many milliseconds a write has been under way. */
+/** Returns how long a write has been in flight, in milliseconds. */
 export function writeAge({ watchdog, time }: Context, name: string): number {
   return time.nowMs - (watchdog.writes.get(name) ?? time.nowMs);
 }
 
-/** A write is durable. */
+/** Records that a write is durable. */
 export function writeEnded(context: Context, name: string): void {
   context.watchdog.writes.delete(name);
 }
 
 /**
- * Called at the start of each step, before anything of it is handled: a gap since the step before means that the
- * process was stopped or the loop was busy, and what waits in the inbox is older than it looks.
+ * Called at the start of each step. A long gap since the previous step means that the process was paused or the event
+ * loop was blocked. The queued events are then outdated, so a leader steps down before it handles them.
  */
 export function watchLoop(context: Context): RaftEffect[] {
   const { watchdog, options, time } = context;
   const gap = watchdog.lastStepAt === undefined ? 0 : time.nowMs - watchdog.lastStepAt;
   watchdog.lastStepAt = time.nowMs;
   if (gap <= options.electionMaxMs || watchdog.stalled) return [];
-  log(context, 'warn', 'the process did not run for longer than the election time-out', { ms: Math.round(gap) });
+  log(context, 'warn', 'the process did not run for longer than the election timeout', { ms: Math.round(gap) });
   return [
     ...step(context.raft, { type: 'stalled', stalled: true }),
     ...step(context.raft, { type: 'stalled', stalled: false }),
   ];
 }
 
-/** Called at each tick: is the oldest write overdue? */
+/** Checks whether the oldest write has stalled. Called at each tick. */
 export function watchDisk(context: Context): RaftEffect[] {
   const { watchdog, options, time, raft } = context;
-  // Written in the order submitted, so the first is the oldest.
+  // The map keeps insertion order, so its first value is the oldest write.
   const [oldest] = watchdog.writes.values();
   const stalled = oldest !== undefined && time.nowMs - oldest > options.electionMaxMs;
   if (stalled === watchdog.stalled) return [];
   watchdog.stalled = stalled;
   if (stalled) {
-    const text = `a write to the disk has taken more than ${options.electionMaxMs} ms: this node does not lead until it ends`;
+    const text = `a write to the disk has taken more than ${options.electionMaxMs} ms: this node will not lead until the write completes`;
     context.alarms.set('stall', text);
     log(context, 'warn', text);
   } else {
     context.alarms.delete('stall');
-    log(context, 'info', 'the disk answers again');
+    log(context, 'info', 'the disk responds again');
   }
   return step(raft, { type: 'stalled', stalled });
 }

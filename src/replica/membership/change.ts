@@ -1,6 +1,6 @@
 /**
- * Changes of the members that operators ask for, at the leader. A call is held while there is something to wait for, and
- * decided anew after every batch: each step ends in a configuration from which any leader can go on.
+ * Runs membership changes at the leader. The call stays open while the change has to wait, and its next step is planned
+ * again after every batch of events. Each step ends in a configuration from which any leader can continue.
  */
 import type { ChangeMembersCall } from '../../base/api.js';
 import { revisionAt } from '../../base/revision.js';
@@ -15,27 +15,29 @@ import type { Event } from '../types.js';
 import { listedMembers } from './current.js';
 import { type MemberFacts, type MemberStep, nextStep } from './plan.js';
 
-/** Takes a call, after a round has confirmed that this node leads. */
+/** Accepts a membership call. A ReadIndex round must have confirmed that this node is the leader. */
 export function changeMembers(leadership: Leadership, served: Served, call: ChangeMembersCall): void {
   leadership.memberWork.push({ served, call, asked: undefined, found: undefined });
 }
 
 /**
- * The change that a new leader finds and ends: it cannot know who asked for it. If the one before it got as far as to tell
- * of it, it is told of twice.
+ * Returns the audit fields for an unfinished change that a new leader inherits. Its requester is unknown. If the
+ * previous leader already logged the change, it is logged twice.
  */
 export function foundChange({ raft }: Context): Leadership['memberChange'] {
   return membershipOf(raft).settled ? undefined : { by: 'unknown', change: 'begun under an earlier leader' };
 }
 
-/** What the process at an address said of itself. */
+/** Records the identity that the process at a peer address reported. */
 export function takeIdentified(context: Context, event: Extract<Event, { type: 'identified' }>): void {
   for (const work of context.leadership?.memberWork ?? []) {
     if (work.call.change.node === event.node && work.asked === event.peerAddress) work.found = event.outcome;
   }
 }
 
-/** Goes on with every call. Called before what a batch comes to is settled, so that a leader that was removed still answers. */
+/**
+ * Advances every membership call. It runs before the Raft core settles, so a leader that removed itself still responds.
+ */
 export function advanceMemberWork(context: Context, leadership: Leadership): void {
   if (leadership.memberWork.length === 0 && leadership.memberChange === undefined) return;
   tellOfChange(context, leadership);
@@ -67,7 +69,7 @@ function advance(context: Context, leadership: Leadership, work: MemberWork): vo
       if (effect?.type === 'proposed') {
         served.proposed = true;
         leadership.memberChange = { by: served.principal.name, change: `${call.change.type} ${call.change.node}` };
-      } else progress = 'leadership is being handed over';
+      } else progress = 'a leadership transfer is in progress';
     }
   }
   if (context.time.nowMs >= served.holdUntil) reply(context, served, false, progress);
@@ -76,7 +78,7 @@ function advance(context: Context, leadership: Leadership, work: MemberWork): vo
 function nextOf(context: Context, { call, found }: MemberWork): MemberStep {
   const { raft, options, genesis } = context;
   const { configuration, index, settled } = membershipOf(raft);
-  if (!settled) return { type: 'wait', progress: 'a change is under way: a majority of the voters has to take it' };
+  if (!settled) return { type: 'wait', progress: 'a change is in progress: a majority of the voters must commit it' };
   const facts: MemberFacts = {
     self: options.self,
     cluster: genesis.cluster,
@@ -89,7 +91,7 @@ function nextOf(context: Context, { call, found }: MemberWork): MemberStep {
   return nextStep(facts, call, found);
 }
 
-/** Where each node is that is listed, as far as that is known. */
+/** Returns the known peer addresses of the listed nodes. */
 function placesOf(context: Context): readonly MemberAddress[] {
   const places = new Map(listedMembers(context).map(({ node, peerAddress }) => [node, peerAddress]));
   return [...places].flatMap(([node, peerAddress]) => (peerAddress === '' ? [] : [{ node, peerAddress }]));
@@ -99,7 +101,7 @@ function reply(context: Context, served: Served, done: boolean, progress: string
   answer(context, served, { type: 'changeMembers', done, progress, members: memberViews(context) });
 }
 
-/** An audit line for each step, once it cannot be undone: who asked for what, and who is a member from then on. */
+/** Writes an audit line for each committed step, with the requester, the change and the resulting members. */
 function tellOfChange(context: Context, leadership: Leadership): void {
   const { configuration, index, settled } = membershipOf(context.raft);
   const { memberChange } = leadership;

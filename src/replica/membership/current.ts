@@ -1,18 +1,20 @@
-/** Whom the configuration in force lists and where they are; told to the transport and to forming when it changes. */
+/**
+ * The members of the current configuration and their addresses. The transport and bootstrap are told of each change.
+ */
 import { listMembers } from '../../raft/member.js';
 import type { Configuration, MemberAddress } from '../../raft/types.js';
 import { membershipOf } from '../../raft/view.js';
 import type { Context } from '../state.js';
 import type { ListedMember } from '../types.js';
 
-/** The configuration that counts now. */
+/** Returns the newest configuration in the log, which is effective even before it is committed. */
 export function configurationInForce({ raft }: Context): Configuration {
   return membershipOf(raft).configuration;
 }
 
 /**
- * Everybody whom the configuration in force lists, sorted. Its addresses win over those of the configuration file; ''
- * where neither has one.
+ * Returns the members of the current configuration, sorted. A replicated address takes precedence over one from the
+ * configuration file. The address is '' if neither has one.
  */
 export function listedMembers(context: Context): readonly ListedMember[] {
   const configuration = configurationInForce(context);
@@ -24,7 +26,7 @@ export function listedMembers(context: Context): readonly ListedMember[] {
   }));
 }
 
-/** Called at the end of every step. */
+/** Emits `peers` and `configured` if the configuration has changed. Called at the end of every step. */
 export function showMembers(context: Context): void {
   const configuration = configurationInForce(context);
   if (context.shownMembers === configuration) return;
@@ -32,7 +34,7 @@ export function showMembers(context: Context): void {
   const members = listedMembers(context);
   const peers = new Map<string, MemberAddress>();
   for (const { node, peerAddress } of members) {
-    // Two directories of one node may be listed while one replaces the other; there is one process behind the name.
+    // During a replacement, two directories of one node are listed, but the node is still one process.
     if (node !== context.options.self.node && peerAddress !== '') peers.set(node, { node, peerAddress });
   }
   context.out.push({ type: 'peers', peers: [...peers.values()] }, { type: 'configured', members });

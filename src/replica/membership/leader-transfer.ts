@@ -1,4 +1,4 @@
-/** Leadership hand-over that an operator asked for, or that a stopping leader begins. */
+/** Leadership transfer, requested by an operator or started by a leader that is stopping. */
 import { assert } from '../../base/assert.js';
 import { failure } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
@@ -9,7 +9,7 @@ import { leaderOf } from '../../raft/view.js';
 import { type Context, failed, log, originKey, type Served, type TransferWaiter } from '../state.js';
 import { configurationInForce } from './current.js';
 
-/** Begins a hand-over; answered when the new leader has applied its first entry (`newLeaderApplied`). */
+/** Starts a transfer. {@link newLeaderApplied} responds once this node applies an entry of the new leader. */
 export function transferTo(context: Context, served: Served, to: NodeId | undefined): void {
   const { options, raft } = context;
   const { voters, learners } = configurationInForce(context);
@@ -24,7 +24,7 @@ export function transferTo(context: Context, served: Served, to: NodeId | undefi
   }
   const [effect] = step(raft, { type: 'transfer', to: target });
   if (effect?.type === 'rejected') {
-    const message = `leadership was not handed over: ${effect.reason === 'notVoter' ? 'the target is no voter, or there is no other' : effect.reason}`;
+    const message = `leadership was not transferred: ${effect.reason === 'notVoter' ? 'the target is not a voter, or there is no other voter' : effect.reason}`;
     finishTransfer(
       context,
       served,
@@ -37,7 +37,7 @@ export function transferTo(context: Context, served: Served, to: NodeId | undefi
   context.transfers.push({ served, term: raft.hard.term, until: context.time.nowMs + 2 * options.electionMaxMs });
 }
 
-/** An entry of `term` was applied: hand-overs begun in earlier terms are answered with the new leader. */
+/** Completes the transfers that started before `term`, of which an entry was just applied. */
 export function newLeaderApplied(context: Context, term: number): void {
   if (context.transfers.length === 0) return;
   const leader = leaderOf(context.raft);
@@ -49,25 +49,25 @@ export function newLeaderApplied(context: Context, term: number): void {
   );
 }
 
-/** The core gave a hand-over up. */
+/** Fails the transfers of the current term after the Raft core aborted them. */
 export function transferAborted(context: Context): void {
   // When a whole cluster stops, no member can take over. Members that keep running elect a leader without the transfer.
   const level = context.stopping === undefined ? 'warn' : 'info';
-  log(context, level, 'leadership was not handed over within an election time-out');
+  log(context, level, 'leadership was not transferred within an election timeout');
   endTransfers(context, (waiter) => waiter.term === context.raft.hard.term, timedOut);
 }
 
-/** Ends what waited too long. Called at each tick. */
+/** Fails the transfers that have timed out. Called at each tick. */
 export function scanTransfers(context: Context): void {
   endTransfers(context, (waiter) => waiter.until <= context.time.nowMs, timedOut);
 }
 
-/** A stopping leader hands over to the voter furthest ahead, unless it does so already. False when there is nobody. */
+/** Starts a transfer to the most up-to-date voter, unless one is in progress. Returns false if none is possible. */
 export function transferBeforeStop(context: Context): boolean {
   const [effect] = step(context.raft, { type: 'transfer', to: undefined });
   if (effect?.type !== 'rejected' || effect.reason === 'transferring') return true;
   // The only voter of a cluster has no successor, and a node that has just lost leadership needs none.
-  log(context, 'info', 'stopping without handing leadership over', { reason: effect.reason });
+  log(context, 'info', 'stopping without transferring leadership', { reason: effect.reason });
   return false;
 }
 
@@ -83,7 +83,7 @@ function endTransfers(
 }
 
 function timedOut(): ReturnType<typeof failed> {
-  return failed(failure('TRANSFER_FAILED', 'no new leader has applied an entry within the time of a hand-over'));
+  return failed(failure('TRANSFER_FAILED', 'the transfer timed out before an entry of a new leader was applied'));
 }
 
 function led(context: Context, leader: NodeId): Context['completed'][number]['result'] {
@@ -92,7 +92,7 @@ function led(context: Context, leader: NodeId): Context['completed'][number]['re
 }
 
 function finishTransfer(context: Context, served: Served, result: Context['completed'][number]['result']): void {
-  assert(served.call.type === 'transferLeadership', () => `a ${served.call.type} ends as a hand-over`);
+  assert(served.call.type === 'transferLeadership', () => `expected a leadership transfer, got ${served.call.type}`);
   if (served.done) return;
   served.done = true;
   context.leadership?.served.delete(originKey(served.origin));

@@ -1,7 +1,7 @@
 /**
- * What a leader does next for a change of the members, decided from the configuration in force alone: so a call that is
- * repeated, also at another leader or after a crash at any step, goes on where the change stands. Each step leaves a
- * configuration that serves.
+ * Plans the next step of a membership change. Progress is derived from the current configuration and is stored nowhere
+ * else. A repeated call therefore resumes the change, even at another leader or after a crash. Each step leaves a
+ * working configuration.
  */
 import type { ChangeMembersCall } from '../../base/api.js';
 import type { Reason } from '../../base/errors.js';
@@ -12,32 +12,32 @@ import type { Member, MemberAddress, Roster } from '../../raft/types.js';
 import type { FollowerView } from '../../raft/view.js';
 import type { Identity } from '../types.js';
 
-/** What the leader knows. */
+/** The leader's view of the cluster. */
 export interface MemberFacts {
   readonly self: Member;
   readonly cluster: string;
   readonly incarnation: string;
-  /** In force, committed, not joint; with an address for each node. */
+  /** The current configuration, with the nodes' addresses. It is committed and not joint. */
   readonly roster: Roster;
-  /** Index of the entry that set it. */
+  /** The index of the entry that set `roster`. */
   readonly since: number;
-  /** Of the leader's log. */
+  /** The last index of the leader's log. */
   readonly lastIndex: number;
   readonly followers: readonly FollowerView[];
 }
 
-/** What comes next. `progress` is one line for people. */
+/** The next step of a change. `progress` is one line for the operator. */
 export type MemberStep = { readonly progress: string } & (
   | { readonly type: 'done' }
-  /** Something else has to happen first. */
+  /** The change cannot advance yet. */
   | { readonly type: 'wait' }
   | { readonly type: 'refuse'; readonly reason: Reason }
-  /** Ask the process at this address who it is, and decide again. */
+  /** Ask the process at this address for its identity, then plan again. */
   | { readonly type: 'identify'; readonly peerAddress: string }
   | { readonly type: 'reconfigure'; readonly to: Roster }
 );
 
-/** The next step of a call. `found`: what the process at the address in question said, once it was asked. */
+/** Returns the next step of a call. `found` is the result of an earlier `identify` step, if there was one. */
 export function nextStep(facts: MemberFacts, call: ChangeMembersCall, found: Identity | undefined): MemberStep {
   const { change, force } = call;
   const { node } = change;
@@ -55,7 +55,8 @@ export function nextStep(facts: MemberFacts, call: ChangeMembersCall, found: Ide
       return remove(facts, node, force);
     case 'replace': {
       const peerAddress = change.peerAddress ?? placeOf(facts, node);
-      if (peerAddress === undefined) return refuse('MEMBER_REFUSED', `nobody knows where ${node} is: give its address`);
+      if (peerAddress === undefined)
+        return refuse('MEMBER_REFUSED', `the address of ${node} is unknown: give its address`);
       return replace(facts, { node, peerAddress }, found, force);
     }
     case 'setAddress':
@@ -70,15 +71,15 @@ function add(facts: MemberFacts, place: MemberAddress, found: Identity | undefin
   if (votes || learners.some((learner) => learner.node === node)) {
     const known = placeOf(facts, node) ?? 'an unknown address';
     if (known !== peerAddress) {
-      const text = `${node} is a member already, at ${known}: fencepost member set-address moves it, replace gives it a new disk`;
+      const text = `${node} is already a member, at ${known}: use fencepost member set-address to move it, or member replace for a new disk`;
       return refuse('MEMBER_REFUSED', text);
     }
-    if (votes) return done(`${node} is a member and votes`);
-    return done(`${node} is a member that learns; fencepost member promote ${node} lets it vote`);
+    if (votes) return done(`${node} is a voter`);
+    return done(`${node} is a learner; fencepost member promote ${node} makes it a voter`);
   }
-  // Who learns counts too, so that a promotion never finds the places taken.
+  // Learners count too, so that a promotion can never exceed the limit.
   if (new Set([...voters, ...learners].map((member) => member.node)).size >= MAX_MEMBERS) {
-    const text = `a cluster has at most ${MAX_MEMBERS} members, and there are ${namesOf([...voters, ...learners])}`;
+    const text = `a cluster has at most ${MAX_MEMBERS} members, and this one has ${namesOf([...voters, ...learners])}`;
     return refuse('MEMBER_REFUSED', `${text}: remove one first, with fencepost member remove`);
   }
   const directory = directoryAt(facts, place, found);
@@ -89,11 +90,11 @@ function add(facts: MemberFacts, place: MemberAddress, found: Identity | undefin
 function promote(facts: MemberFacts, node: NodeId, force: boolean): MemberStep {
   const { voters, learners, addresses } = facts.roster;
   const learner = learners.find((member) => member.node === node);
-  if (learner === undefined) return done(`${node} is a member and votes`);
+  if (learner === undefined) return done(`${node} is a voter`);
   if (voters.some((voter) => voter.node === node)) {
     return refuse(
       'MEMBER_REFUSED',
-      `the data directory of ${node} is being replaced: fencepost member replace ${node} goes on`,
+      `the data directory of ${node} is being replaced: run fencepost member replace ${node} to continue`,
     );
   }
   const to = { voters: [...voters, learner], learners: without(learners, node), addresses };
@@ -102,14 +103,14 @@ function promote(facts: MemberFacts, node: NodeId, force: boolean): MemberStep {
 
 function remove(facts: MemberFacts, node: NodeId, force: boolean): MemberStep {
   const { voters, learners, addresses } = facts.roster;
-  // Its address stays: until the change has ended its vote may be needed. The next change leaves it out.
+  // The address stays, because the node's vote may be needed until the change ends. The next change drops it.
   const to = { voters: without(voters, node), learners: without(learners, node), addresses };
-  if (to.voters.length === 0) return refuse('WOULD_LOSE_QUORUM', `${node} is the only voter; it can only be stopped`);
+  if (to.voters.length === 0) return refuse('WOULD_LOSE_QUORUM', `${node} is the only voter and cannot be removed`);
   const isVoter = to.voters.length < voters.length;
   return (isVoter ? quorumLost(facts, to.voters, force) : undefined) ?? reconfigure(to);
 }
 
-/** The new directory learns beside the old one, which counts until one joint change swaps the two. */
+/** Adds the new directory as a learner. The old directory stays a voter until one joint change swaps the two. */
 function replace(facts: MemberFacts, place: MemberAddress, found: Identity | undefined, force: boolean): MemberStep {
   const { node } = place;
   const { voters, learners } = facts.roster;
@@ -119,10 +120,10 @@ function replace(facts: MemberFacts, place: MemberAddress, found: Identity | und
   const addresses = moved(facts, place);
   const voter = voters.find((member) => member.node === node);
   const others = without(learners, node);
-  const text = `${node} is a member with the data directory that it runs with (${directory})`;
-  // The last step; or its old disk is back, and what was to take its place goes.
+  const text = `${node} is a member with its current data directory (${directory})`;
+  // Either the swap is complete, or the old disk is back and the learner that was to replace it is dropped.
   if (sameMember(voter, next)) return aim(facts, { voters, learners: others, addresses }, text);
-  if (node === facts.self.node) return refuse('MEMBER_REFUSED', `${node} runs and leads: stop it first`);
+  if (node === facts.self.node) return refuse('MEMBER_REFUSED', `${node} is running as the leader: stop it first`);
   const learner = learners.find((member) => sameMember(member, next));
   if (voter === undefined || learner === undefined) {
     return aim(facts, { voters, learners: [...others, next], addresses }, text);
@@ -134,10 +135,10 @@ function replace(facts: MemberFacts, place: MemberAddress, found: Identity | und
 function setAddress(facts: MemberFacts, place: MemberAddress, found: Identity | undefined, force: boolean): MemberStep {
   const { node, peerAddress } = place;
   const { voters, learners } = facts.roster;
-  if (placeOf(facts, node) === peerAddress) return done(`${node} is found at ${peerAddress}`);
+  if (placeOf(facts, node) === peerAddress) return done(`the address of ${node} is ${peerAddress}`);
   if (!force) {
     if (found?.type === 'failed') {
-      const text = `nobody answers at ${peerAddress} (${found.reason}): start ${node} there first, with its data directory`;
+      const text = `no response from ${peerAddress} (${found.reason}): start ${node} there first, with its data directory`;
       return refuse('MEMBER_REFUSED', text);
     }
     const directory = directoryAt(facts, place, found);
@@ -145,48 +146,51 @@ function setAddress(facts: MemberFacts, place: MemberAddress, found: Identity | 
     if (![...voters, ...learners].some((member) => sameMember(member, { node, directory }))) {
       return refuse(
         'MEMBER_REFUSED',
-        `${node} runs at ${peerAddress} with another data directory: fencepost member replace ${node} ${peerAddress}`,
+        `${node} runs at ${peerAddress} with a different data directory: run fencepost member replace ${node} ${peerAddress}`,
       );
     }
   }
   return reconfigure({ voters, learners, addresses: moved(facts, place) });
 }
 
-/** Who runs there, if it is the node that is meant and of this cluster or of none; else the step to take instead. */
+/**
+ * Returns the directory id of the process at the address. The process must be the expected node, and its directory must
+ * be empty or belong to this incarnation. Otherwise returns the step to take instead.
+ */
 function directoryAt(
   { cluster, incarnation }: MemberFacts,
   { node, peerAddress }: MemberAddress,
   found: Identity | undefined,
 ): DirectoryId | MemberStep {
-  if (found === undefined) return { type: 'identify', peerAddress, progress: `asks who runs at ${peerAddress}` };
+  if (found === undefined)
+    return { type: 'identify', peerAddress, progress: `identifying the process at ${peerAddress}` };
   if (found.type === 'failed') {
     return wait(
-      `nobody answers at ${peerAddress} (${found.reason}): start ${node} there, with an empty data directory and without --form`,
+      `no response from ${peerAddress} (${found.reason}): start ${node} there, with an empty data directory and without --form`,
     );
   }
   const at = `the process at ${peerAddress}`;
   if (found.cluster !== cluster)
-    return refuse('MEMBER_REFUSED', `${at} is of cluster ${found.cluster}, not ${cluster}`);
+    return refuse('MEMBER_REFUSED', `${at} belongs to cluster ${found.cluster}, not ${cluster}`);
   if (found.node !== node) return refuse('MEMBER_REFUSED', `${at} is ${found.node}, not ${node}`);
   if (found.incarnation !== '' && found.incarnation !== incarnation) {
-    const text = `the data directory of ${at} is of another cluster of that name: start it with an empty one`;
+    const text = `the data directory of ${at} belongs to another incarnation of this cluster: start it with an empty one`;
     return refuse('MEMBER_REFUSED', text);
   }
   return found.directory;
 }
 
-/** Undefined once it has what the leader has, but for what is always on its way. */
+/** Returns a `wait` step, or undefined once the learner lags by at most {@link CAUGHT_UP_ENTRIES}. */
 function behind({ followers, since, lastIndex }: MemberFacts, learner: Member): MemberStep | undefined {
   const follower = followers.find(({ member }) => sameMember(member, learner));
-  if (follower?.active !== true)
-    return wait(`${learner.node} is not heard from yet; if that lasts, see what its log says`);
+  if (follower?.active !== true) return wait(`${learner.node} has not responded yet; if this persists, check its log`);
   const lag = lastIndex - follower.match;
-  // Who has just been listed has nothing, however short the log is.
+  // In a short log even an empty learner has a small lag, so it must also have the entry of the current configuration.
   if (follower.match >= since && lag <= CAUGHT_UP_ENTRIES) return undefined;
   return wait(`${learner.node} is catching up: it lacks ${lag} of ${lastIndex} entries`);
 }
 
-/** Undefined when the leader hears from a majority of those who are to vote, or it is forced. */
+/** Returns undefined if a majority of the new `voters` responds or the change is forced; otherwise waits or rejects. */
 function quorumLost(
   { self, followers }: MemberFacts,
   voters: readonly Member[],
@@ -194,15 +198,15 @@ function quorumLost(
 ): MemberStep | undefined {
   const others = voters.filter((voter) => !sameMember(voter, self));
   const viewOf = (voter: Member): FollowerView | undefined => followers.find(({ member }) => sameMember(member, voter));
-  // A new leader counts everybody as active until an election time-out has passed: who has answered it shows by the match.
+  // A new leader counts all followers as active for one election timeout. Only a match above 0 proves a response.
   const silent = others.filter((voter) => viewOf(voter)?.active !== true || viewOf(voter)?.match === 0);
   if (force || 2 * silent.length < voters.length) return undefined;
-  const text = `of the ${voters.length} voters there would be, the leader does not hear from ${namesOf(silent)}`;
+  const text = `the new configuration would have ${voters.length} voters, and the leader has no response from ${namesOf(silent)}`;
   if (silent.some((voter) => viewOf(voter)?.active === true)) return wait(`${text} yet`);
-  return refuse('WOULD_LOSE_QUORUM', `${text}: start them first, or force it`);
+  return refuse('WOULD_LOSE_QUORUM', `${text}: start them first, or force the change`);
 }
 
-/** One step to `to`, or nothing left to do. */
+/** Returns the step that reconfigures to `to`, or `done` if that is already the configuration. */
 function aim({ roster }: MemberFacts, to: Roster, progress: string): MemberStep {
   return rosterText(roster) === rosterText(to) ? done(progress) : reconfigure(to);
 }
@@ -210,7 +214,7 @@ function aim({ roster }: MemberFacts, to: Roster, progress: string): MemberStep 
 function reconfigure({ voters, learners, addresses }: Roster): MemberStep {
   const byNode = (left: MemberAddress, right: MemberAddress): number => (left.node < right.node ? -1 : 1);
   const to = { voters, learners, addresses: addresses.toSorted(byNode) };
-  return { type: 'reconfigure', to, progress: 'the change is under way: a majority of the voters has to take it' };
+  return { type: 'reconfigure', to, progress: 'the change is in progress: a majority of the voters must commit it' };
 }
 
 function rosterText({ voters, learners, addresses }: Roster): string {
@@ -222,7 +226,7 @@ function placeOf({ roster }: MemberFacts, node: NodeId): string | undefined {
   return roster.addresses.find((listed) => listed.node === node)?.peerAddress;
 }
 
-/** The addresses with that of one node changed, or added. */
+/** Returns the addresses with one node's address changed or added. */
 function moved({ roster }: MemberFacts, place: MemberAddress): readonly MemberAddress[] {
   return [...roster.addresses.filter(({ node }) => node !== place.node), place];
 }

@@ -1,7 +1,7 @@
 /**
- * Calls at the leader. Nothing is served before the own no-op is applied; nothing is answered as leader after this
- * node has stopped leading: its calls then go back to where they came from (S5). A pending answer needs the entry's
- * index *and* term.
+ * Dispatches requests at the leader. No request starts before the leader's no-op is applied. At step-down, all open
+ * requests return to the nodes that accepted them, so a deposed leader never responds from its outdated view. A request
+ * gets the result of an entry only if both the index and the term match its proposal.
  */
 import type { GetAnswer, ListAnswer } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
@@ -28,22 +28,22 @@ import { acquireBytes, acquireCommand, ownerOf, tryPropose } from './propose.js'
 import { answer, answerGranted, answerResult, refuse, refuseReuse } from './respond.js';
 import { isOthers, leaseState, renewedState } from './views.js';
 
-/** Takes a call to serve. It is answered exactly once through `context.completed`, unless it is cancelled. */
+/** Accepts a request. It gets exactly one result through `context.completed`, unless it is cancelled. */
 export function serve(context: Context, leadership: Leadership, served: Served): void {
   leadership.served.set(originKey(served.origin), served);
   if (leadership.ready === undefined) leadership.waiting.push(served);
   else start(context, leadership, served);
 }
 
-/** The own no-op is applied, or a hand-over was given up: the calls that waited begin. */
+/** Starts the requests that waited for the leader's no-op, or for a leadership transfer that was aborted. */
 export function serveWaiting(context: Context, leadership: Leadership): void {
   for (const served of leadership.waiting.splice(0)) if (!served.done) start(context, leadership, served);
 }
 
-/** Gives every open call back: this node stops leading. */
+/** Ends every open request with `notLeader`, so that it can be routed again. Called at step-down. */
 export function handBack(context: Context, leadership: Leadership): void {
   for (const served of leadership.served.values()) {
-    // A hand-over that somebody asked for is answered by its own outcome.
+    // A transfer request outlives the leadership and gets the outcome of the transfer.
     if (served.call.type === 'transferLeadership') continue;
     served.done = true;
     context.completed.push({
@@ -145,7 +145,7 @@ function startNow(context: Context, leadership: Leadership, served: Served): voi
       });
       return;
     case 'changeMembers':
-      // Also what needs no change is answered by a leader only.
+      // The round also covers calls that change nothing: a deposed leader must not report an outdated configuration.
       afterRound(context, leadership, () => {
         changeMembers(leadership, served, call);
       });
@@ -156,10 +156,10 @@ function startNow(context: Context, leadership: Leadership, served: Served): voi
   }
 }
 
-/** Starts an acquire, or starts it again once what it waited for is decided. */
+/** Starts an acquire, or restarts it after the Expire or EndWait that it waited for is applied. */
 export function startAcquire(context: Context, leadership: Leadership, served: Served): void {
   const { call } = served;
-  assert(call.type === 'acquire', () => `a ${call.type} is started as an acquire`);
+  assert(call.type === 'acquire', () => `expected an acquire, got ${call.type}`);
   if (waitsForItsEnd(context, leadership, served)) return;
   const known = findRequest(context.lease, call.requestId);
   const command = acquireCommand(context, served, call);
@@ -167,7 +167,7 @@ export function startAcquire(context: Context, leadership: Leadership, served: S
     case undefined: {
       if (diskIsLow(context)) {
         const floor = context.options.diskFloorBytes;
-        const message = `less than ${floor} bytes are free on the leader or on a majority of the members`;
+        const message = `less than ${floor} bytes are free on the leader, or on at least half of the voters`;
         refuse(context, served, 'DISK_FULL', message);
         return;
       }
@@ -177,8 +177,8 @@ export function startAcquire(context: Context, leadership: Leadership, served: S
       return;
     }
     case 'live': {
-      // A repeated Acquire is a renewal in every rule: it moves the clock from its arrival, and waits while the lease's
-      // fate is open. The entry appended for it is what confirms the answer.
+      // A repeated Acquire is a renewal and follows the same rules, because the client counts its deadline from this
+      // call. It waits for an Expire in flight. Its own entry then confirms the leadership in place of a round.
       const timed = timedOf(leadership.clock, known.lease);
       if (timed.expiring !== undefined) {
         timed.expiring.push(() => {
@@ -189,7 +189,7 @@ export function startAcquire(context: Context, leadership: Leadership, served: S
       break;
     }
     case 'waiting': {
-      // Needs no entry: it claims nothing. If its domain is free, its entry is proposed from the queue.
+      // A `queued` response promises nothing, so no entry is needed. If the domain is free, `offer` proposes the call.
       const difference = differenceOf(context.lease, command, known);
       if (difference === undefined) holdCall(context, leadership, served, known.waiter);
       else refuseReuse(context, served, difference);
@@ -201,7 +201,10 @@ export function startAcquire(context: Context, leadership: Leadership, served: S
   propose(context, leadership, command, served);
 }
 
-/** While an EndWait of its id is open a call is answered nothing: it is started again with the outcome (F7). */
+/**
+ * Defers an acquire while an EndWait of its id is in flight, and returns whether it did. The EndWait revokes any grant
+ * made in the meantime, so the client must not learn of one. The acquire restarts after the outcome.
+ */
 function waitsForItsEnd(context: Context, leadership: Leadership, served: Served): boolean {
   if (served.call.type !== 'acquire') return false;
   const ending = leadership.waits.attachments.get(served.call.requestId)?.ending;
@@ -215,7 +218,7 @@ function startAgain(context: Context, leadership: Leadership, served: Served): v
   if (!served.done) startAcquire(context, leadership, served);
 }
 
-/** What every command that may free `domain` carries. */
+/** Returns the skip list and the timestamp for a command that may free `domain`. */
 function freeing(context: Context, leadership: Leadership, domain: Domain): Passing & Stamped {
   return { detached: passedOver(context, leadership, nameOf(domain)), atUnixMs: context.time.unixMs };
 }
@@ -226,14 +229,14 @@ function propose(context: Context, leadership: Leadership, command: Command, ser
 }
 
 function rejected(context: Context, leadership: Leadership, served: Served, effect: RaftEffect): void {
-  assert(effect.type === 'rejected', () => `a proposal was answered by ${effect.type}`);
+  assert(effect.type === 'rejected', () => `a proposal had the unexpected effect ${effect.type}`);
   switch (effect.reason) {
     case 'uncommittedLimit': {
       context.meter?.refused();
       const most = context.options.maxUncommittedBytes;
       const limit =
         served.call.type === 'acquire'
-          ? `${acquireBytes(context)} bytes wait to be committed, of ${most} at most: acquires are refused first`
+          ? `${acquireBytes(context)} bytes wait to be committed, of ${most} at most: acquires are rejected first`
           : `${most} bytes wait to be committed`;
       refuse(context, served, 'OVERLOADED', `more than ${limit}`);
       return;
@@ -248,7 +251,7 @@ function rejected(context: Context, leadership: Leadership, served: Served, effe
       );
       return;
     case 'transferring':
-      // Decided within an election time-out: served here then, or handed back for the next leader.
+      // The transfer ends within an election timeout. The request then starts here, or is routed to the new leader.
       leadership.waiting.push(served);
       return;
     case 'notLeader':
@@ -260,12 +263,12 @@ function rejected(context: Context, leadership: Leadership, served: Served, effe
   }
 }
 
-/** An entry of this leader's term was applied: its caller is answered, as soon as that may be. */
+/** Responds to the request of an applied entry. A grant or a queued request may have to wait longer. */
 export function answerEntry(context: Context, leadership: Leadership, entry: PendingEntry, applied: Applied): void {
   const { served } = entry;
   if (served === undefined || served.done) return;
   const { result } = applied;
-  // A second entry of an id may have been on its way when its EndWait was proposed: that takes the grant back.
+  // Another Acquire of this id may have been in flight when its EndWait was proposed. The EndWait revokes that grant.
   if (result.type === 'granted' && waitsForItsEnd(context, leadership, served)) return;
   if (result.type === 'granted') answerGranted(context, leadership, served, result.lease);
   else if (result.type === 'queued') holdCall(context, leadership, served, result.waiter);

@@ -1,11 +1,11 @@
-/** The header of an answer: where it was taken and at which revision (design 8). */
+/** The response header, which names the cluster, the responding node, the leader and the revision. */
 import type { Header } from '../../base/api.js';
 import { type Revision, revisionAt } from '../../base/revision.js';
 import { leaderOf } from '../../raft/view.js';
 import type { Context } from '../state.js';
 import type { CallResult } from '../types.js';
 
-/** The header for an answer that leaves this node; the revision is that of the state which answered. */
+/** Returns the header for a result. A response carries the revision of the state that produced it. */
 export function headerOf(context: Context, result: CallResult): Header {
   return headerAt(
     context,
@@ -13,7 +13,7 @@ export function headerOf(context: Context, result: CallResult): Header {
   );
 }
 
-/** The header for news of what this node has applied up to `revision`. */
+/** Returns this node's header for `revision`. */
 export function headerAt(context: Context, revision: Revision): Header {
   return {
     cluster: context.genesis.cluster,

@@ -9,12 +9,12 @@ import { headerOf } from './header.js';
 import { domainAnswer, listAnswer } from './local-responses.js';
 import { pace, readCost } from './pacing.js';
 
-/** No read is open. */
+/** Returns the state for a node with no open reads. */
 export function createLocalReads(hashBudget: number): LocalReads {
   return { open: new Set(), hash: undefined, nextHash: [], hashBudget };
 }
 
-/** Takes `call` if it is such a read, and returns whether it did. */
+/** Accepts `call` if it is a state hash, a local Get or a local List. Returns whether it did. */
 export function takeLocalRead(context: Context, id: CallId, call: Call): boolean {
   if (call.type === 'getStateHash') takeHash(context, id);
   else if (call.type === 'get' && call.freshness === 'local')
@@ -24,7 +24,7 @@ export function takeLocalRead(context: Context, id: CallId, call: Call): boolean
   return true;
 }
 
-/** Goes on with the state hash. Called at each tick. */
+/** Continues computing the state hash. Called at each tick. */
 export function resumeHash(context: Context): void {
   context.localReads.hashBudget = context.options.stepBudget;
   advanceHash(context);

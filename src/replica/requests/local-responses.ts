@@ -1,4 +1,4 @@
-/** Calls that need no leader: what this node knows, stamped with what it has applied. */
+/** Builds responses from this node's own state. The leader also uses them for linearizable reads. */
 import {
   type Answer,
   type Call,
@@ -75,7 +75,9 @@ export function listAnswer(context: Context, { prefix, after, pageSize }: ListCa
   return { type: 'list', domains, next: names.length > domains.length ? (domains.at(-1)?.domain ?? '') : '' };
 }
 
-/** The state of one domain, name or slot; times left only where this node is the leader that measures them. */
+/**
+ * Returns the state of one domain, semaphore or slot. Only the leader has timers; other nodes report 0 ms remaining.
+ */
 function domainView(context: Context, domain: Domain): DomainView {
   const lease = leaseOf(context.lease, domain);
   const { leadership, time } = context;
@@ -117,12 +119,12 @@ function status(context: Context): GetStatusAnswer {
   };
 }
 
-/** How long grants are still held back, as the leader that counts it knows. */
+/** Reports the remaining time of the grant freeze. Only the leader knows it. */
 function holdAlarm({ lease, leadership, genesis, time }: Context): readonly string[] {
   if (!lease.holding || leadership?.ready === undefined) return [];
   const left = Math.max(0, Math.ceil(genesis.holdMs - (time.nowMs - leadership.ready.since)));
   return [
-    `nothing is granted for ${left} ms more: the history was begun with a hold, because holders of an earlier one may live`,
+    `grants are frozen for ${left} ms more: the cluster was bootstrapped with --hold-ms, because holders from an earlier incarnation may still be active`,
   ];
 }
 
@@ -131,7 +133,7 @@ function otherLimits({ options, lease }: Context): readonly string[] {
   return alarm === undefined ? [] : [alarm];
 }
 
-/** Everybody whom the configuration in force lists; a leader alone knows who is reachable and who lags. */
+/** Returns the members of the current configuration. Only the leader knows their reachability and lag. */
 export function memberViews(context: Context): MemberView[] {
   const { raft, options } = context;
   const { voters, outgoing } = configurationInForce(context);
@@ -150,13 +152,13 @@ export function memberViews(context: Context): MemberView[] {
   });
 }
 
-/** What to do about a node that belongs to a history and is no member of it, as far as it knows or was told. */
+/** Tells the operator what to do if this node has the cluster's Genesis but is not a member, as far as it knows. */
 function noMemberAlarm({ raft, options }: Context): readonly string[] {
   const { node, directory } = options.self;
   if (isMember(raft)) return [];
   return [
-    `${node} is no member with this data directory (${directory}): it does not vote, nor does it serve for long. If it was ` +
-      `removed, stop it and delete the directory; if its disk was replaced, fencepost member replace ${node} lets it take ` +
-      'the place of the old one; if it was added just now, it waits for the leader',
+    `${node} is not a member with this data directory (${directory}): it does not vote and will stop serving. If it was ` +
+      `removed, stop it and delete the directory; if its disk was replaced, run fencepost member replace ${node}; ` +
+      'if it was just added, it is waiting for the leader',
   ];
 }

@@ -1,7 +1,7 @@
 /**
  * Spreads expensive work over steps. A step blocks the event loop, and a leader that sends no heartbeat for an election
- * timeout loses its leadership. Costs are counted and not timed, so the replica stays deterministic. One unit is about a
- * microsecond on a slow core.
+ * timeout loses its leadership. Costs are counted and not timed, so the replica stays deterministic. One unit is about
+ * a microsecond on a slow core.
  */
 import type { Call, GetAnswer, LeaseView, ListAnswer } from '../../base/api.js';
 import { at, createFifo, type Fifo, push, shift } from '../../lease/fifo.js';
@@ -16,9 +16,9 @@ export type Task = () => number;
 /** Tasks in the order of their arrival. */
 export interface PacedQueue {
   readonly waiting: Fifo<{ readonly task: Task; readonly sinceMs: number }>;
-  /** What the queue may spend in a step. The task that exceeds it still finishes. */
+  /** The cost that the queue may spend in a step. The task that exceeds it still finishes. */
   readonly budget: number;
-  /** What the current step may still spend. */
+  /** The budget that remains in the current step. */
   left: number;
 }
 

@@ -1,4 +1,4 @@
-/** Appends commands as leader: those of calls, and this leader's own. */
+/** Proposes client commands and internal commands at the leader. */
 import type { AcquireCall } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
@@ -12,7 +12,7 @@ import { uncommittedBytes } from '../../raft/view.js';
 import type { Context, Leadership, PendingEntry, Served } from '../state.js';
 import { countFreeing, freedBy } from '../waiters/skip.js';
 
-/** Appends the command of a call, for which `served` waits, or says why not. */
+/** Proposes the command of `request`. Returns the Raft core's `proposed` or `rejected` effect. */
 export function tryPropose(context: Context, leadership: Leadership, command: Command, served: Served): RaftEffect {
   const payload = context.codec.encode(command);
   const uncommitted = uncommittedBytes(context.raft);
@@ -34,19 +34,19 @@ export function tryPropose(context: Context, leadership: Leadership, command: Co
   return effect;
 }
 
-/** What may wait to be committed when an acquire is appended: the rest is for calls that keep and end leases. */
+/** The limit of uncommitted bytes for acquires. The remainder is reserved for commands that keep or end leases. */
 export function acquireBytes({ options }: Context): number {
   return Math.ceil(options.maxUncommittedBytes * ACQUIRE_SHARE);
 }
 
-/** Proposes the acquire of a call that is held for a waiter; false when it was not taken. */
+/** Proposes the Acquire of a waiter's long poll. Returns false if the proposal was rejected. */
 export function proposeAcquire(context: Context, leadership: Leadership, served: Served): boolean {
-  assert(served.call.type === 'acquire', () => `a ${served.call.type} is proposed as an acquire`);
+  assert(served.call.type === 'acquire', () => `expected an acquire, got ${served.call.type}`);
   const command = acquireCommand(context, served, served.call);
   return tryPropose(context, leadership, command, served).type === 'proposed';
 }
 
-/** The command of an acquire, as this leader would append it now. */
+/** Builds the command for an acquire call, with the leader's current wall clock. */
 export function acquireCommand(context: Context, served: Served, call: AcquireCall): AcquireCommand {
   const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision } = call;
   const { principal } = served;
@@ -67,15 +67,18 @@ export function acquireCommand(context: Context, served: Served, call: AcquireCa
   };
 }
 
-/** Whom a request id is bound to; '' for nobody. */
+/** Returns the subject that the request's id is bound to, or '' if the client is not authenticated. */
 export function ownerOf({ principal }: Served): string {
   return principal.authenticated ? principal.name : '';
 }
 
 /**
- * Appends an internal command: never refused for load (S9.3) unless `exempt` is false, never forwarded, bound to this term
- * (L1). `resume` is run after it is applied; `frees` are the names of which it frees places, see `passing.ts`.
- * Returns the index, or undefined when it was not taken.
+ * Proposes an internal command and returns its index, or undefined if it was rejected. The command is appended only in
+ * this leader's term and is never forwarded, so a deposed leader's decision cannot enter a later term.
+ *
+ * Load limits apply only if `exempt` is false. Rejecting a ClearCheckpoint under overload would stop renewals. `resume`
+ * runs after the entry is applied. `frees` has one name for each domain or slot that it may free; see
+ * `waiters/skip.ts`.
  */
 export function proposeInternal(
   context: Context,

@@ -1,4 +1,4 @@
-/** How calls end at the leader. Each is answered once, through `context.completed`. */
+/** Completes requests at the leader. Each request gets at most one result, through `context.completed`. */
 import type { EndedView, NotGrantedReason } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import { failure, type Reason } from '../../base/errors.js';
@@ -13,14 +13,14 @@ import type { CallResult } from '../types.js';
 import { letGo } from '../waiters/tracker.js';
 import { leaseState, leaseView } from './views.js';
 
-/** Ends a call. */
+/** Completes a request with `result`, unless it is already done. */
 export function complete(context: Context, served: Served, result: CallResult): void {
   if (served.done) return;
   abandon(context, served);
   context.completed.push({ served, result });
 }
 
-/** Its caller has gone, or it is being answered: whoever still waits for the call drops it. */
+/** Marks a request as done and stops tracking it. Callbacks that still refer to it will not respond. */
 export function abandon(context: Context, served: Served): void {
   served.done = true;
   const { leadership } = context;
@@ -29,7 +29,9 @@ export function abandon(context: Context, served: Served): void {
   letGo(context, leadership, served);
 }
 
-/** A grant leaves only when the lease's fate is not open: after its Void, after the outcome of its Expire (F5, L2). */
+/**
+ * Responds with a grant, which counts as a renewal. It waits for any needed ClearCheckpoint and any Expire in flight.
+ */
 export function answerGranted(context: Context, leadership: Leadership, served: Served, lease: Lease): void {
   whenAnswerable(context, leadership, lease, served.arrivedAt, () => {
     const now = leaseOf(context.lease, lease.domain);
@@ -38,20 +40,20 @@ export function answerGranted(context: Context, leadership: Leadership, served: 
       return;
     }
     const state = leaseState(context.lease, lease);
-    assert(state.type === 'ended', () => `lease ${lease.domain} is live under another object`);
+    assert(state.type === 'ended', () => `the lease of ${lease.domain} should have ended but is live`);
     answerAcquire(context, served, state);
   });
 }
 
 type AcquireOutcome = Extract<Extract<CallResult, { type: 'answer' }>['answer'], { type: 'acquire' }>['outcome'];
 
-/** Answers an acquire. */
+/** Responds to an acquire. */
 export function answerAcquire(context: Context, served: Served, outcome: AcquireOutcome): void {
-  assert(served.call.type === 'acquire', () => `a ${served.call.type} is answered as an acquire`);
+  assert(served.call.type === 'acquire', () => `expected an acquire, got ${served.call.type}`);
   answer(context, served, { type: 'acquire', requestId: served.call.requestId, outcome });
 }
 
-/** Answers a call with what its entry did. */
+/** Responds to a request with the result of its entry. */
 export function answerResult(
   context: Context,
   served: Served,
@@ -63,7 +65,7 @@ export function answerResult(
       return;
     case 'overQuota': {
       const { of, what, limit } = result;
-      refuseForGood(context, served, 'QUOTA_EXCEEDED', `${of} has as many ${what} as it may: ${limit}`);
+      refuseForGood(context, served, 'QUOTA_EXCEEDED', `${of} has reached its limit of ${what}: ${limit}`);
       return;
     }
     case 'ended':
@@ -71,7 +73,7 @@ export function answerResult(
       return;
     case 'tooOld': {
       const revision = context.lease.revision;
-      const message = `the request was made at a revision below ${result.forgotten}, up to which finished requests are forgotten`;
+      const message = `the request was created before revision ${result.forgotten}, and the records of finished requests up to that revision are evicted`;
       complete(context, served, failed(failure('REQUEST_TOO_OLD', message, { revision })));
       return;
     }
@@ -101,14 +103,14 @@ export function answerResult(
   }
 }
 
-/** Not granted, with what is in the way as the state has it now. */
+/** Responds that the acquire was not granted, with the blocking lease and the current queue length and cool-down. */
 export function answerNotGranted(
   context: Context,
   served: Served,
   reason: NotGrantedReason,
   current: Lease | undefined,
 ): void {
-  assert(served.call.type === 'acquire', () => `a ${served.call.type} is answered as an acquire`);
+  assert(served.call.type === 'acquire', () => `expected an acquire, got ${served.call.type}`);
   const { domain } = served.call;
   answerAcquire(context, served, {
     type: 'notGranted',
@@ -119,21 +121,21 @@ export function answerNotGranted(
   });
 }
 
-/** The id stands for something else. */
+/** Rejects a request whose id was first used with other terms or by another owner. */
 export function refuseReuse(context: Context, served: Served, difference: string): void {
   const message =
     difference === 'owner'
-      ? `the request and its lease have another owner than ${served.principal.name}: the certificate subject that first used the id`
-      : `the request id was used before with another ${difference}`;
+      ? `the request and its lease belong to the certificate subject that first used the id, not to ${served.principal.name}`
+      : `the request id was used before with a different ${difference}`;
   refuseForGood(context, served, 'REQUEST_ID_REUSED', message);
 }
 
 function endedUnless(released: boolean, ended: EndedView | undefined): EndedView | undefined {
-  assert(released || ended !== undefined, 'a lease that was not released has ended somehow');
+  assert(released || ended !== undefined, 'a Release that had no effect must report how the lease ended');
   return released ? undefined : ended;
 }
 
-/** Answers a call, stamped with what is applied now. */
+/** Responds to a request, with the applied revision. */
 export function answer(
   context: Context,
   served: Served,
@@ -143,12 +145,12 @@ export function answer(
   complete(context, served, { type: 'answer', answer: value, revision });
 }
 
-/** Ends a call with an error because the state refuses it: nothing was done, though an entry may have been appended for it. */
+/** Fails a request that the state machine rejected. The outcome is `not-done` even if an entry was appended for it. */
 function refuseForGood(context: Context, served: Served, reason: Reason, message: string): void {
   complete(context, served, failed(failure(reason, message, { outcome: 'not-done' })));
 }
 
-/** Ends a call with an error that says so in the table's words; unknown, when an entry was appended for it. */
+/** Fails a request. The outcome is `unknown` if an entry was appended for it, and `not-done` otherwise. */
 export function refuse(context: Context, served: Served, reason: Reason, message: string): void {
   complete(context, served, failed(failure(reason, message, { outcome: served.proposed ? 'unknown' : 'not-done' })));
 }

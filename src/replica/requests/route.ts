@@ -1,6 +1,7 @@
 /**
- * Calls at the node that took them (design 8, "Any node takes any call"): passed to the leader, passed on again when
- * the leader changes, held while there is none, always answered once and before their deadline.
+ * Routes the calls that this node accepted from its clients. Any node accepts any call. It forwards the call to the
+ * leader, forwards it again if the leader changes, and parks it while there is no leader. Each call gets one response
+ * before its deadline, unless it is cancelled.
  */
 import type { Call, ForwardableCall } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
@@ -25,22 +26,22 @@ import { takeLocalRead } from './local-reads.js';
 import { answerHere } from './local-responses.js';
 import { abandon } from './respond.js';
 
-/** How long a call waits before it is passed again to a node that said it does not lead. */
+/** The delay before a call is forwarded again after `notLeader` or a lost forwarding stream, in milliseconds. */
 const RETRY_FORWARD_MS = 20;
 
 /**
- * A call that the leader holds is held until the moment at which other calls are given up. Here it is given up only when
- * this part of the time left then has passed: the answer of a leader elsewhere has to come back first.
+ * The leader may keep a long poll open until `respondBy`, when other calls time out. Its response then still has to
+ * reach this node. Such a call therefore times out later, by this fraction of the margin before its deadline.
  */
 const HOLD_MARGIN = 0.4;
 
-/** Not repeated by a node: what an operator is not sure of is looked at first. */
+/** Calls that a node never retries. After an unknown outcome, the operator should inspect the cluster first. */
 const OPERATORS_CALLS: ReadonlySet<Call['type']> = new Set(['forceRelease', 'transferLeadership', 'changeLimits']);
 
-/** A client's call arrived. */
+/** Accepts a client's call. Responds to it locally if possible, and otherwise routes it. */
 export function takeCall(context: Context, event: Extract<Event, { type: 'call' }>): void {
   const { id, principal, timeoutMs, call } = event;
-  assert(!context.calls.has(id), () => `call ${id} is open already`);
+  assert(!context.calls.has(id), () => `call ${id} is already open`);
   if (takeLocalRead(context, id, call)) return;
   const here = answerHere(context, call);
   if (here !== undefined) {
@@ -79,25 +80,28 @@ export function takeCall(context: Context, event: Extract<Event, { type: 'call' 
   route(context, entry);
 }
 
-/** How long the leader may hold a call: an acquire that is queued, a change of the members that has to wait. */
+/** Returns the end of the long poll for a queued acquire or a membership change. Other calls have no long poll. */
 function holdUntil(call: Call, now: number, answerBy: number): number {
   if (call.type === 'changeMembers') return Math.min(now + MEMBER_CHANGE_HOLD_MS, answerBy);
   return call.type === 'acquire' ? Math.min(now + call.ttlMs / 2, now + MAX_HOLD_MS, answerBy) : now;
 }
 
-/** Fills in the greatest revision this node knows, once, where the client said none (design 7, F6). */
+/**
+ * Sets a missing `seenRevision` to this node's commit revision. This happens once, before the first forward. A higher
+ * value on a later forward could hide that the first copy took effect and its record was evicted.
+ */
 function stamped(context: Context, call: ForwardableCall): ForwardableCall {
   if (call.type !== 'acquire' || call.seenRevision > 0) return call;
   return { ...call, seenRevision: revisionAt(context.genesis.history, commitIndex(context.raft)) };
 }
 
-/** Sends a held call where it can be served, or leaves it held within the limits. */
+/** Sends a parked call to the leader, or leaves it parked if the limits allow that. */
 export function route(context: Context, entry: EntryCall): void {
   pass(context, entry);
   if (context.calls.get(entry.id) === entry) setDue(context.callsDue, entry, lookAt(entry, context.time.nowMs));
 }
 
-/** When this node has to look at a call again: to give it up, or to pass it again to a node that said it does not lead. */
+/** Returns the time of the call's next timeout or retry. */
 function lookAt({ at, answerBy, giveUpAt }: EntryCall, now: number): number {
   if (at.type !== 'held') return giveUpAt;
   const until = Math.min(answerBy, at.since + HOLD_WITHOUT_LEADER_MS);
@@ -143,7 +147,7 @@ function pass(context: Context, entry: EntryCall): void {
     return;
   }
   if (leader === undefined && !isMember(context.raft)) {
-    // Nobody tells it who leads, so there is nothing to wait for.
+    // No leader will contact a node that is not a member, so parking the call is pointless.
     const { node } = context.options.self;
     finish(context, entry.id);
     const outcome = entry.attempted ? 'unknown' : 'not-done';
@@ -158,18 +162,20 @@ function pass(context: Context, entry: EntryCall): void {
       context,
       entry.id,
       'TOO_MANY_HELD_CALLS',
-      `node ${context.options.self.node} knows no leader and holds ${most} calls already`,
+      `node ${context.options.self.node} knows no leader and already has ${most} calls waiting for one`,
       entry.attempted ? 'unknown' : 'not-done',
     );
   }
 }
 
-/** Routes all held calls: the leader has become known, or this node leads. Those passed to another node are taken back. */
+/**
+ * Routes all parked calls after a change of leader. Calls that were forwarded to a previous leader are routed again.
+ */
 export function routeAll(context: Context): void {
   const leader = leaderOf(context.raft)?.node;
   const leads = context.leadership !== undefined;
   for (const entry of context.calls.values()) {
-    // A hand-over is answered by the leader that began it, once there is a new one.
+    // A transfer request gets its response from the old leader, once the new one is elected.
     if (entry.call.type === 'transferLeadership' && entry.at.type !== 'held') continue;
     if (entry.at.type === 'forwarded' && (leads || (leader !== undefined && entry.at.to !== leader))) {
       context.out.push({ type: 'forwardCancel', to: entry.at.to, id: entry.id });
@@ -178,7 +184,7 @@ export function routeAll(context: Context): void {
   }
 }
 
-/** What a passed call came back with. */
+/** Handles the result of a forwarded call. */
 export function takeForwardResult(context: Context, from: NodeId, id: CallId, result: CallResult): void {
   const entry = context.calls.get(id);
   if (entry?.at.type !== 'forwarded' || entry.at.to !== from) return;
@@ -186,7 +192,7 @@ export function takeForwardResult(context: Context, from: NodeId, id: CallId, re
   else conclude(context, entry, result);
 }
 
-/** The forward stream to `node` ended: what was under way there is passed on again, or ends as unknown. */
+/** Handles the end of the forwarding stream to `node`. The calls in flight on it have an unknown outcome. */
 export function forwardLost(context: Context, node: NodeId): void {
   for (const entry of context.calls.values()) {
     if (entry.at.type === 'forwarded' && entry.at.to === node)
@@ -195,11 +201,11 @@ export function forwardLost(context: Context, node: NodeId): void {
 }
 
 /**
- * A call that was elsewhere, with that outcome, is this node's to route again, with its id, stamp and time left (S5). An
- * operator's call is not repeated: it ends as unknown.
+ * Routes a call again after an attempt ended with `outcome`. The call keeps its request id, `seenRevision` and
+ * deadline, so it still takes effect at most once. An operator's call is not retried; it fails with an unknown outcome.
  */
 function takeBack(context: Context, entry: EntryCall, outcome: Failure['outcome'], notBefore: number): void {
-  assert(entry.at.type !== 'held', () => `call ${entry.id} is taken back while held`);
+  assert(entry.at.type !== 'held', () => `call ${entry.id} is rerouted while it is parked`);
   if (outcome === 'unknown') entry.attempted = true;
   if (OPERATORS_CALLS.has(entry.call.type)) {
     finish(context, entry.id);
@@ -207,7 +213,7 @@ function takeBack(context: Context, entry: EntryCall, outcome: Failure['outcome'
       context,
       entry.id,
       'LEADER_CHANGED',
-      'the leader changed while the call was under way; see what became of it, then repeat',
+      'the leader changed while the call was in flight; check whether it took effect before you repeat it',
       'unknown',
     );
     return;
@@ -217,7 +223,7 @@ function takeBack(context: Context, entry: EntryCall, outcome: Failure['outcome'
   route(context, entry);
 }
 
-/** The client has gone. */
+/** Drops a call without a response, and cancels it at the leader. */
 export function cancelCall(context: Context, id: CallId): void {
   context.localReads.open.delete(id);
   const entry = context.calls.get(id);
@@ -227,7 +233,7 @@ export function cancelCall(context: Context, id: CallId): void {
   if (entry.at.type === 'served') abandon(context, entry.at.served);
 }
 
-/** Ends calls whose time is over, tries held ones again. Called at each tick. */
+/** Fails the calls that have timed out and retries the parked calls that are due. Called at each tick. */
 export function scanCalls(context: Context): void {
   const { nowMs } = context.time;
   for (const entry of takeDue(context.callsDue, nowMs, Infinity)) {
@@ -242,16 +248,17 @@ export function scanCalls(context: Context): void {
         context,
         entry.id,
         'NO_LEADER',
-        `node ${context.options.self.node} held the call ${waited} and no leader answered it`,
+        `node ${context.options.self.node} waited ${waited} and no leader responded to the call`,
         outcome,
       );
     } else if (at.type === 'held') route(context, entry);
   }
 }
 
-/** Hands the results of served calls back: to this node's clients, or to the nodes that passed them on. */
+/** Sends the results of completed requests to this node's clients, or to the nodes that forwarded them. */
 export function returnResults(context: Context): void {
-  // What is answered may complete more; taken as a whole, because thousands of shifts of a long array are slow.
+  // A result may complete further requests. The array is drained whole, because repeated `shift` is slow on long
+  // arrays.
   while (context.completed.length > 0) {
     for (const { served, result } of context.completed.splice(0)) {
       const { origin } = served;
@@ -271,7 +278,7 @@ function answerOwn(context: Context, id: CallId, result: CallResult): void {
   conclude(context, entry, result);
 }
 
-/** Answers a call. A refusal says nothing of an earlier attempt, which may have reached a log. */
+/** Sends a call's result. A failure gets the outcome `unknown` if an earlier attempt may have reached a log. */
 function conclude(context: Context, entry: EntryCall, result: CallResult): void {
   finish(context, entry.id);
   if (result.type === 'failure' && entry.attempted)

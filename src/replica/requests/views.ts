@@ -1,4 +1,4 @@
-/** Records of the state machine as clients see them. */
+/** Converts the state machine's records to the views that clients get. */
 import type { EndedView, LeaseRef, LeaseState, LeaseView, WaiterView } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import type { RequestId } from '../../base/ids.js';
@@ -7,38 +7,45 @@ import { isForeign } from '../../lease/reuse.js';
 import type { State } from '../../lease/state.js';
 import type { Lease, Waiter } from '../../lease/types.js';
 
-/** A lease without what only the cluster needs. The request id is a bearer secret and never leaves (S6.5). */
+/**
+ * Returns the public fields of a lease. The request id is omitted, because any client that knows it could withdraw it.
+ */
 export function leaseView(lease: Lease): LeaseView {
   const { domain, token, holder, metadata, ttlMs, grantedAtUnixMs } = lease;
   return { domain, token, holder, metadata, ttlMs, grantedAtUnixMs };
 }
 
-/** A waiter as an operator sees it. */
+/** Returns the public fields of a waiter. */
 export function waiterView({ holder, metadata, queuedAtUnixMs }: Waiter): WaiterView {
   return { holder, metadata, queuedAtUnixMs };
 }
 
-/** How a request that is over ended. */
+/** Describes how a finished request ended. */
 export function endedView(state: State, requestId: RequestId): EndedView {
   const found = findRequest(state, requestId);
-  assert(found?.type === 'finished', () => `request ${requestId} is not over`);
+  assert(found?.type === 'finished', () => `request ${requestId} has not finished`);
   return endedRequest(state, found.request);
 }
 
-/** Live with its TTL, or how it ended. */
+/** Returns the TTL of a live lease, or describes how the lease ended. */
 export function leaseState(state: State, ref: LeaseRef): LeaseState {
   const lease = leaseOf(state, ref.domain);
   if (lease?.token === ref.token) return { type: 'live', ttlMs: lease.ttlMs };
   return { type: 'ended', ended: describeEnd(state, ref) };
 }
 
-/** True when the lease lives and is bound to another subject than `owner`. Domain and token are no secret (S6.5). */
+/**
+ * Whether the lease is live and bound to a subject other than `owner`. Domain and token are public and prove nothing.
+ */
 export function isOthers(state: State, ref: LeaseRef, owner: string): boolean {
   const lease = liveLease(state, ref);
   return lease !== undefined && isForeign(lease, { owner });
 }
 
-/** What `owner` is told of a lease that it renews. That of another is no error: it must not fail the rest of the call. */
+/**
+ * Returns the result of renewing one lease. Another subject's lease is reported as ended, so the other renewals
+ * succeed.
+ */
 export function renewedState(state: State, ref: LeaseRef, owner: string): LeaseState {
   if (!isOthers(state, ref, owner)) return leaseState(state, ref);
   const note = 'the lease belongs to another certificate subject';

@@ -1,7 +1,7 @@
 /**
- * When the state is cut, and how much log stays behind a cut (design 6, State table; F4, S4). A cut is the state at
- * exactly one applied index, and never overtakes the log's queue: its index is at or below what was handed to it (S2.4).
- * What a conflict cut does not count, though a write under way still holds it: the core knows.
+ * Decides when to save a snapshot and how much of the log to keep before it. A snapshot is the state at one applied
+ * index. It is queued only after the log entries up to that index; otherwise a crash could leave it ahead of the log.
+ * Entries truncated after a conflict do not count as queued, even if a write in flight still contains them.
  */
 import { assert } from '../../base/assert.js';
 import { LOG_KEEP_HEAP_BYTES } from '../../base/limits.js';
@@ -12,12 +12,12 @@ import type { Entry, SnapshotMeta } from '../../raft/types.js';
 import { configurationAt, handedIndex } from '../../raft/view.js';
 import { type Context, type CutState, log } from '../state.js';
 
-/** Bytes charged to an entry beside its payload. */
+/** The bytes counted for an entry in addition to its payload. */
 const ENTRY_OVERHEAD = 32;
 /** The heap that an entry takes beyond that: its object and the view of its payload. */
 const ENTRY_HEAP_BYTES = 170;
 
-/** Nothing cut since the start. */
+/** Returns the snapshot state after startup or after an installed snapshot. */
 export function createCuts(snapshotIndex: number, anchorIndex: number): CutState {
   return {
     durable: snapshotIndex,
@@ -28,14 +28,14 @@ export function createCuts(snapshotIndex: number, anchorIndex: number): CutState
   };
 }
 
-/** An entry was applied. */
+/** Accounts for an applied entry. */
 export function entryApplied(context: Context, entry: Entry): void {
   const { cuts } = context;
   cuts.dirtySince ??= context.time.nowMs;
   cuts.keptBytes += entry.payload.length + ENTRY_OVERHEAD;
 }
 
-/** Cuts when one is due: called after the log's writes of this step were handed over. */
+/** Saves a snapshot if one is due. Must be called after this step's log writes are submitted. */
 export function cutIfDue(context: Context): void {
   const { cuts, applied, options } = context;
   if (cuts.underWay !== undefined || cuts.dirtySince === undefined || applied > handedIndex(context.raft)) return;
@@ -49,27 +49,28 @@ export function cutIfDue(context: Context): void {
   context.out.push({ type: 'cut', cut: { meta, changes: takeChanges(context.lease), keepFrom: cuts.keepFrom } });
 }
 
-/** The cut under way is durable: it may be sent, and what lies behind it need not be kept. */
+/** Handles a snapshot that became durable. Only now may it be sent to followers, and the log before it be compacted. */
 export function cutWritten(context: Context, index: number): void {
   const { cuts, raft } = context;
   const { underWay } = cuts;
-  // One of before an installed snapshot says nothing about the state that replaced it (S4.2).
+  // A snapshot from the leader may have replaced the state in the meantime. The completed write is then obsolete.
   if (underWay?.meta.index !== index) return;
   cuts.underWay = undefined;
-  assert(index >= cuts.durable, () => `cut at ${index} is behind the durable one at ${cuts.durable}`);
+  assert(index >= cuts.durable, () => `snapshot at ${index} is older than the durable one at ${cuts.durable}`);
   cuts.durable = index;
   step(raft, { type: 'snapshotTaken', meta: underWay.meta });
   if (underWay.keepFrom > raft.log.anchor.index + 1) step(raft, { type: 'compact', index: underWay.keepFrom - 1 });
 }
 
-/** A snapshot replaced state and log. */
+/** Resets the snapshot state after a received snapshot replaced the state and the log. */
 export function resetCuts(context: Context, meta: SnapshotMeta): void {
   Object.assign(context.cuts, createCuts(meta.index, meta.index));
 }
 
 /**
- * Moves the first kept index forward while more than the limit lies between it and `applied`; not past what a snapshot
- * that is under way, or has just arrived, will need, up to a limit of its own, which ends the transfer instead (S4.4).
+ * Advances the first kept index while the log from there to `applied` exceeds its limit. Entries after a snapshot that
+ * is being sent, or was just sent, are kept; the follower would otherwise need one snapshot after another. If those
+ * entries exceed a separate limit, the transfer is aborted instead.
  */
 function advanceKeepFrom(context: Context): void {
   const { cuts, options, outgoing, applied } = context;
@@ -86,7 +87,7 @@ function advanceKeepFrom(context: Context): void {
         limit: Math.min(options.logKeepTransferBytes, options.memoryQuotaBytes),
       });
       context.out.push({ type: 'abortSnapshot', to });
-      // Nobody reports a transfer that was aborted: the core tries again after a sign of life.
+      // The transport does not report an aborted transfer. The Raft core retries when the follower next responds.
       step(context.raft, { type: 'snapshotSent', to, index, ok: false });
     }
     outgoing.clear();
@@ -99,7 +100,7 @@ function advanceKeepFrom(context: Context): void {
     cuts.keepFrom < needed
   ) {
     const entry = entryAt(context.raft.log, cuts.keepFrom);
-    assert(entry !== undefined, () => `entry ${cuts.keepFrom} is to be kept and is not in the log`);
+    assert(entry !== undefined, () => `kept entry ${cuts.keepFrom} is missing from the log`);
     cuts.keptBytes -= entry.payload.length + ENTRY_OVERHEAD;
     cuts.keepFrom = entry.index + 1;
   }

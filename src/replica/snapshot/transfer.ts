@@ -1,6 +1,7 @@
 /**
- * Snapshots on their way in and out (design 6). In: chunks are staged one by one, each synced; the core decides when
- * all are there. A transfer is named by (sender, term, request); an unexpected chunk ends it (S5 of the catalogue).
+ * Sends and receives snapshots. The receiver stages and syncs each chunk. Once all chunks are staged, the Raft core
+ * decides whether to install the snapshot. A transfer is identified by (sender, term, request); an unexpected chunk
+ * ends it.
  */
 import { assert } from '../../base/assert.js';
 import { revisionAt } from '../../base/revision.js';
@@ -13,35 +14,35 @@ import { isInstalling } from '../../raft/view.js';
 import type { Context } from '../state.js';
 import type { SnapshotChunk } from '../types.js';
 
-/** For so many greatest election time-outs at least the log behind a snapshot that has arrived is kept (S4.4). */
+/** After a snapshot is sent, the log that follows it is kept for at least this many maximum election timeouts. */
 const KEEP_BEHIND = 2;
 
-/** The core wants a follower to get the newest cut. */
+/** Starts sending the newest durable snapshot to a follower. */
 export function sendSnapshot(context: Context, effect: Extract<RaftEffect, { type: 'sendSnapshot' }>): void {
   const { to, request } = effect;
   const key = keyOf(to);
   context.outgoing.set(key, { to, index: context.cuts.durable, since: context.time.nowMs, keepUntil: undefined });
-  // Who needs a second one may have been outrun by the log, and would be again.
+  // Only a learner's first snapshot is paced. If it needs another, compaction may have outrun the paced transfer.
   const first = context.leadership?.sentSnapshot.has(key) === false;
   context.leadership?.sentSnapshot.add(key);
   const paced = first && !isVoter(inForce(context.raft.configurations), key);
   context.out.push({ type: 'sendSnapshot', to, term: context.raft.hard.term, request, paced });
 }
 
-/** A transfer to a follower ended. */
+/** Handles the end of a transfer to a follower. */
 export function snapshotSent(context: Context, to: Member, index: number, ok: boolean): RaftEffect[] {
   const { outgoing, options, time } = context;
   const key = keyOf(to);
   const sent = outgoing.get(key);
   if (sent !== undefined && ok) {
-    // What took long to send takes long to install, and has much log behind it.
+    // A snapshot that took long to send also takes long to install, and many entries follow it.
     const keepMs = Math.max(KEEP_BEHIND * options.electionMaxMs, time.nowMs - sent.since);
     outgoing.set(key, { ...sent, keepUntil: time.nowMs + keepMs });
   } else outgoing.delete(key);
   return step(context.raft, { type: 'snapshotSent', to, index, ok });
 }
 
-/** A chunk arrived. */
+/** Validates a received chunk and stages it. */
 export function takeChunk(context: Context, from: Member, chunk: SnapshotChunk): void {
   const { term, request, sequence, meta, summary, records, total } = chunk;
   if (term < context.raft.hard.term) {
@@ -49,7 +50,7 @@ export function takeChunk(context: Context, from: Member, chunk: SnapshotChunk):
     return;
   }
   if (isInstalling(context.raft)) {
-    // Staging anew would empty what the switch, which may wait behind another write, is about to use.
+    // A new transfer would clear the staged records, which the queued install is about to use.
     refuse(context, from, chunk, 'a snapshot is being installed; send again when it is done');
     return;
   }
@@ -88,7 +89,7 @@ export function takeChunk(context: Context, from: Member, chunk: SnapshotChunk):
   context.out.push({ type: 'stage', chunk });
 }
 
-/** A staged chunk is durable. After the last one the state is built. */
+/** Handles a chunk that became durable. After the last chunk, starts building the state. */
 export function chunkStaged(context: Context, request: number, sequence: number): RaftEffect[] {
   const { incoming, genesis } = context;
   if (incoming?.request !== request || incoming.last !== sequence) return [];
@@ -119,21 +120,23 @@ export function loadSnapshot(context: Context): RaftEffect[] {
   });
 }
 
-/** The connection on which chunks came ended. What is staged already may still be installed. */
+/**
+ * Handles the end of the snapshot connection. An incomplete transfer is dropped; a complete one may still be installed.
+ */
 export function chunksEnded(context: Context, from: Member): void {
   const { incoming } = context;
   if (incoming !== undefined && keyOf(incoming.from) === keyOf(from) && incoming.last === undefined)
     context.incoming = undefined;
 }
 
-/** The core does not want what was staged. */
+/** Drops the staged snapshot after the Raft core rejected it. */
 export function snapshotRefused(context: Context): void {
-  assert(context.incoming?.last !== undefined, 'a snapshot is refused that was not staged');
+  assert(context.incoming?.last !== undefined, 'the rejected snapshot was not staged');
   context.incoming = undefined;
 }
 
 function refuse(context: Context, from: Member, { term, request }: SnapshotChunk, reason: string): void {
-  // Its connection ends with that, and nobody tells: what has come of that transfer would be kept for ever.
+  // The rejection closes the connection without a `chunksEnded` event, so the partial transfer must be dropped here.
   if (context.incoming?.term === term && context.incoming.request === request) chunksEnded(context, from);
   context.out.push({ type: 'refuseChunks', from, reason });
 }

@@ -1,9 +1,10 @@
 /**
- * Queued acquires at the leader (design 7 and 8; F7, S5). A call for a waiter is held here for a bounded time. The state
- * machine decides who is granted; this file knows who would hear of it:
- *  - a waiter is *detached* when this leader, in this term, saw its last call end, or has an EndWait of it open;
- *  - one whom a new leader has seen no call of counts as attached until the grace is over;
- *  - while an EndWait of it is open (see `wait-ends.ts`) nothing is answered for it (F7).
+ * Handles queued acquires at the leader. A waiter's call is a long poll with a bounded duration. The state machine
+ * decides which waiter is granted, but only the leader knows which waiters would learn of a grant:
+ *  - A waiter is disconnected once this leader has seen its last call end, or while its EndWait is in flight.
+ *  - An inherited waiter that has not called yet counts as connected until its grace period ends.
+ *  - While a waiter's EndWait is in flight (see `timeouts.ts`), its calls get no response, because the EndWait revokes
+ *    any grant made in the meantime.
  */
 import { BigMap } from '../../base/big-map.js';
 import { nameOf } from '../../base/domain.js';
@@ -19,10 +20,10 @@ import type { Attachment, Context, Leadership, Served, Waits } from '../state.js
 import { createDueList } from '../timer-wheel.js';
 import { attach, attachmentOf, forget, lookAgain } from './tracker.js';
 
-/** How often what could not be offered is offered again, in milliseconds. */
+/** The interval at which rejected offers are retried, in milliseconds. */
 const RETRY_OFFER_MS = 20;
 
-/** Nobody waits. */
+/** Returns the state for a leader that tracks no waiters yet. */
 export function createWaits(): Waits {
   return {
     attachments: new BigMap(),
@@ -35,14 +36,14 @@ export function createWaits(): Waits {
 }
 
 /**
- * This leader begins: everybody who waits counts as attached for the grace, and waits from now. It gets to know them by
- * and by (see {@link findWaiters}), as it does the leases: a few hundred thousand in one go take it near an election time-out.
+ * Inherits all waiters. Their waits and grace periods restart now. {@link trackInheritedWaiters} tracks them over
+ * several ticks, because tracking a few hundred thousand at once would take almost an election timeout.
  */
 export function takeOverWaits({ lease, time }: Context, { waits }: Leadership): void {
   waits.found = { queues: queues(lease)[Symbol.iterator](), from: time.nowMs };
 }
 
-/** Gets to know about `limit` more of the waiters that were found; a queue comes as a whole. Called at each tick. */
+/** Tracks about `limit` more inherited waiters, one whole queue at a time. Called at each tick. */
 export function findWaiters(context: Context, leadership: Leadership, limit: number): void {
   const { waits } = leadership;
   for (let left = limit; waits.found !== undefined && left > 0;) {
@@ -58,7 +59,7 @@ export function findWaiters(context: Context, leadership: Leadership, limit: num
   }
 }
 
-/** Holds a call for a waiter, and has it proposed if the domain is free. */
+/** Keeps a waiter's call open as a long poll. If the domain is free, it is offered to the connected waiters. */
 export function holdCall(context: Context, leadership: Leadership, served: Served, waiter: Waiter): void {
   const attachment = attachmentOf(context, leadership, waiter);
   if (attachment.offered === served) attachment.offered = undefined;
@@ -67,7 +68,7 @@ export function holdCall(context: Context, leadership: Leadership, served: Serve
   offer(context, leadership, waiter.domain);
 }
 
-/** What an entry did to the queues: new waiters are attached, those that left are answered, what came free is offered. */
+/** Updates the waiters after an entry: tracks a new one, responds to those that left, and offers the freed domains. */
 export function settleWaits(context: Context, leadership: Leadership, applied: Applied, index: number): void {
   if (applied.queued !== undefined) attach(context, leadership, applied.queued);
   for (const waiter of applied.left) leave(context, leadership, applied, waiter, index);
@@ -77,12 +78,12 @@ export function settleWaits(context: Context, leadership: Leadership, applied: A
   for (const { domain } of applied.left) offer(context, leadership, domain);
 }
 
-/** Grants are allowed from now on: whoever is called for is offered what is free. */
+/** Offers the free domains to their connected waiters after the grant freeze has ended. */
 export function holdEnded(context: Context, leadership: Leadership): void {
   for (const [name] of queues(context.lease)) offer(context, leadership, name);
 }
 
-/** Answers the calls of a waiter who has left its queue: by a grant, or because it is over. */
+/** Responds to the long polls of a waiter that left its queue, with or without a grant. */
 function leave(context: Context, leadership: Leadership, applied: Applied, waiter: Waiter, index: number): void {
   const { requestId } = waiter;
   const attachment = attachmentOf(context, leadership, waiter);
@@ -91,10 +92,10 @@ function leave(context: Context, leadership: Leadership, applied: Applied, waite
     over(context, leadership, attachment, index);
     return;
   }
-  // Granted while an EndWait is open: nobody is told, and the EndWait takes it back (F7).
+  // The EndWait in flight will revoke this grant, so the client must not learn of it.
   if (attachment.ending !== undefined) return;
   forget(leadership, attachment);
-  // The call that was proposed is answered as the caller of its own entry.
+  // The offered call gets its response from its own entry.
   for (const served of attachment.calls) {
     if (served === attachment.offered) continue;
     whenConfirmed(context, leadership, served, index, () => {
@@ -103,19 +104,19 @@ function leave(context: Context, leadership: Leadership, applied: Applied, waite
   }
 }
 
-/** The lease of a request ended; if it was granted while an EndWait was open, this is its outcome. */
+/** Handles an ended lease. Its waiter is still tracked only if it was granted while its EndWait was in flight. */
 function endWaitApplied(context: Context, leadership: Leadership, requestId: RequestId, index: number): void {
   const attachment = leadership.waits.attachments.get(requestId);
   if (attachment !== undefined) over(context, leadership, attachment, index);
 }
 
-/** A waiter's request is over by the entry at `index`, without a grant that anybody was told of. */
+/** Responds to a waiter whose request the entry at `index` ended, before any grant was reported to the client. */
 function over(context: Context, leadership: Leadership, attachment: Attachment, index: number): void {
   const { waiter, calls, offered, ending } = attachment;
   const { requestId, domain } = waiter;
   forget(leadership, attachment);
   const ended = endedView(context.lease, requestId);
-  // A Withdraw may have come before the EndWait.
+  // A Withdraw may have been applied before the EndWait.
   const waitOver = ending?.over === true && ended.reason === 'left_queue';
   for (const served of calls) {
     if (served === offered) continue;
@@ -131,8 +132,9 @@ function over(context: Context, leadership: Leadership, attachment: Attachment, 
 }
 
 /**
- * What the entry at `index` made of a waiter is told when a majority has confirmed this leader after the call came: that
- * entry does, if it was appended after the call arrived; else a round does (design 8).
+ * Runs `respond` once a majority has confirmed this leader after the call arrived. The commit of the entry at `index`
+ * is that confirmation if the entry was appended after the call arrived. Otherwise a ReadIndex round is needed: the
+ * entry may have reached a majority before the call, and this leader may have been deposed since.
  */
 function whenConfirmed(
   context: Context,
@@ -150,8 +152,8 @@ function whenConfirmed(
 }
 
 /**
- * If `name` has a free place and a waiter for whom a call is held, the first such call is proposed: the entry that freed
- * the place passed it over, or grants were held back. Its own entry grants it, and the next is offered what is left then.
+ * If `name` or one of its slots is free, proposes the long poll of its first connected waiter as an Acquire. This
+ * happens when a handoff skipped the waiter, or after a grant freeze. Applying that entry triggers the next offer.
  */
 function offer(context: Context, leadership: Leadership, name: Domain): void {
   const { attachments, unoffered } = leadership.waits;
@@ -172,12 +174,14 @@ function offer(context: Context, leadership: Leadership, name: Domain): void {
   }
 }
 
-/** Offers again what could not be offered before: the leader had too much work, or was handing over. Called at each tick. */
+/**
+ * Retries the offers that overload or a leadership transfer blocked, and offers inherited queues. Called at each tick.
+ */
 export function offerAgain(context: Context, leadership: Leadership): void {
   const { waits } = leadership;
   const { nowMs } = context.time;
   if (waits.unoffered.size === 0 || nowMs - waits.offeredAgainAt < RETRY_OFFER_MS) return;
   waits.offeredAgainAt = nowMs;
-  // As a copy: what still cannot be offered is put back.
+  // Iterates over a copy, because a rejected offer adds its name to the set again.
   for (const name of [...waits.unoffered]) offer(context, leadership, name);
 }

@@ -1,7 +1,10 @@
 /**
- * Who is passed over when a name comes free (design 7, Hand-over): the detached waiters in front of the last one that the
- * entry may come to. It may come to as many as there are places that are free, that it frees, or that entries before it
- * free which are not applied yet; for with each of those the queue may lose the first who is not detached.
+ * Chooses the waiters to skip when a domain is freed. A disconnected waiter would never learn of its grant. Only the
+ * leader knows which waiters are connected, so it lists the others in the log entry, and all members skip the same
+ * ones.
+ *
+ * The list must reach as far into the queue as the handoff can. Each domain or slot that is free, or is freed by this
+ * entry or by an earlier entry in flight, may consume one connected waiter.
  */
 import { assert } from '../../base/assert.js';
 import { nameOf } from '../../base/domain.js';
@@ -14,17 +17,17 @@ import { batches } from '../batches.js';
 import type { Context, Leadership } from '../state.js';
 import { attachmentOf, isDetached } from './tracker.js';
 
-/** Bytes of one id in a list. */
+/** The encoded size of one request id in a skip list, in bytes. */
 const ID_BYTES = 38;
 
-/** What a leader's own command frees, or may free, with who is passed over. */
+/** An item of an internal command that may free a domain or slot, with its name and skip list. */
 export interface Freeing<T> {
   readonly item: T;
   readonly name: Domain;
   readonly detached: readonly RequestId[];
 }
 
-/** The ids that an entry passes over which frees `frees` places of `name`, as the applied state and this leader see it now. */
+/** Returns the skip list for an entry that frees `frees` domains or slots of `name`, based on the applied state. */
 export function passedOver(context: Context, leadership: Leadership, name: Domain, frees = 1): RequestId[] {
   const detached: RequestId[] = [];
   const listed: RequestId[] = [];
@@ -43,35 +46,35 @@ export function passedOver(context: Context, leadership: Leadership, name: Domai
       if (left === 0) return listed;
     }
   }
-  // Whoever is behind the last who is not detached may be come to as well.
+  // The queue has too few connected waiters, or the list is full. The handoff may reach the trailing disconnected ones.
   return [...listed, ...detached];
 }
 
-/** Places of `name` that are free, or come free by what is on its way; at most. */
+/** Returns the maximum number of domains or slots of `name` that are free once the entries in flight are applied. */
 export function mayBeFree({ lease }: Context, { waits }: Leadership, name: Domain): number {
   return freePlaces(lease, name) + (waits.freeing.get(name) ?? 0);
 }
 
-/** The name of which a client's command frees a place, or takes a waiter away. */
+/** Returns the name in which a client's command may free a domain or slot, or remove a waiter. */
 export function freedBy(command: Command): readonly Domain[] {
   const { type } = command;
   return type === 'release' || type === 'withdraw' || type === 'forceRelease' ? [nameOf(command.domain)] : [];
 }
 
-/** An entry that frees a place of each of `names` was appended (`by` = 1), or applied (−1). */
+/** Counts an entry that may free one domain or slot for each of `names`, when it is appended (1) or applied (−1). */
 export function countFreeing({ waits: { freeing } }: Leadership, names: readonly Domain[], by: 1 | -1): void {
   for (const name of names) {
     const now = (freeing.get(name) ?? 0) + by;
-    assert(now >= 0, () => `${now} entries that free ${name} are on their way`);
+    assert(now >= 0, () => `the count of entries in flight that free ${name} is ${now}`);
     if (now === 0) freeing.delete(name);
     else freeing.set(name, now);
   }
 }
 
 /**
- * Splits what a leader's own commands free so that each part is one entry below the limit of an internal command. The items
- * of one name are together, and its list is with the first of them in each part. `bytesOf` is about the bytes of an item
- * without its list; `frees` how many places the `count` items of a name free at most.
+ * Splits the items of an internal command into batches that each fit one entry, and adds the skip lists. The items of
+ * one name are adjacent, and only the first of them in each batch carries the list. `bytesOf` estimates an item's size
+ * without the list. `frees` returns the maximum number of domains or slots that `count` items of a name free.
  */
 export function* freeingBatches<T>(
   context: Context,
@@ -81,7 +84,7 @@ export function* freeingBatches<T>(
   bytesOf: (item: T) => number,
   frees: (name: Domain, count: number) => number = (_, count) => count,
 ): Generator<readonly Freeing<T>[]> {
-  // Asked three times at every tick, and mostly nothing is due.
+  // This runs three times in every tick, usually with no items.
   if (items.length === 0) return;
   const byName = new Map<Domain, T[]>();
   for (const item of items) {

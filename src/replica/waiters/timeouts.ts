@@ -1,6 +1,6 @@
 /**
- * The ends of holds and waits at the leader: a call is answered `queued` when it was held for as long as it may be; a
- * request leaves its queue by an EndWait when its wait is over, or when nobody has called for it during the grace.
+ * The timeouts of waiters at the leader. When a long poll ends, the call gets `queued`. An EndWait removes a waiter
+ * from its queue when its `waitMs` runs out, or when it has had no open call for the grace period.
  */
 import { leaseInTheWay, position } from '../../lease/lookup.js';
 import { proposeInternal } from '../requests/propose.js';
@@ -12,13 +12,13 @@ import { findWaiters, offerAgain } from './queue.js';
 import { freeingBatches, mayBeFree } from './skip.js';
 import { lookAgain } from './tracker.js';
 
-/** Ends holds and waits whose time is over. Called at each tick. */
+/** Ends the long polls and waits that have timed out. Called at each tick. */
 export function scanWaits(context: Context, leadership: Leadership): void {
   findWaiters(context, leadership, context.options.timedPerTick);
   offerAgain(context, leadership);
   const over: Attachment[] = [];
   for (const attachment of takeDue(leadership.waits.due, context.time.nowMs)) {
-    // First: a call that is held until its wait is over is told so.
+    // The wait is checked first, so a long poll that ends together with it gets `wait_over` and not `queued`.
     if (isOver(context, attachment)) over.push(attachment);
     else {
       endHolds(context, attachment);
@@ -28,7 +28,7 @@ export function scanWaits(context: Context, leadership: Leadership): void {
   proposeEndWaits(context, leadership, over);
 }
 
-/** Answers `queued` to the calls that were held as long as they may be; the caller calls again. */
+/** Responds `queued` to the long polls that have timed out. The client then calls again with the same id. */
 function endHolds(context: Context, { waiter, calls, offered }: Attachment): void {
   for (const served of calls) {
     if (served === offered || context.time.nowMs < served.holdUntil) continue;
@@ -41,20 +41,22 @@ function endHolds(context: Context, { waiter, calls, offered }: Attachment): voi
   }
 }
 
-/** Not while its own call is on its way to a grant: an EndWait behind that would take it back. */
+/**
+ * Whether the waiter is due for an EndWait. It is not while its own Acquire is in flight, whose grant would be revoked.
+ */
 function isOver({ time, options }: Context, attachment: Attachment): boolean {
   const { calls, seen, silentSince, waitUntil, offered } = attachment;
   if (offered !== undefined) return false;
   if (calls.size === 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;
-  // One of whom a new leader has seen no call has the whole grace to come back.
+  // An inherited waiter that has not called yet gets the whole grace period to reconnect.
   return time.nowMs >= waitUntil && (calls.size > 0 || seen);
 }
 
 function proposeEndWaits(context: Context, leadership: Leadership, over: readonly Attachment[]): void {
   const { nowMs, unixMs } = context.time;
-  // Before any list is made: from here they are detached.
+  // Set before the skip lists are built, so that these waiters count as disconnected.
   for (const attachment of over) attachment.ending = { over: nowMs >= attachment.waitUntil, waiting: [] };
-  // It frees nothing but what others on their way grant to them in between, which is counted already.
+  // An EndWait frees only grants that entries in flight make to these waiters, and those entries are already counted.
   const frees = (): number => 0;
   const parts = freeingBatches(
     context,
@@ -69,7 +71,7 @@ function proposeEndWaits(context: Context, leadership: Leadership, over: readonl
     const command = { type: 'endWait', term: leadership.term, waits, atUnixMs: unixMs } as const;
     const names = part.map(({ name }) => name).filter((name) => mayBeFree(context, leadership, name) > 0);
     if (proposeInternal(context, leadership, command, { frees: names }) !== undefined) continue;
-    // Leadership is being handed over: tried again.
+    // A leadership transfer blocked the proposal, so it is retried later.
     for (const { item } of part) {
       item.ending = undefined;
       lookAgain(context, leadership, item);

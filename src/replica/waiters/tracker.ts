@@ -1,27 +1,27 @@
-/** The waiters that a leader knows, one by one: who calls for them, and when each has to be looked at next. */
+/** Tracks each waiter at the leader: its open calls and its next timeout. */
 import { assert } from '../../base/assert.js';
 import type { Waiter } from '../../lease/types.js';
 import type { Attachment, Context, Leadership, Served } from '../state.js';
 import { dropDue, setDue } from '../timer-wheel.js';
 
-/** A new waiter is known from now on. */
+/** Starts tracking a waiter that was just queued. */
 export function attach(context: Context, leadership: Leadership, waiter: Waiter): void {
   begin(context, leadership, waiter, true, context.time.nowMs);
 }
 
-/** The waiter as this leader sees it. One whom it found, and who had not its turn, gets it now: it counts from its start. */
+/** Returns the leader's record of a waiter. Creates it if the waiter is inherited and not tracked yet. */
 export function attachmentOf(context: Context, leadership: Leadership, waiter: Waiter): Attachment {
   const { attachments, found } = leadership.waits;
   const known = attachments.get(waiter.requestId);
   if (known !== undefined) return known;
-  assert(found !== undefined, () => `waiter ${waiter.requestId} is not known to the leader`);
+  assert(found !== undefined, () => `waiter ${waiter.requestId} is not tracked by the leader`);
   return begin(context, leadership, waiter, false, found.from);
 }
 
 function begin(context: Context, leadership: Leadership, waiter: Waiter, seen: boolean, from: number): Attachment {
   const { requestId, waitMs } = waiter;
   const { attachments } = leadership.waits;
-  assert(!attachments.has(requestId), () => `waiter ${requestId} is known twice`);
+  assert(!attachments.has(requestId), () => `waiter ${requestId} is already tracked`);
   const attachment: Attachment = {
     waiter,
     calls: new Set(),
@@ -37,13 +37,13 @@ function begin(context: Context, leadership: Leadership, waiter: Waiter, seen: b
   return attachment;
 }
 
-/** It waits no more. */
+/** Stops tracking a waiter. */
 export function forget({ waits }: Leadership, attachment: Attachment): void {
   waits.attachments.delete(attachment.waiter.requestId);
   dropDue(waits.due, attachment);
 }
 
-/** A call has ended, however: it is held no more. */
+/** Removes an ended call from its waiter's long polls. The grace period counts from the end of the last one. */
 export function letGo(context: Context, leadership: Leadership, served: Served): void {
   if (served.call.type !== 'acquire') return;
   const attachment = leadership.waits.attachments.get(served.call.requestId);
@@ -54,16 +54,16 @@ export function letGo(context: Context, leadership: Leadership, served: Served):
   lookAgain(context, leadership, attachment);
 }
 
-/** Nobody would hear of a grant to it: its last call has ended, or its EndWait is open. */
+/** Whether the waiter would not learn of a grant. An inherited waiter counts as connected during its grace period. */
 export function isDetached({ time, options }: Context, { calls, seen, silentSince, ending }: Attachment): boolean {
   if (ending !== undefined) return true;
   return calls.size === 0 && (seen || time.nowMs - silentSince >= options.waiterGraceMs);
 }
 
-/** Sets when this leader has to look at a waiter next: after each change of it. */
+/** Schedules the waiter's next timeout. Must be called after each change to its record. */
 export function lookAgain({ options }: Context, { waits }: Leadership, attachment: Attachment): void {
   const { calls, seen, silentSince, waitUntil, offered, ending } = attachment;
-  // Nothing is answered for it before the outcome.
+  // No timeout may send a response while the EndWait is in flight.
   if (ending !== undefined) {
     dropDue(waits.due, attachment);
     return;

@@ -1,7 +1,7 @@
 /**
- * Changes on their way to the watchers: each once and in order, never part of a revision as if it were the whole. A
- * watcher that keeps up costs a look at its prefix; one that lags reads the ring by itself, a bounded part at a time, so
- * that the others do not wait for it. What the ring no longer has is never passed over in silence.
+ * Delivers events to watchers, once each and in order. A partly delivered revision is never reported as complete. A
+ * watcher that is up to date costs only a prefix lookup. A lagging watcher reads a bounded part of the ring in each
+ * turn, so it does not delay the others. If the ring has dropped events that it needs, it gets `compacted`.
  */
 import { assert } from '../../base/assert.js';
 import { WATCH_HISTORY_HEAP_BYTES } from '../../base/limits.js';
@@ -22,11 +22,11 @@ import {
 import { next, type Watcher, type Watching } from './state.js';
 import { appliedRevision, sendNews } from './subscriptions.js';
 
-/** Revisions that one watcher reads in its turn, and that all read together in one step; the rest comes with the next. */
+/** The revisions that one watcher reads in a turn, and that all watchers together read in a step. */
 const READ_A_TURN = 2_000;
 const READ_A_STEP = 20_000;
 
-/** An entry was applied, at `revision`. */
+/** Adds the events of the entry at `revision` to the ring, and wakes the watchers whose prefixes match. */
 export function noteChanges(context: Context, revision: Revision, applied: Applied): void {
   const { watching, lease, options } = context;
   const changes = changesOf(lease, applied);
@@ -42,16 +42,16 @@ export function noteChanges(context: Context, revision: Revision, applied: Appli
   }
 }
 
-/** The state was replaced by one that is applied up to `revision`: nobody knows what changed in between. */
+/** Handles an installed snapshot at `revision`. The events up to it are unknown, so watchers that need them end. */
 export function changesLost({ watching }: Context, revision: Revision): void {
   clearRing(watching.ring, next(revision));
   for (const watcher of watching.watchers.values()) {
-    // What it has asked for may lie further ahead than even the new state.
+    // A watcher that starts after the snapshot has missed nothing.
     if (!watcher.behind && watcher.from <= revision) setBehind(watching, watcher);
   }
 }
 
-/** Sends what there is to all who can take it. Called at the end of each step. */
+/** Sends pending events to the watchers that are ready. Called at the end of each step. */
 export function deliverChanges(context: Context): void {
   const { due } = context.watching;
   let left = READ_A_STEP;
@@ -59,12 +59,12 @@ export function deliverChanges(context: Context): void {
     if (left <= 0) return;
     due.delete(watcher);
     left -= deliver(context, watcher);
-    // Its turn comes again behind those who have not had theirs.
+    // A watcher that is still behind goes to the back of the line.
     if (watcher.behind && watcher.ready && context.watching.watchers.has(watcher.id)) due.add(watcher);
   }
 }
 
-/** The domain of a change begins with its prefix, and it knew everything until now. */
+/** Marks an up-to-date watcher as behind, because an event at `revision` matches its prefix. */
 function wake(watching: Watching, watcher: Watcher, revision: Revision): void {
   if (watcher.behind || watcher.from > revision) return;
   watcher.from = revision;
@@ -76,11 +76,11 @@ function setBehind(watching: Watching, watcher: Watcher): void {
   if (watcher.ready) watching.due.add(watcher);
 }
 
-/** Reads on from where the watcher is and sends what it finds, or how far it got. Returns how much it read. */
+/** Reads the ring from the watcher's position and sends the matching events. Returns the cost in revisions read. */
 function deliver(context: Context, watcher: Watcher): number {
   const { watching, options } = context;
   const { ring } = watching;
-  assert(watcher.behind && watcher.ready, () => `watch ${watcher.id} has no turn`);
+  assert(watcher.behind && watcher.ready, () => `watch ${watcher.id} is not due for delivery`);
   if (watcher.from < ring.oldest) {
     sendNews(context, watcher, appliedRevision(context), { type: 'compacted', oldest: ring.oldest });
     return 1;
@@ -109,7 +109,9 @@ function deliver(context: Context, watcher: Watcher): number {
   return read + 1;
 }
 
-/** A revision with more for this watcher than one message may have: all messages but the last say that it is not complete. */
+/**
+ * Sends part of a revision that exceeds one message. The header names the previous revision, as this one is incomplete.
+ */
 function sendPart(context: Context, watcher: Watcher, of: RevisionChanges, skip: number): number {
   const events: ChangeView[] = [];
   let bytes = 0;
@@ -122,14 +124,14 @@ function sendPart(context: Context, watcher: Watcher, of: RevisionChanges, skip:
     events.push(changeView(of.revision, change));
     bytes += more;
   }
-  assert(read < of.changes.length, () => `revision ${of.revision} was sent in parts and fits into one message`);
+  assert(read < of.changes.length, () => `revision ${of.revision} was split although it fits into one message`);
   watcher.from = of.revision;
   watcher.skip = read;
   sendNews(context, watcher, (of.revision - 1) as Revision, { type: 'events', events });
   return 1;
 }
 
-/** What of an entry, from its change number `skip` on, concerns a prefix. */
+/** Returns the changes of one revision that match `prefix`, from index `skip` on, and their size in bytes. */
 function matching(
   { changes }: RevisionChanges,
   prefix: string,

@@ -1,7 +1,4 @@
-/**
- * The recent changes of the state, once for all watchers of a node: which entries changed what that can be seen, newest
- * last, as many as fit. Everybody applies the same entries, so every node has the same changes in the same order.
- */
+/** Derives watch events from applied entries and buffers the recent ones. */
 import type { EndedView } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
@@ -20,7 +17,7 @@ import { leaseView } from '../requests/views.js';
 const REVISION_HEAP_BYTES = 220;
 const CHANGE_HEAP_BYTES = 160;
 
-/** What an entry changed that a watcher is told. */
+/** A change that is reported to watchers. */
 export type Change =
   | { readonly type: 'granted'; readonly domain: Domain; readonly lease: Lease }
   | ({ readonly type: 'ended'; readonly domain: Domain; readonly token: Revision } & Omit<EndedView, 'lease'>)
@@ -32,23 +29,26 @@ export interface RevisionChanges {
   readonly changes: readonly Change[];
 }
 
-/** See the head of the file. */
+/**
+ * A bounded buffer of recent changes, shared by all watchers of a node. All members apply the same entries, so every
+ * node has the same changes in the same order, and a watch can resume at any node.
+ */
 export interface ChangeRing {
-  /** By revision; entries that changed nothing are left out. */
+  /** Ascending by revision. Entries without visible changes are omitted. */
   readonly recent: Fifo<RevisionChanges>;
-  /** From this revision on nothing is missing. */
+  /** The buffer is complete from this revision on. */
   oldest: Revision;
   /** The encoded size of `recent`, and the heap that it keeps alive, in bytes. */
   bytes: number;
   footprint: number;
 }
 
-/** Nothing is known of what was before `oldest`. */
+/** Returns an empty ring that is complete from `oldest` on. */
 export function createRing(oldest: Revision): ChangeRing {
   return { recent: createFifo(), oldest, bytes: 0, footprint: 0 };
 }
 
-/** Everything before `oldest` is unknown: the state was replaced. */
+/** Empties the ring after a snapshot replaced the state. It is then complete from `oldest` on. */
 export function clearRing(ring: ChangeRing, oldest: Revision): void {
   while (shift(ring.recent) !== undefined);
   ring.oldest = oldest;
@@ -56,13 +56,13 @@ export function clearRing(ring: ChangeRing, oldest: Revision): void {
   ring.footprint = 0;
 }
 
-/** What the entry that was just applied to `state` changed: ends first, then grants, then queues. */
+/** Returns the changes of the entry that was just applied: ended leases, then grants, then queue lengths. */
 export function changesOf(state: State, applied: Applied): Change[] {
   const changes: Change[] = [];
   for (const { lease, reason } of applied.ended) {
     const { domain, token } = lease;
     const request = finishedLease(state, lease);
-    assert(request !== undefined, () => `the end of lease ${token} of ${domain} is not remembered`);
+    assert(request !== undefined, () => `ended lease ${token} of ${domain} has no finished request`);
     const { by, note } = request;
     // Only this entry can have granted it again.
     const current = applied.granted.length === 0 ? ZERO_REVISION : currentToken(state, domain);
@@ -78,23 +78,26 @@ export function changesOf(state: State, applied: Applied): Change[] {
   return changes;
 }
 
-/** Adds the changes of the newest revision and drops the oldest ones for it; the newest are kept whatever they take. */
+/** Appends one revision and drops the oldest ones above the limits. The newest revision is kept, whatever its size. */
 export function remember(ring: ChangeRing, of: RevisionChanges, maxBytes: number, maxFootprint: number): void {
   const { recent } = ring;
-  assert(of.revision >= ring.oldest, () => `changes of ${of.revision} are older than the kept ${ring.oldest}`);
+  assert(
+    of.revision >= ring.oldest,
+    () => `revision ${of.revision} is below the ring's oldest revision ${ring.oldest}`,
+  );
   push(recent, of);
   ring.bytes += sizeOf(of);
   ring.footprint += footprintOf(of);
   while ((ring.bytes > maxBytes || ring.footprint > maxFootprint) && recent.length > 1) {
     const dropped = shift(recent);
-    assert(dropped !== undefined, 'a ring of several has an oldest');
+    assert(dropped !== undefined, 'the ring is unexpectedly empty');
     ring.bytes -= sizeOf(dropped);
     ring.footprint -= footprintOf(dropped);
     ring.oldest = (dropped.revision + 1) as Revision;
   }
 }
 
-/** Where the first revision at or behind `revision` is in `recent`; its length when there is none. */
+/** Returns the index in `recent` of the first revision at or after `revision`, or the length if there is none. */
 export function positionOf({ recent }: ChangeRing, revision: Revision): number {
   let low = 0;
   let high = recent.length;
@@ -106,7 +109,7 @@ export function positionOf({ recent }: ChangeRing, revision: Revision): number {
   return low;
 }
 
-/** How many bytes a change takes: no fewer than on the wire, where a message must stay below what a client accepts. */
+/** Returns an upper bound of a change's encoded size, so that messages stay below the size that clients accept. */
 export function bytesOf(change: Change): number {
   switch (change.type) {
     case 'granted':
@@ -138,7 +141,7 @@ function sizeOf({ changes }: RevisionChanges): number {
   return changes.reduce((sum, change) => sum + bytesOf(change), 0);
 }
 
-/** The history may be the last owner of a lease or a string, so it counts them in full. */
+/** The ring may hold the last reference to a lease or a string, so it counts them in full. */
 function footprintOf({ changes }: RevisionChanges): number {
   let bytes = REVISION_HEAP_BYTES;
   for (const change of changes) {

@@ -1,22 +1,22 @@
-/** What a node holds of its watchers. Each takes a few words, however slow it is; the changes are kept once, in the ring. */
+/** The state of a node's watchers. Events are stored once, in the ring, so a slow watcher needs no extra memory. */
 import { assert } from '../../base/assert.js';
 import type { Revision } from '../../base/revision.js';
 import type { WatchId, WatchLimits } from '../types.js';
 import { type ChangeRing, createRing } from './event-buffer.js';
 
-/** One watch that is served. */
+/** One active watch. */
 export interface Watcher {
   readonly id: WatchId;
   readonly prefix: string;
-  /** What it knows ends before this revision; what it asked for may begin ahead of what is applied. */
+  /** The first revision that may have undelivered events. It may be above the applied revision. */
   from: Revision;
-  /** Changes of `from` itself that it has been sent already. */
+  /** The number of changes of revision `from` that were already processed. */
   skip: number;
-  /** The ring may have something for it from `from` on. Otherwise it knows everything that is applied. */
+  /** True if the ring may have events for it from `from` on. Otherwise it has all events up to the applied revision. */
   behind: boolean;
   /** The next message may be sent. */
   ready: boolean;
-  /** When the last message was sent; before the first, long ago. */
+  /** The time at which the last message was sent; -Infinity before the first. */
   sentAt: number;
   readonly since: number;
 }
@@ -25,21 +25,23 @@ export interface Watcher {
 export interface Watching {
   readonly ring: ChangeRing;
   readonly watchers: Map<WatchId, Watcher>;
-  /** Every stream that is open, of watches that are over too, but for the refused: whose quota it counts against. */
+  /**
+   * The principal of each accepted stream that is still open. A watch that has ended counts until its stream closes.
+   */
   readonly streams: Map<WatchId, string>;
   readonly principals: Map<string, number>;
   readonly byPrefix: Map<string, Set<Watcher>>;
-  /** How many prefixes there are of each length. */
+  /** The number of watched prefixes of each length. */
   readonly prefixLengths: Map<number, number>;
-  /** Behind and ready, in the order of their turns. */
+  /** The watchers that are behind and ready, in round-robin order. */
   readonly due: Set<Watcher>;
-  /** Since when this node knows no leader. */
+  /** The time since which this node has known no leader. */
   leaderlessSince: number | undefined;
 }
 
-/** Nobody watches; changes are known from the first entry behind `applied` on. */
+/** Returns the state without watchers. The ring starts at the revision after `applied`. */
 export function createWatching(applied: Revision, { batchBytes, messageBytes }: WatchLimits): Watching {
-  // A revision that comes in parts takes a message for itself: nothing that was gathered before may be left with it.
+  // A split revision is sent in messages of its own. This limit ensures that the current batch is empty at that point.
   assert(
     batchBytes <= messageBytes,
     () => `a batch of ${batchBytes} bytes does not fit into a message of ${messageBytes}`,
@@ -56,12 +58,12 @@ export function createWatching(applied: Revision, { batchBytes, messageBytes }: 
   };
 }
 
-/** The revision behind `revision`. */
+/** Returns the revision after `revision`. */
 export function next(revision: Revision): Revision {
   return (revision + 1) as Revision;
 }
 
-/** It is over; its stream, and its place in the quota, are there until it is closed. */
+/** Ends a watch. Its stream counts against the quota until it is closed. */
 export function dropWatcher(watching: Watching, watcher: Watcher): void {
   const { id, prefix } = watcher;
   watching.watchers.delete(id);
@@ -75,7 +77,7 @@ export function dropWatcher(watching: Watching, watcher: Watcher): void {
   else watching.prefixLengths.delete(prefix.length);
 }
 
-/** It is served from here on. */
+/** Registers a watcher for delivery. */
 export function addWatcher({ watchers, due, byPrefix, prefixLengths }: Watching, watcher: Watcher): void {
   const { id, prefix } = watcher;
   watchers.set(id, watcher);

@@ -1,7 +1,7 @@
 /**
- * Who watches at this node, and for how long (design 8; research/peers 3F). A watch is served from what this node has
- * applied, by any node. It ends when its node knows no leader for an election time-out, stops, or cannot reach the start;
- * what a watcher takes here is a few words, however slow it is: the changes are kept once, in the ring.
+ * Opens and ends watches. Any node serves a watch, from the entries that it has applied. A watch fails if the node is
+ * stopping, knows no leader for the maximum election timeout, or does not reach the start revision in time. The client
+ * can then resume at another node.
  */
 import { assert } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
@@ -14,11 +14,11 @@ import type { Context } from '../state.js';
 import type { Event, WatchId } from '../types.js';
 import { addWatcher, dropWatcher, next, type Watcher } from './state.js';
 
-/** A client wants to watch here. */
+/** Opens a watch, or rejects it. */
 export function openWatch(context: Context, event: Extract<Event, { type: 'watch' }>): void {
   const { watching, time } = context;
   const { id, principal, call } = event;
-  assert(!watching.streams.has(id), () => `watch ${id} is open already`);
+  assert(!watching.streams.has(id), () => `watch ${id} is already open`);
   const count = watching.principals.get(principal.name) ?? 0;
   const refusal = refusalOf(context, principal.name, count);
   if (refusal !== undefined) {
@@ -43,16 +43,16 @@ export function openWatch(context: Context, event: Extract<Event, { type: 'watch
   addWatcher(watching, watcher);
 }
 
-/** The message that was sent has left. */
+/** Records that the watcher's stream is ready for the next message. */
 export function watchReady({ watching }: Context, id: WatchId): void {
   const watcher = watching.watchers.get(id);
   if (watcher === undefined) return;
-  assert(!watcher.ready, () => `watch ${id} is ready twice`);
+  assert(!watcher.ready, () => `watch ${id} is already ready`);
   watcher.ready = true;
   if (watcher.behind) watching.due.add(watcher);
 }
 
-/** Its stream is closed; or that of a watch that was refused, which took nothing. */
+/** Releases the quota of a closed stream. A rejected watch took none. */
 export function watchClosed({ watching }: Context, id: WatchId): void {
   const watcher = watching.watchers.get(id);
   if (watcher !== undefined) dropWatcher(watching, watcher);
@@ -64,17 +64,17 @@ export function watchClosed({ watching }: Context, id: WatchId): void {
   else watching.principals.delete(principal);
 }
 
-/** Sends a message; the next one waits until it has left. */
+/** Sends one message. The next one has to wait for `watchReady`. */
 export function sendNews(context: Context, watcher: Watcher, revision: Revision, news: WatchNews): void {
   const { id } = watcher;
-  assert(watcher.ready, () => `watch ${id} is sent to while a message is under way`);
+  assert(watcher.ready, () => `watch ${id} already has a message in flight`);
   context.out.push({ type: 'watchNews', id, header: headerAt(context, revision), news });
   watcher.ready = false;
   watcher.sentAt = context.time.nowMs;
   if (news.type === 'compacted') dropWatcher(context.watching, watcher);
 }
 
-/** Progress marks, and the ends that time brings. Called at each tick. */
+/** Sends progress messages and ends the watches that have timed out. Called at each tick. */
 export function scanWatchers(context: Context): void {
   const { watching, time } = context;
   const { nowMs } = time;
@@ -95,12 +95,12 @@ export function scanWatchers(context: Context): void {
   }
 }
 
-/** Every watch ends. */
+/** Fails every watch with `why`. */
 export function endWatchers(context: Context, why: Failure): void {
   for (const watcher of context.watching.watchers.values()) fail(context, watcher, why);
 }
 
-/** The node stops. */
+/** Returns the failure for watches at a node that is stopping. */
 export function stoppingWatch({ options }: Context): Failure {
   const message = `node ${options.self.node} is stopping; watch at another node, from the last revision seen`;
   return failure('SHUTTING_DOWN', message, { outcome: 'not-done' });
@@ -121,7 +121,7 @@ function refusalOf(context: Context, principal: string, count: number): Failure 
 }
 
 function over(of: string, limit: number): Failure {
-  return failure('QUOTA_EXCEEDED', `${of} has as many watchers as it may: ${limit}`);
+  return failure('QUOTA_EXCEEDED', `${of} has reached its limit of watchers: ${limit}`);
 }
 
 function isLeaderless({ watching, options, time }: Context): boolean {

@@ -6,7 +6,7 @@ import { acquireOf, answerOf, granted, others, refOf } from '../helpers.js';
 import { callAgain, grantOf, heldScene, TTL_MS, wait } from '../waiters/kit.js';
 
 describe('a renewal of many leases', () => {
-  it('is answered after the last of its Voids, also when one of the leases ends meanwhile (F5)', async () => {
+  it('is answered after the last of its Voids, also when one of the leases ends meanwhile', async () => {
     // One entry in an append, one append under way: entries commit one by one.
     const cluster = new MemoryCluster({ options: { maxAppendBytes: 1, maxInflightAppends: 1 } });
     const leader = await cluster.untilLeader();
@@ -38,7 +38,7 @@ describe('a renewal of many leases', () => {
 });
 
 describe('a call that comes late for a lease which was handed over', () => {
-  it('is told of the grant only after a Void, when the lease has been checkpointed meanwhile (F5, S5)', async () => {
+  it('is told of the grant only after a Void, when the lease has been checkpointed meanwhile', async () => {
     // Followers are patient, so that the leader can be cut off for longer than half the TTL.
     const patient = { electionMinMs: 8_000, electionMaxMs: 16_000 };
     const { cluster, leader, followers, lease } = await heldScene({ options: patient });

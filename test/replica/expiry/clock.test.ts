@@ -95,7 +95,7 @@ describe('the leases that a leader finds', () => {
 
   it('have no time before the leader has begun', () => {
     expect(deadlineOf(createClock(), leaseOf(0))).toBeUndefined();
-    expect(() => timedOf(createClock(), leaseOf(0))).toThrow('is not timed');
+    expect(() => timedOf(createClock(), leaseOf(0))).toThrow('has no timer');
   });
 });
 

@@ -1,4 +1,4 @@
-/** Fifty thousand leases that end together (design 7): in entries of bounded size, and calls go on between them. */
+/** Fifty thousand leases that are due together expire in entries of bounded size, with client calls in between. */
 import { expect, it } from 'vitest';
 import { MAX_INTERNAL_COMMAND_BYTES } from '../../../src/base/limits.js';
 import { MAX_DUE_A_TICK } from '../../../src/replica/timer-wheel.js';

@@ -1,4 +1,4 @@
-/** Contract 6: how long after its holder's last renewal a domain is free at most, however often leaders change. */
+/** The takeover bound: the longest time from a holder's last renewal until its domain is free, across leader changes. */
 import { describe, expect, it } from 'vitest';
 import { createRandom, nextInt } from '../../../src/base/random.js';
 import { leaderTtl } from '../../../src/replica/expiry/clock.js';
@@ -13,7 +13,7 @@ const CHANGE_MS = 0.52 * TTL_MS + 1_000;
 
 describe('a domain whose holder is gone', () => {
   it.each([1, 2, 3, 4, 5, 6])(
-    'is granted to the next waiter in the time of contract 6, while leaders change again and again (seed %i)',
+    'is granted to the next waiter within the takeover bound, while leaders change again and again (seed %i)',
     async (seed) => {
       const random = createRandom(seed);
       const { cluster, leader } = await scene({ seed });
@@ -56,7 +56,7 @@ describe('a domain whose holder is gone', () => {
       const tookMs = cluster.now - lastAt;
       expect(changes).toBeGreaterThan(0);
       expect(tookMs).toBeLessThanOrEqual(FREE_MS + changes * CHANGE_MS + leaderlessMs);
-      // Contract 3: not before its holder has stopped by itself.
+      // No early expiry: the grant must not come before the holder's safe deadline.
       expect(tookMs).toBeGreaterThanOrEqual(TTL_MS);
     },
   );

@@ -32,7 +32,7 @@ async function follower(): Promise<{ step: (...events: Event[]) => string[]; dow
 
 type Events = Record<'ended' | 'refused' | 'other' | 'message' | 'hello', Event>;
 
-describe("a leader's process is taken for gone (S1)", () => {
+describe("a leader's process is taken for gone", () => {
   it('when its stream has ended and a connect begun after that was refused', async () => {
     const { step, down, events } = await follower();
     expect(step(events.ended)).toContain('probe');

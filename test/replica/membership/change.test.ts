@@ -52,7 +52,7 @@ describe('a cluster', () => {
     for (const name of ['n2', 'n3']) {
       cluster.join(name);
       const added = await carryOut(cluster, 'n1', { type: 'add', node: N(name), peerAddress: `${name}:7201` });
-      expect(added.progress).toBe(`${name} is a member that learns; fencepost member promote ${name} lets it vote`);
+      expect(added.progress).toBe(`${name} is a learner; fencepost member promote ${name} makes it a voter`);
       await carryOut(cluster, 'n1', { type: 'promote', node: N(name) });
     }
     const repeated = await carryOut(cluster, 'n3', { type: 'promote', node: N('n3') });
@@ -99,7 +99,7 @@ describe('a cluster', () => {
       const replaced = await carryOut(cluster, asked, { type: 'replace', node: N(name), peerAddress: undefined });
       const now = cluster.node(name).member.directory;
       expect(now).not.toBe(directory);
-      expect(replaced.progress).toBe(`${name} is a member with the data directory that it runs with (${now})`);
+      expect(replaced.progress).toBe(`${name} is a member with its current data directory (${now})`);
       expect(parts(replaced)).toEqual(['n1 votes n1:7201', 'n2 votes n2:7201', 'n3 votes n3:7201']);
       const lease = await granted(cluster, name, acquireOf(`d${leases.length}`, { ttlMs: 60_000 }));
       expect(lease.token).toBeGreaterThan(leases.at(-1)?.token ?? 0);
@@ -148,7 +148,7 @@ describe('who is no member', () => {
     for (const node of [leader, others(cluster, leader)[0] ?? '']) {
       await carryOut(cluster, node, { type: 'remove', node: N(node) });
       await cluster.run(3_000);
-      expect(await alarmsOf(cluster, node)).toMatch(/is no member .* If it was removed, stop it/);
+      expect(await alarmsOf(cluster, node)).toMatch(/is not a member .* If it was removed, stop it/);
       const call = cluster.call(node, acquireOf('d'));
       expect(failureOf(await cluster.answered(call))).toMatchObject({ reason: 'NO_LEADER', outcome: 'not-done' });
       expect((call.answeredAt ?? Infinity) - call.sentAt).toBe(0);
@@ -191,7 +191,7 @@ describe('a change', () => {
       force: false,
     });
     const answer = answerOf(await cluster.answered(call));
-    expect(answer.type === 'changeMembers' && !answer.done && answer.progress).toMatch('nobody answers at n4:7201');
+    expect(answer.type === 'changeMembers' && !answer.done && answer.progress).toMatch('no response from n4:7201');
     expect((call.answeredAt ?? 0) - call.sentAt).toBeGreaterThanOrEqual(MEMBER_CHANGE_HOLD_MS);
     expect((call.answeredAt ?? 0) - call.sentAt).toBeLessThan(2 * MEMBER_CHANGE_HOLD_MS);
   });

@@ -87,7 +87,7 @@ describe('the log of a leadership transfer that fails', () => {
   const levels = (cluster: MemoryCluster, node: string): string[] =>
     cluster
       .node(node)
-      .logs.flatMap(({ level, message }) => (/not handed over|without handing/.test(message) ? [level] : []));
+      .logs.flatMap(({ level, message }) => (/not transferred|without transferring/.test(message) ? [level] : []));
 
   it('has a warning if the leader keeps running', async () => {
     const { cluster, leader, transfer } = await stuckTransfer(() => Promise.resolve());

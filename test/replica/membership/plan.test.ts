@@ -85,18 +85,18 @@ describe('add', () => {
   const add = { type: 'add', node: N('n4'), peerAddress: 'n4:1' } as const;
 
   it('asks who runs there, then lists it as a learner', () => {
-    expect(next(add)).toBe('identify: asks who runs at n4:1');
-    expect(next(add, {}, NOBODY)).toMatch(/^wait: nobody answers at n4:1 \(ECONNREFUSED\): start n4 there/);
+    expect(next(add)).toBe('identify: identifying the process at n4:1');
+    expect(next(add, {}, NOBODY)).toMatch(/^wait: no response from n4:1 \(ECONNREFUSED\): start n4 there/);
     expect(next(add, {}, runs('n4', 'b'))).toBe('n1/a n2/a n3/a | n4/b | n1:1 n2:1 n3:1 n4:1');
-    expect(next(add, { learners: 'n4/b' })).toMatch(/^done: n4 is a member that learns; fencepost member promote n4/);
-    expect(next(add, { voters: 'n1/a n4/b' })).toBe('done: n4 is a member and votes');
+    expect(next(add, { learners: 'n4/b' })).toMatch(/^done: n4 is a learner; fencepost member promote n4/);
+    expect(next(add, { voters: 'n1/a n4/b' })).toBe('done: n4 is a voter');
   });
 
   it('is refused where there are seven, who learns among them', () => {
     const six = 'n1/a n2/a n3/a n5/a n6/a n7/a';
-    expect(next(add, { voters: six, learners: 'n7/b' })).toBe('identify: asks who runs at n4:1');
+    expect(next(add, { voters: six, learners: 'n7/b' })).toBe('identify: identifying the process at n4:1');
     expect(next(add, { voters: six, learners: 'n8/a' })).toBe(
-      'MEMBER_REFUSED: a cluster has at most 7 members, and there are n1, n2, n3, n5, n6, n7, n8: ' +
+      'MEMBER_REFUSED: a cluster has at most 7 members, and this one has n1, n2, n3, n5, n6, n7, n8: ' +
         'remove one first, with fencepost member remove',
     );
   });
@@ -104,14 +104,14 @@ describe('add', () => {
   it('refuses who is somebody else', () => {
     expect(next(add, {}, runs('n5', 'b'))).toBe('MEMBER_REFUSED: the process at n4:1 is n5, not n4');
     expect(next(add, {}, runs('n4', 'b', { cluster: 'prod' }))).toMatch(
-      /^MEMBER_REFUSED: .* is of cluster prod, not test/,
+      /^MEMBER_REFUSED: .* belongs to cluster prod, not test/,
     );
     expect(next(add, {}, runs('n4', 'b', { incarnation: 'old' }))).toMatch(
       /^MEMBER_REFUSED: .* start it with an empty one/,
     );
     // A repeated call, or one who was a member before.
     expect(next(add, {}, runs('n4', 'b', { incarnation: 'i' }))).toContain('| n4/b |');
-    expect(next({ ...add, node: N('n2') })).toMatch(/^MEMBER_REFUSED: n2 is a member already, at n2:1: /);
+    expect(next({ ...add, node: N('n2') })).toMatch(/^MEMBER_REFUSED: n2 is already a member, at n2:1: /);
   });
 });
 
@@ -124,14 +124,14 @@ describe('promote', () => {
     expect(next(promote, { learners, match: 4_000 })).toContain('n4/b |  |');
     expect(next(promote, { learners, match: 3_999 })).toBe('wait: n4 is catching up: it lacks 1001 of 5000 entries');
     expect(next(promote, { learners, match: 4_999, since: 5_000 })).toMatch(/^wait: .* lacks 1 of 5000 entries/);
-    expect(next(promote, { learners, heard: 'n2/a n3/a' })).toMatch(/^wait: n4 is not heard from/);
+    expect(next(promote, { learners, heard: 'n2/a n3/a' })).toMatch(/^wait: n4 has not responded/);
   });
 
   it('is nothing for a voter, and refused for no member or one that is being replaced', () => {
-    expect(next({ ...promote, node: N('n2') })).toBe('done: n2 is a member and votes');
+    expect(next({ ...promote, node: N('n2') })).toBe('done: n2 is a voter');
     expect(next(promote)).toBe('UNKNOWN_MEMBER: n4 is not a member; the members are n1, n2, n3');
     expect(next({ ...promote, node: N('n3') }, { learners: 'n3/b' })).toMatch(
-      /^MEMBER_REFUSED: .*member replace n3 goes on/,
+      /^MEMBER_REFUSED: .*member replace n3 to continue/,
     );
   });
 });
@@ -147,7 +147,9 @@ describe('remove', () => {
   });
 
   it('is refused where the leader would not hear from a majority, unless it is forced; never the last voter', () => {
-    expect(next(remove, { heard: 'n2/a' })).toMatch(/^WOULD_LOSE_QUORUM: of the 2 voters .* does not hear from n3: /);
+    expect(next(remove, { heard: 'n2/a' })).toMatch(
+      /^WOULD_LOSE_QUORUM: the new configuration would have 2 voters, .* has no response from n3: /,
+    );
     expect(next(remove, { heard: 'n2/a' }, undefined, true)).toBe('n1/a n3/a |  | n1:1 n2:1 n3:1');
     expect(next({ ...remove, node: N('n3') }, { heard: 'n2/a' })).toBe('n1/a n2/a |  | n1:1 n2:1 n3:1');
     expect(next(remove, { voters: 'n1/a n3/a', learners: 'n2/a', heard: '' })).toContain('n1/a n3/a |  |');
@@ -157,7 +159,9 @@ describe('remove', () => {
   });
 
   it('waits while a new leader does not know yet whom it hears', () => {
-    expect(next(remove, { match: 0 })).toMatch(/^wait: of the 2 voters .* does not hear from n3 yet/);
+    expect(next(remove, { match: 0 })).toMatch(
+      /^wait: the new configuration would have 2 voters, .* has no response from n3 yet/,
+    );
   });
 });
 
@@ -166,11 +170,13 @@ describe('replace', () => {
   const lost = { heard: 'n2/a n3/b' };
 
   it('lets the new directory learn, then swaps it for the old one', () => {
-    expect(next(replace, lost)).toBe('identify: asks who runs at n3:1');
+    expect(next(replace, lost)).toBe('identify: identifying the process at n3:1');
     expect(next(replace, lost, runs('n3', 'b'))).toBe('n1/a n2/a n3/a | n3/b | n1:1 n2:1 n3:1');
     expect(next(replace, { ...lost, learners: 'n3/b', match: 7 }, runs('n3', 'b'))).toMatch(/^wait: n3 is catching up/);
     expect(next(replace, { ...lost, learners: 'n3/b' }, runs('n3', 'b'))).toBe('n1/a n2/a n3/b |  | n1:1 n2:1 n3:1');
-    expect(next(replace, { voters: 'n1/a n2/a n3/b' }, runs('n3', 'b'))).toMatch(/^done: n3 is a member with the data/);
+    expect(next(replace, { voters: 'n1/a n2/a n3/b' }, runs('n3', 'b'))).toMatch(
+      /^done: n3 is a member with its current data/,
+    );
   });
 
   it('goes by the disk that is there: another one again, or the old one', () => {
@@ -181,7 +187,7 @@ describe('replace', () => {
 
   it('finds it elsewhere when told so', () => {
     const moved = { ...replace, peerAddress: 'new:1' };
-    expect(next(moved, lost)).toBe('identify: asks who runs at new:1');
+    expect(next(moved, lost)).toBe('identify: identifying the process at new:1');
     expect(next(moved, lost, runs('n3', 'b'))).toBe('n1/a n2/a n3/a | n3/b | n1:1 n2:1 new:1');
     expect(next(moved, {}, runs('n3', 'a', { incarnation: 'i' }))).toBe('n1/a n2/a n3/a |  | n1:1 n2:1 new:1');
   });
@@ -191,7 +197,7 @@ describe('replace', () => {
     expect(next(learner, { learners: 'n4/a' }, runs('n4', 'b'))).toBe('n1/a n2/a n3/a | n4/b | n1:1 n2:1 n3:1 n4:1');
     expect(next(learner, { learners: 'n4/b' }, runs('n4', 'b'))).toMatch(/^done: /);
     expect(next({ ...replace, node: N('n1') }, {}, runs('n1', 'b'))).toBe(
-      'MEMBER_REFUSED: n1 runs and leads: stop it first',
+      'MEMBER_REFUSED: n1 is running as the leader: stop it first',
     );
     expect(next(learner, {})).toMatch(/^UNKNOWN_MEMBER: /);
   });
@@ -202,11 +208,11 @@ describe('set-address', () => {
 
   it('wants the member to answer there, unless it is forced', () => {
     const to = 'n1/a n2/a n3/a |  | n1:1 n2:1 new:1';
-    expect(next(move)).toBe('identify: asks who runs at new:1');
+    expect(next(move)).toBe('identify: identifying the process at new:1');
     expect(next(move, {}, runs('n3', 'a', { incarnation: 'i' }))).toBe(to);
     expect(next(move, {}, runs('n3', 'b'))).toMatch(/^MEMBER_REFUSED: .*fencepost member replace n3 new:1/);
-    expect(next(move, {}, NOBODY)).toMatch(/^MEMBER_REFUSED: nobody answers at new:1 .* start n3 there first/);
+    expect(next(move, {}, NOBODY)).toMatch(/^MEMBER_REFUSED: no response from new:1 .* start n3 there first/);
     expect(next(move, {}, undefined, true)).toBe(to);
-    expect(next({ ...move, peerAddress: 'n3:1' })).toBe('done: n3 is found at n3:1');
+    expect(next({ ...move, peerAddress: 'n3:1' })).toBe('done: the address of n3 is n3:1');
   });
 });

@@ -1,4 +1,4 @@
-/** Under overload acquires are refused first: what keeps and ends leases still finds room (design 7). */
+/** Under overload, acquires are rejected first, so that commands which keep or end leases still have room. */
 import { describe, expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
 import type { ClusterCall } from '../../support/cluster-node.js';
@@ -21,7 +21,7 @@ describe('a leader with too much to commit', () => {
       const failure = result === undefined ? undefined : failureOf(result);
       expect(failure).toMatchObject({ reason: 'OVERLOADED', outcome: 'not-done' });
       expect(failure?.message).toBe(
-        'more than 3000 bytes wait to be committed, of 4000 at most: acquires are refused first',
+        'more than 3000 bytes wait to be committed, of 4000 at most: acquires are rejected first',
       );
     }
     const renewal = cluster.call(leader, { type: 'renew', leases: leases.slice(1).map(refOf) });

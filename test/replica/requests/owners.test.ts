@@ -1,4 +1,4 @@
-/** A lease that was acquired with a certificate is renewed by that subject alone (S6.5). */
+/** Only the certificate subject that acquired a lease can renew it. */
 import { expect, it } from 'vitest';
 import { acquireOf, answerOf, granted, refOf } from '../helpers.js';
 import { holderOf, scene } from '../waiters/kit.js';

@@ -4,7 +4,7 @@ import { MemoryCluster } from '../../support/memory-cluster.js';
 import { others } from '../helpers.js';
 
 describe('a cut', () => {
-  it('waits until the entries that replaced a conflicting tail are handed to the log (S2.4)', async () => {
+  it('waits until the entries that replaced a conflicting tail are handed to the log', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [name = ''] = others(cluster, leader);

@@ -40,7 +40,7 @@ describe('snapshots', () => {
     );
     expect(cluster.node(away).logs.map(({ message }) => message)).toContain('installed a snapshot');
     await expectEqualStates(cluster);
-    // The request table came with it (S6): a repetition gets the same lease from the member, and no second one.
+    // The request table came with it: a repetition gets the same lease from the member, and no second one.
     cluster.kill(leader);
     await cluster.untilLeader();
     const again = await granted(cluster, away, before);
@@ -73,7 +73,7 @@ describe('snapshots', () => {
     }
   });
 
-  it('a late acquire whose record was evicted is refused as too old, not granted twice (F6)', async () => {
+  it('a late acquire whose record was evicted is refused as too old, not granted twice', async () => {
     const cluster = new MemoryCluster({ limits: { finishedRequests: 3 } });
     const leader = await cluster.untilLeader();
     const seen = await granted(cluster, leader, acquireOf('seen'));
@@ -88,7 +88,7 @@ describe('snapshots', () => {
 });
 
 describe('a snapshot under way', () => {
-  it('that keeps too much log is ended, and the member gets another one later (S4.4)', async () => {
+  it('that keeps too much log is ended, and the member gets another one later', async () => {
     const cluster = new MemoryCluster({ options: { ...EAGER, logKeepTransferBytes: 2_000 } });
     const leader = await cluster.untilLeader();
     const [away = ''] = others(cluster, leader);
@@ -145,7 +145,7 @@ describe('a snapshot that has arrived', () => {
     await expectEqualStates(cluster);
   });
 
-  it('is followed by the log behind it, not by another snapshot, under load too (S4.4)', async () => {
+  it('is followed by the log behind it, not by another snapshot, under load too', async () => {
     const cluster = new MemoryCluster({ options: EAGER });
     const leader = await cluster.untilLeader();
     const [away = ''] = others(cluster, leader);
@@ -293,7 +293,7 @@ describe('the disk floor', () => {
 });
 
 describe('a disk that stalls', () => {
-  it('makes a leader step down, and it leads or follows again when the disk answers (P15)', async () => {
+  it('makes a leader step down, and it leads or follows again when the disk answers', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [entry] = others(cluster, leader);
@@ -305,7 +305,7 @@ describe('a disk that stalls', () => {
     await expectEqualStates(cluster);
   });
 
-  it('a failed write ends the node, and nothing that it acknowledged is lost (P13, P14)', async () => {
+  it('a failed write ends the node, and nothing that it acknowledged is lost', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const lease = await granted(cluster, leader, acquireOf('d', { ttlMs: 60_000 }));

@@ -1,4 +1,4 @@
-/** While an EndWait is open nothing is answered for its request, and a grant in between is taken back (F7). */
+/** While an EndWait is in flight, its request gets no response, and a grant made in the meantime is revoked. */
 import { describe, expect, it } from 'vitest';
 import type { ReplicaOptions } from '../../../src/replica/types.js';
 import type { ClusterCall } from '../../support/cluster-node.js';
@@ -48,7 +48,7 @@ async function releaseBeforeEndWait(
   return { ...made, first, second, releasing };
 }
 
-describe('a release that hands over while an EndWait is on its way (F7)', () => {
+describe('a release that hands over while an EndWait is on its way', () => {
   it('to a caller that is gone: its new call is told nothing before the outcome, and the grant goes on', async () => {
     const made = await releaseBeforeEndWait(true, 60_000);
     const { cluster, leader, first, second, releasing } = made;

@@ -1,4 +1,4 @@
-/** Short ways to say who waits for what, and what became of it. */
+/** Helpers that queue waiters and inspect their outcomes. */
 import type { AcquireAnswer, AcquireCall, LeaseView } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
 import { queueOf } from '../../../src/lease/lookup.js';
@@ -6,9 +6,9 @@ import type { ClusterCall, ClusterSettings } from '../../support/cluster-node.js
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import { acquireOf, answerOf, granted, others } from '../helpers.js';
 
-/** TTL of every lease: long enough that none ends by itself in a test that does not say so. */
+/** The TTL of every lease. It is long enough that a lease expires only if the test waits for that. */
 export const TTL_MS = 60_000;
-/** What `acquireOf` takes for a waiter. */
+/** The `acquireOf` options of a waiter. */
 export const WAITING = { ttlMs: TTL_MS, waitMs: 600_000 } as const;
 
 /** A cluster with a leader and the names of its nodes. */
@@ -27,7 +27,7 @@ export async function scene(settings: ClusterSettings = {}): Promise<Scene> {
   return { cluster, leader, followers: [one, two] };
 }
 
-/** A scene in which somebody holds `d`. */
+/** A scene in which `d` is held. */
 export async function heldScene(settings: ClusterSettings = {}): Promise<Scene & { readonly lease: LeaseView }> {
   const made = await scene(settings);
   const lease = await granted(made.cluster, made.leader, acquireOf('d', { ttlMs: TTL_MS, holder: 'first' }));
@@ -61,29 +61,29 @@ export function callAgain(cluster: MemoryCluster, node: string, waiting: Waiting
   return waiting.call;
 }
 
-/** Who waits for `domain`, as the leader has it. */
+/** The waiters of `domain` in the leader's state. */
 export function waiters(cluster: MemoryCluster, domain = 'd'): string[] {
   const leader = cluster.leader();
   if (leader === undefined) return [];
   return queueOf(cluster.replica(leader).context.lease, domain as Domain).map(({ holder }) => holder);
 }
 
-/** Who holds `domain`, as the leader has it. */
+/** The holder of `domain` in the leader's state. */
 export function holderOf(cluster: MemoryCluster, domain = 'd'): string | undefined {
   const leader = cluster.leader();
   if (leader === undefined) return undefined;
   return cluster.replica(leader).context.lease.leases.get(domain as Domain)?.holder;
 }
 
-/** What the call came to; undefined while it is open. */
+/** The outcome of the call, or undefined while it is open. */
 export function outcome(call: ClusterCall): AcquireAnswer['outcome'] | undefined {
   if (call.result === undefined) return undefined;
   const answer = answerOf(call.result);
-  if (answer.type !== 'acquire') throw new Error(`an acquire was answered by ${answer.type}`);
+  if (answer.type !== 'acquire') throw new Error(`an acquire got a response of type ${answer.type}`);
   return answer.outcome;
 }
 
-/** What the call comes to. */
+/** Waits for the outcome of the call. */
 export async function outcomeOf(
   cluster: MemoryCluster,
   call: ClusterCall,
@@ -95,7 +95,7 @@ export async function outcomeOf(
   return found;
 }
 
-/** The call must be granted. */
+/** Waits for the call's grant. Throws on any other outcome. */
 export async function grantOf(cluster: MemoryCluster, call: ClusterCall, limitMs = 30_000): Promise<LeaseView> {
   const found = await outcomeOf(cluster, call, limitMs);
   if (found.type !== 'granted') throw new Error(`not granted: ${JSON.stringify(found)}`);

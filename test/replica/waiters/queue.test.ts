@@ -82,7 +82,7 @@ describe('a queued call', () => {
     await wait(cluster, leader, 'w2');
     const failure = failureOf(await cluster.answered(cluster.call(leader, acquireOf('d', { waitMs: 1_000 }))));
     expect(failure).toMatchObject({ reason: 'QUOTA_EXCEEDED', outcome: 'not-done' });
-    expect(failure.message).toBe('addr:test has as many waiters as it may: 2');
+    expect(failure.message).toBe('addr:test has reached its limit of waiters: 2');
   });
 
   it('of a principal that holds too much is refused, and so is one below a prefix that is full', async () => {
@@ -91,9 +91,9 @@ describe('a queued call', () => {
     const refusal = async (domain: string): Promise<string> =>
       failureOf(await cluster.answered(cluster.call(leader, acquireOf(domain)))).message;
     await granted(cluster, leader, acquireOf('p/1'));
-    expect(await refusal('p/2')).toBe('prefix p/ has as many leases as it may: 1');
+    expect(await refusal('p/2')).toBe('prefix p/ has reached its limit of leases: 1');
     await granted(cluster, leader, acquireOf('q'));
-    expect(await refusal('r')).toBe('addr:test has as many leases and waiters as it may: 2');
+    expect(await refusal('r')).toBe('addr:test has reached its limit of leases and waiters: 2');
   });
 });
 
@@ -201,7 +201,7 @@ describe('a call that has gone', () => {
     expect(late).toMatchObject({ type: 'ended', ended: { reason: 'left_queue', lease: undefined } });
   });
 
-  it('of two for one id does not detach the other (S5)', async () => {
+  it('of two for one id does not detach the other', async () => {
     const { cluster, leader, followers, lease } = await heldScene({ options: { waiterGraceMs: 1_000 } });
     const waiting = await wait(cluster, followers[0], 'w');
     const old = waiting.call;

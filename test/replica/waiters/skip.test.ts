@@ -1,4 +1,4 @@
-/** Who is passed over by what frees several places, or by entries that are on their way together (design 7, Hand-over). */
+/** The skip lists of entries that free several slots, and of entries that are in flight together. */
 import { describe, expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
 import type { RequestId } from '../../../src/base/ids.js';

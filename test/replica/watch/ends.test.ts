@@ -61,8 +61,8 @@ describe('quotas', () => {
     const sixth = cluster.watches.open(leader, '', 0, 'addr:c');
     await cluster.run(100);
     expect(fourth.failure).toMatchObject({ reason: 'QUOTA_EXCEEDED', outcome: 'not-done' });
-    expect(fourth.failure?.message).toBe('addr:a has as many watchers as it may: 3');
-    expect(sixth.failure?.message).toBe(`node ${leader} has as many watchers as it may: 5`);
+    expect(fourth.failure?.message).toBe('addr:a has reached its limit of watchers: 3');
+    expect(sixth.failure?.message).toBe(`node ${leader} has reached its limit of watchers: 5`);
     expect([...mine, ...theirs].every(({ failure, messages }) => failure === undefined && messages.length > 0)).toBe(
       true,
     );

@@ -1,4 +1,4 @@
-/** What the watchers of a memory cluster should have seen, from its log. */
+/** Derives the expected watch events of an in-memory cluster from its log. */
 import { type Revision, revisionAt } from '../../../src/base/revision.js';
 import { apply } from '../../../src/lease/apply.js';
 import { createState } from '../../../src/lease/load.js';
@@ -8,7 +8,7 @@ import { entriesBetween } from '../../../src/raft/raft.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
 import type { MemoryCluster } from '../../support/memory-cluster.js';
 
-/** One line for each change that the applied log of `node` made below `prefix`, from `from` on. The log must be whole. */
+/** One line for each change under `prefix` in `node`'s applied log, from `from` on. The log must not be compacted. */
 export function historyOf(cluster: MemoryCluster, node: string, prefix = '', from = 0): string[] {
   const { genesis } = cluster;
   const { context } = cluster.replica(node);
