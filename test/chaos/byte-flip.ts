@@ -1,20 +1,19 @@
-/** Damage to the files of a stopped node. */
+/** Corrupts the files of a stopped node. */
 import { cp, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nextInt, type Random } from '../../src/base/random.js';
 import { pick } from './fault.js';
 
-/** What was done, and how to undo it. */
+/** The injected corruption, with a backup of the intact directory. */
 export interface Flipped {
   readonly what: string;
-  /** Puts all files back as they were. */
+  /** Restores all files from the backup. */
   restore(): Promise<void>;
-  /** Deletes the copy. */
   forget(): Promise<void>;
 }
 
-/** Flips up to three bits in one file of the directory; the node must not run. */
+/** Flips up to three bits in one random file of the directory. The node must not be running. */
 export async function flipBytes(directory: string, random: Random): Promise<Flipped> {
   const copy = await mkdtemp(join(tmpdir(), 'fencepost-intact-'));
   await cp(directory, copy, { recursive: true });
@@ -33,7 +32,7 @@ export async function flipBytes(directory: string, random: Random): Promise<Flip
   return {
     what: `${name} at ${places.join(', ')} of ${bytes.byteLength}`,
     restore: async () => {
-      // The directory itself may be a mount.
+      // Only the contents are removed, because the directory itself may be a mount point.
       for (const each of await readdir(directory)) await rm(join(directory, each), { recursive: true });
       await cp(copy, directory, { recursive: true });
     },

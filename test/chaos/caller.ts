@@ -1,7 +1,3 @@
-/**
- * A client without the library: stock gRPC calls, repeated under the same request id and sent twice at once, to any node.
- * Every call is noted, so that the whole history of its domains is known.
- */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { AcquireCall, Answer, LeaseRef } from '../../src/base/api.js';
@@ -12,9 +8,12 @@ import { now } from './clock.js';
 import { type CallPorts, NotedCalls } from './noted-calls.js';
 import { epochAt } from './orders.js';
 
-/** So many domains are fought for at a time. */
+/** The number of domains that callers compete for in one epoch. */
 const DOMAINS = 6;
-/** See the head of the file. */
+/**
+ * A client that makes plain gRPC calls to random nodes, without the client library. It retries under the same request
+ * id and sometimes sends a call twice at once. Every call is recorded, so the history of its domains is complete.
+ */
 export class Caller {
   readonly #ports: CallPorts;
   readonly #calls: NotedCalls;
@@ -24,7 +23,7 @@ export class Caller {
     this.#calls = new NotedCalls(ports);
   }
 
-  /** Goes on until it is stopped. */
+  /** Runs until the worker is stopped. */
   async run(): Promise<void> {
     while (!this.#ports.stopped()) {
       await this.#tenure();
@@ -38,7 +37,7 @@ export class Caller {
       type: 'acquire',
       domain: `called/${epochAt(now())}/${this.#any(1, DOMAINS)}` as Domain,
       requestId,
-      // Answers name a lease's holder and never its request id: so it is told apart by that.
+      // Responses show a lease's holder but not its request id, so the checker needs a unique holder for each request.
       holder: `${this.#ports.name} ${requestId}`,
       ttlMs: this.#any(3_000, 4_000),
       metadata: [],
@@ -59,11 +58,11 @@ export class Caller {
     const end = this.#any(0, 9);
     if (end < 8) await this.#calls.repeat({ type: 'release', lease });
     else if (end === 8) await this.#calls.repeat({ type: 'withdraw', domain, requestId });
-    // Else it walks away, and the lease ends by time.
+    // Otherwise the lease is abandoned and expires.
     if (this.#any(0, 2) === 0) await this.#calls.repeat(call);
   }
 
-  /** False when the lease is over. */
+  /** Makes one random call about the lease. Returns false if the lease has ended. */
   async #use(call: AcquireCall, lease: LeaseRef): Promise<boolean> {
     switch (this.#any(0, 5)) {
       case 0:
@@ -89,7 +88,7 @@ function grantedIn(answer: Answer | undefined): LeaseRef | undefined {
   return { domain, token };
 }
 
-/** Without an answer the lease may live. */
+/** Returns false only if the response shows that the lease has ended. Without a response it may still be live. */
 function saysLive(answer: Answer | undefined): boolean {
   if (answer?.type === 'renew') return answer.results[0]?.type === 'live';
   if (answer?.type === 'verify') return answer.outcome.type === 'live';

@@ -1,10 +1,10 @@
-/** Processes of a chaos run that are not nodes: clients, and the resource. */
+/** The child processes of a chaos run other than nodes: the clients and the fenced resource. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { openSync } from 'node:fs';
 
-/** A program of this folder that runs in a process of its own; it says `ready` when it is. */
+/** A program that runs in a child process and can be restarted. It sends an IPC message when it is ready. */
 export class Program {
-  /** Told how it ended when nobody had killed it or told it to end. */
+  /** Unexpected exits, and failures to exit in time. */
   readonly violations: string[] = [];
   readonly name: string;
   readonly #file: string;
@@ -14,7 +14,7 @@ export class Program {
   #exited: Promise<unknown> = Promise.resolve();
   #mayEnd = false;
 
-  /** `file` is its code; `order` makes its argument at each start. What it says on standard error goes to `log`. */
+  /** `file` is the script. `config` builds its JSON argument at each start. Its output goes to the file `log`. */
   constructor(name: string, file: string, order: () => object, log: string) {
     this.name = name;
     this.#file = file;
@@ -35,7 +35,9 @@ export class Program {
       child.once('exit', (code, signal) => {
         if (this.#child === child) this.#child = undefined;
         if (!this.#mayEnd)
-          this.violations.push(`${this.name} ended by itself with ${code ?? signal ?? 'nothing'}: see ${this.#log}`);
+          this.violations.push(
+            `${this.name} exited unexpectedly with ${code ?? signal ?? 'nothing'}: see ${this.#log}`,
+          );
         done(undefined);
       });
     });
@@ -52,12 +54,12 @@ export class Program {
     await this.#exited;
   }
 
-  /** SIGKILL, without waiting; for the very end. */
+  /** Sends SIGKILL without waiting, for use in an `exit` handler. */
   endNow(): void {
     this.#child?.kill('SIGKILL');
   }
 
-  /** Tells it to end what it does, and waits for `limitMs`; then it is killed, and that is noted. */
+  /** Asks the program to finish. If it has not exited after `limitMs`, kills it and records a violation. */
   async end(limitMs: number): Promise<void> {
     if (this.#child === undefined) return;
     this.#mayEnd = true;
@@ -69,7 +71,7 @@ export class Program {
     const result = await Promise.race([this.#exited, late]);
     clearTimeout(timer);
     if (result !== 'late') return;
-    this.violations.push(`${this.name} did not end within ${limitMs} ms`);
+    this.violations.push(`${this.name} did not exit within ${limitMs} ms`);
     await this.kill();
   }
 }

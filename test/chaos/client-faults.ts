@@ -1,9 +1,9 @@
-/** What happens to clients, to their connections, and to the resource. */
+/** Faults of the clients, their connections and the fenced resource. */
 import { nextInt } from '../../src/base/random.js';
 import type { TcpProxy } from '../support/tcp-proxy.js';
 import { type Fault, type FaultPorts, LONGEST_TTL_MS, pick, pickSome } from './fault.js';
 
-/** What happens to the processes. */
+/** Faults that pause or kill a process. */
 export const CLIENT_FAULTS: readonly Fault[] = [
   stop('stop a client, for less than a TTL', 200, 2_500),
   stop('stop a client, for more than a TTL', LONGEST_TTL_MS + 500, LONGEST_TTL_MS + 3_000),
@@ -11,12 +11,12 @@ export const CLIENT_FAULTS: readonly Fault[] = [
   { name: 'kill the resource', strike: killResource },
 ];
 
-/** Long enough for leases to pass on. */
+/** Long enough for a lease to expire and be granted to another client. */
 const LONG: Spell = [LONGEST_TTL_MS + 1_000, LONGEST_TTL_MS + 5_000];
 const SHORT: Spell = [300, 2_500];
 const ANY: Spell = [300, LONGEST_TTL_MS + 4_000];
 
-/** What happens to the connections of half of the clients. */
+/** Faults of the connections of half of the clients. */
 export const CONNECTION_FAULTS: readonly Fault[] = [
   broken('clients cut off, for less than a TTL', SHORT, 4, cut),
   broken('clients cut off, for more than a TTL', LONG, 4, cut),
@@ -42,7 +42,7 @@ export const CONNECTION_FAULTS: readonly Fault[] = [
   { name: 'refuse clients', strike: refuse },
 ];
 
-/** How long a fault lasts, in milliseconds: at least, and at most. */
+/** The shortest and longest duration of a fault, in milliseconds. */
 type Spell = readonly [number, number];
 
 function cut(proxy: TcpProxy): void {
@@ -60,7 +60,7 @@ function stop(name: string, lowMs: number, highMs: number): Fault {
   return { name, strike };
 }
 
-/** Its leases end by time. */
+/** Kills and restarts a client. Its leases are left to expire. */
 async function kill({ random, stage, pause }: FaultPorts): Promise<boolean> {
   const worker = pick(random, stage.workers);
   await worker.kill();
@@ -69,7 +69,7 @@ async function kill({ random, stage, pause }: FaultPorts): Promise<boolean> {
   return true;
 }
 
-/** What it has committed must outlive it. */
+/** Kills and restarts the resource. Its committed writes and fences must survive. */
 async function killResource({ stage, pause }: FaultPorts): Promise<boolean> {
   await stage.resource.kill();
   await pause(0, 500);
@@ -77,7 +77,7 @@ async function killResource({ stage, pause }: FaultPorts): Promise<boolean> {
   return true;
 }
 
-/** In `share` of 4 cases on the way to each node, at random. */
+/** Builds a fault that applies `begin` to one random link, and to each other link with probability `share` / 4. */
 function broken(
   name: string,
   [lowMs, highMs]: Spell,
@@ -107,7 +107,7 @@ async function refuse(ports: FaultPorts): Promise<boolean> {
   return true;
 }
 
-/** The ways of half of the clients to all nodes. */
+/** Returns the proxies between a random half of the clients and all nodes. */
 function waysOfHalf({ random, stage }: FaultPorts): TcpProxy[] {
   const clients = pickSome(random, stage.workers, stage.workers.length / 2);
   return stage.mesh.proxies(

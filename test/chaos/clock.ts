@@ -1,6 +1,4 @@
-/** The one clock of a chaos run: CLOCK_MONOTONIC is the same for all processes of a machine. */
-
-/** Milliseconds, with fractions; comparable between processes. */
+/** Returns CLOCK_MONOTONIC in fractional milliseconds. All processes of a machine share it, so times are comparable. */
 export function now(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }

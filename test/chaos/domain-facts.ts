@@ -1,54 +1,50 @@
-/** What is known of one domain of a chaos run, and what cannot be true of it. */
-
-/** How one lease was seen. All times are those of the one clock. */
+/** The known facts about one lease. All times are readings of the shared clock in `clock.ts`. */
 export interface LeaseFacts {
   readonly token: number;
-  /** Who it was granted to: a request id, or a handle of the client library. */
+  /** The grantee: a request id, or a handle of the client library. */
   readonly holder: string;
-  /** The first call that may have granted it was sent here … */
+  /** When the first call that is known to have returned this lease was sent. */
   readonly askedAt: number;
-  /** … and one had answered that it was granted by here. */
+  /** When the first response that reported the grant arrived. */
   grantedBy: number;
-  /** Its holder had every right to believe in it until here at least. */
+  /** The holder was entitled to rely on the lease until at least this time. */
   heldUntil: number;
-  /** If it expires, nobody is granted the domain for so long, in milliseconds. */
+  /** For this many milliseconds after an expiry, the domain must not be granted. */
   coolDownMs: number;
-  /** From here on its holder may have given it back. */
+  /** When the holder first began a release or withdrawal. Infinity if it never did. */
   givenBackFrom: number;
-  /** By here the cluster had confirmed that it was given back. */
+  /** When the cluster first confirmed a release or withdrawal. Infinity if it never did. */
   givenBackBy: number;
 }
 
-/** What an answer said of a domain at some moment of the call. */
+/** The state of a lease that a response reported. It held at some moment between `from` and `to`. */
 export interface Sight {
   readonly from: number;
   readonly to: number;
-  /** The lease that it is about … */
   readonly token: number;
-  /** … was live, or was not. */
   readonly live: boolean;
-  /** For people. */
+  /** The call or observer that reported the state, for violation messages. */
   readonly how: string;
 }
 
-/** A write that the resource took. */
+/** A write that the resource applied at some moment between `from` and `to`. */
 export interface Write {
   readonly from: number;
   readonly to: number;
   readonly token: number;
 }
 
-/** See the head of the file. */
+/** Collects the facts about one domain of a chaos run, and checks them against `docs/guarantees.md`. */
 export class DomainFacts {
   readonly domain: string;
   readonly leases = new Map<number, LeaseFacts>();
   readonly sights: Sight[] = [];
   readonly writes: Write[] = [];
-  /** By request id: the tokens that it was told. */
+  /** The tokens that were granted to each request id. */
   readonly told = new Map<string, Set<number>>();
-  /** By request id: by when its withdrawal was confirmed. */
+  /** When the withdrawal of each request id was first confirmed. */
   readonly withdrawnBy = new Map<string, number>();
-  /** Told at once, without waiting for {@link impossible}. */
+  /** Violations that were found while recording a grant. {@link findViolations} includes them. */
   readonly contradictions: string[] = [];
   lastAt = 0;
 
@@ -56,7 +52,7 @@ export class DomainFacts {
     this.domain = domain;
   }
 
-  /** An answer to a call of `holder`, sent at `from`, said at `at` that it has `token`. */
+  /** Records that a call of `holder`, sent at `from`, returned `token` at `at`. */
   granted(token: number, holder: string, from: number, at: number): LeaseFacts {
     const known = this.leases.get(token);
     if (known === undefined) {
@@ -71,7 +67,7 @@ export class DomainFacts {
     return known;
   }
 
-  /** Everything that cannot be, as sentences. Cheap; may be asked again when more is known. */
+  /** Returns a message for each violation. It is cheap, and may be called again when more facts are known. */
   impossible(): string[] {
     return [
       ...this.contradictions,
@@ -83,24 +79,24 @@ export class DomainFacts {
     ];
   }
 
-  /** Contract 1: of two grants the later has the greater token. */
+  /** Token order: of two grants, the later has the higher token. */
   *#order(): Iterable<string> {
     let first: LeaseFacts | undefined;
     for (const lease of this.#newestFirst()) {
       if (first !== undefined && first.grantedBy < lease.askedAt)
-        yield `${this.domain}: ${lease.token} was asked for after the greater token ${first.token} had been granted`;
+        yield `${this.domain}: ${lease.token} was requested after the higher token ${first.token} had been granted`;
       if (first === undefined || lease.grantedBy < first.grantedBy) first = lease;
     }
   }
 
-  /** Contracts 2 and 3: a holder's safe time is over before the next is granted anything, and so is a cool-down. */
+  /** Mutual exclusion and no early expiry: the next grant comes after the holder's safe deadline and any cool-down. */
   *#exclusion(): Iterable<string> {
     let next: LeaseFacts | undefined;
     for (const lease of this.#newestFirst()) {
       const safe = Math.min(lease.heldUntil, lease.givenBackFrom);
       if (next !== undefined && next.grantedBy < safe)
-        yield `${this.domain}: ${next.token} was granted before the safe time of ${lease.token} (${lease.holder}) ended`;
-      // The clocks of leader and judge are the same; what is left is the time between a tick and the next.
+        yield `${this.domain}: ${next.token} was granted before the safe deadline of ${lease.token} (${lease.holder})`;
+      // The leader and the checker share a clock, so there is no drift to allow for.
       const closed = Math.min(lease.heldUntil + lease.coolDownMs, lease.givenBackFrom);
       if (next !== undefined && next.grantedBy >= safe && next.grantedBy < closed)
         yield `${this.domain}: ${next.token} was granted in the cool-down of ${lease.token} (${lease.holder})`;
@@ -108,14 +104,14 @@ export class DomainFacts {
     }
   }
 
-  /** Contract 4: what was acknowledged is seen by everybody who asks later, until it is over; and not after that. */
+  /** Durability: every later call sees an acknowledged lease until it ends, and never sees it live again. */
   *#sights(): Iterable<string> {
     for (const { from, to, token, live, how } of this.sights) {
       const lease = this.leases.get(token);
       if (lease === undefined) continue;
       if (!live && lease.grantedBy <= from && to < Math.min(lease.heldUntil, lease.givenBackFrom))
-        yield `${this.domain}: ${token} (${lease.holder}) was acknowledged and is gone before its safe time ended: ${how}`;
-      if (live && lease.givenBackBy < from) yield `${this.domain}: ${token} was given back and is live again: ${how}`;
+        yield `${this.domain}: ${token} (${lease.holder}) was acknowledged but is gone before its safe deadline: ${how}`;
+      if (live && lease.givenBackBy < from) yield `${this.domain}: ${token} was released but is live again: ${how}`;
       if (!live) continue;
       for (const other of this.leases.values())
         if (other.token > token && other.grantedBy < from)
@@ -123,7 +119,7 @@ export class DomainFacts {
     }
   }
 
-  /** Contract 5: a request takes effect once. */
+  /** Exactly-once requests: a request is granted at most once, and never after its withdrawal. */
   *#once(): Iterable<string> {
     for (const [request, tokens] of this.told)
       if (tokens.size > 1) yield `${this.domain}: request ${request} was granted ${[...tokens].join(' and ')}`;
@@ -134,7 +130,7 @@ export class DomainFacts {
     }
   }
 
-  /** Contract 7: tokens never fall at the resource. */
+  /** Enforcement: the resource never applies a lower token after a higher one. */
   *#writes(): Iterable<string> {
     const byEnd = [...this.writes].sort((a, b) => a.to - b.to);
     const byStart = [...this.writes].sort((a, b) => a.from - b.from);
@@ -144,7 +140,7 @@ export class DomainFacts {
       for (let done = byEnd[ended]; done !== undefined && done.to < write.from; done = byEnd[++ended])
         greatest = Math.max(greatest, done.token);
       if (write.token < greatest)
-        yield `${this.domain}: the resource took a write of ${write.token} after one of ${greatest}`;
+        yield `${this.domain}: the resource applied a write with token ${write.token} after one with ${greatest}`;
     }
   }
 

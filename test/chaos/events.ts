@@ -1,42 +1,42 @@
 /**
- * What the clients of a chaos run write down: one JSON line for each event, written before what follows from it is
- * done, so that a process that is killed or stopped leaves nothing unsaid. All times are of `clock.ts`.
+ * The events that the clients of a chaos run record, one JSON line each. A client records an event before it acts on
+ * it, so the log of a killed or paused process has no gaps. All times are readings of the shared clock in `clock.ts`.
  */
 import type { Answer, Call } from '../../src/base/api.js';
 import type { Revision } from '../../src/base/revision.js';
 
-/** A call by a stock gRPC client was begun. */
+/** A plain gRPC call is about to be sent. */
 export interface Began {
   readonly type: 'began';
   readonly at: number;
   /** Unique in the run. */
   readonly op: string;
-  /** Who makes it; does one thing after another, but for the copies of a call that it sends at the same time. */
+  /** The name of the client loop that makes the call. */
   readonly actor: string;
-  /** The place of the node that is called, from 0. */
+  /** The index of the called node, from 0. */
   readonly node: number;
   readonly call: ClientCall;
 }
 
-/** It ended. */
+/** A plain gRPC call returned or failed. */
 export interface Ended {
   readonly type: 'ended';
   readonly at: number;
   readonly op: string;
-  /** Undefined when it failed. */
+  /** Undefined if the call failed. */
   readonly answer: Answer | undefined;
-  /** The revision in the answer's header. */
+  /** The revision in the response header. */
   readonly revision: Revision;
-  /** How it failed: `not-done` had no effect, `unknown` may have one, even later. */
+  /** After `not-done` the call had no effect. After `unknown` it may have taken effect, or may do so later. */
   readonly failed: 'not-done' | 'unknown' | undefined;
-  /** The reason that the node gave, or the status. */
+  /** The node's reason for a failure, or else the gRPC status. */
   readonly reason: string;
 }
 
-/** The client library handed out a lease. */
+/** The client library returned a lease. */
 export interface Granted extends Tenure {
   readonly type: 'granted';
-  /** Before `acquire` was called. */
+  /** The time just before `acquire` was called. */
   readonly from: number;
   readonly ttlMs: number;
   readonly coolDownMs: number;
@@ -48,10 +48,10 @@ export interface Claimed extends Tenure {
   readonly from: number;
 }
 
-/** A handle was found lost. */
+/** The holder found that its lease was lost. */
 export interface Lost extends Tenure {
   readonly type: 'lost';
-  /** `deadline`, or how the cluster said that it ended. */
+  /** `deadline`, or the end reason that the cluster reported. */
   readonly why: string;
 }
 
@@ -60,7 +60,7 @@ export interface Releasing extends Tenure {
   readonly type: 'releasing';
 }
 
-/** `verify(…)` of the client library, linearizable. */
+/** A linearizable `verify(…)` of the client library returned. */
 export interface Verified extends Tenure {
   readonly type: 'verified';
   readonly from: number;
@@ -74,7 +74,7 @@ export interface Wrote extends Tenure {
   readonly status: 'applied' | 'stale' | 'rejected' | 'failed';
 }
 
-/** `acquire` of the client library gave no lease. */
+/** `acquire` of the client library returned no lease. */
 export interface Missed {
   readonly type: 'missed';
   readonly at: number;
@@ -82,7 +82,7 @@ export interface Missed {
   readonly code: string;
 }
 
-/** An observer asks for everything from a revision on; 0: from now on. */
+/** An observer subscribes to all changes from the revision `from`. 0 means from now on. */
 export interface Observing {
   readonly type: 'observing';
   readonly at: number;
@@ -91,7 +91,7 @@ export interface Observing {
   readonly from: number;
 }
 
-/** It was told of everything up to a revision. */
+/** An observer has received all changes up to the revision `to`. */
 export interface Observed {
   readonly type: 'observed';
   readonly at: number;
@@ -108,12 +108,12 @@ export interface SeenLease {
   readonly live: boolean;
 }
 
-/** Who speaks of which lease, and when. */
+/** The fields that all events about a lease of the client library share. */
 interface Tenure {
   readonly at: number;
   readonly domain: string;
   readonly token: number;
-  /** The handle that it is about; unique in the run. */
+  /** The name of the lease handle, unique in the run. */
   readonly handle: string;
 }
 
@@ -123,11 +123,11 @@ export type ClientCall = Extract<
   { readonly type: 'acquire' | 'renew' | 'release' | 'withdraw' | 'verify' | 'get' }
 >;
 
-/** One line. */
+/** One line of a client's event log. */
 export type ClientEvent =
   Began | Ended | Granted | Claimed | Lost | Releasing | Verified | Wrote | Missed | Observing | Observed;
 
-/** One line of the resource, in the order in which the writes were committed. */
+/** One line of the resource's event log. The lines are in commit order. */
 export interface Applied {
   readonly type: 'applied';
   readonly at: number;

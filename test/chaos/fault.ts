@@ -1,32 +1,32 @@
 import { nextInt, type Random } from '../../src/base/random.js';
 import type { Stage } from './stage.js';
 
-/** The longest TTL that clients ask for, in milliseconds. */
+/** The longest TTL that clients request, in milliseconds. */
 export const LONGEST_TTL_MS = 4_000;
 
-/** What a fault does its work with. */
+/** The dependencies of a fault. */
 export interface FaultPorts {
   readonly stage: Stage;
   readonly random: Random;
-  /** Waits for a time between the two, in milliseconds; for no longer than the run's faults last. */
+  /** Waits for a random number of milliseconds in the range. Returns early when fault injection ends. */
   readonly pause: (lowMs: number, highMs: number) => Promise<void>;
 }
 
-/** Something that is done to the run, and undone. */
+/** One kind of fault. */
 export interface Fault {
   readonly name: string;
-  /** Ends when everything is as before. False: the fault could not be injected now, and is tried again later. */
+  /** Injects the fault and undoes it. Resolves to false if it could not be injected now; it is then retried later. */
   readonly strike: (ports: FaultPorts) => Promise<boolean>;
 }
 
-/** One of `items`. */
+/** Returns a random item. Throws if there is none. */
 export function pick<T>(random: Random, items: readonly T[]): T {
   const item = items[nextInt(random, 0, items.length - 1)];
-  if (item === undefined) throw new Error('nothing to choose from');
+  if (item === undefined) throw new Error('cannot pick from an empty list');
   return item;
 }
 
-/** `count` of `items`. */
+/** Returns `count` different items in random order. */
 export function pickSome<T>(random: Random, items: readonly T[], count: number): T[] {
   const left = [...items];
   return Array.from({ length: count }, () => {

@@ -1,17 +1,17 @@
-/** The whole history of one domain, for the judges of `test/linearizability`. */
+/** Converts the recorded calls on one domain into a history for the checker in `test/linearizability`. */
 import { judge, type Verdict } from '../linearizability/judge.js';
 import type { Operation, Outcome } from '../linearizability/operations.js';
 import type { Began, Ended } from './events.js';
 
-/** Steps of one search. The proxies of the run stand still meanwhile, so it may not take long. */
+/** The step limit of one search. The search blocks the event loop, and with it the proxies, so it must be short. */
 const BUDGET = 300_000;
 
-/** Gathers the calls on one domain. */
+/** Collects the calls on one domain. */
 export class DomainHistory {
   readonly #began = new Map<string, Began>();
   readonly #ended = new Map<string, Ended>();
 
-  /** Calls that were begun. */
+  /** The number of calls that were started. */
   get size(): number {
     return this.#began.size;
   }
@@ -24,7 +24,7 @@ export class DomainHistory {
     this.#ended.set(event.op, event);
   }
 
-  /** Looks for an order in which the calls can have taken effect, and for what no order can excuse. */
+  /** Checks that the calls are linearizable and that their responses are consistent. */
   judge(): Verdict {
     const operations = [...this.#began.values()].map((event) => operationOf(event, this.#ended.get(event.op)));
     return judge(operations, undefined, BUDGET);

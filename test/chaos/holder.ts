@@ -1,6 +1,6 @@
 /**
- * A user of the client library: acquires, watches `isHeld()`, writes to the fenced resource, releases. Sometimes it is
- * careless: it computes for longer than it may and writes without another look, or goes on after its lease was lost.
+ * A user of the client library. It acquires a lease, polls `isHeld()`, writes to the fenced resource and releases.
+ * Sometimes it is careless on purpose: it works past its deadline and writes without a check, or writes after the loss.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { nextInt, type Random } from '../../src/base/random.js';
@@ -12,28 +12,28 @@ import type { ClientEvent } from './events.js';
 import type { Notebook } from './notebook.js';
 import { epochAt, POOL_SLOTS } from './orders.js';
 
-/** What is fought for at a time, with how many domains of each kind, and how often in 20. */
+/** The kinds of domains. `domains` is their number in one epoch; `share` is their part of 20 acquires. */
 const KINDS = [
   { kind: 'held', domains: 4, share: 12, slots: 1, coolDownMs: 0 },
   { kind: 'pooled', domains: 1, share: 5, slots: POOL_SLOTS, coolDownMs: 0 },
   { kind: 'cooled', domains: 2, share: 3, slots: 1, coolDownMs: 2_000 },
 ] as const;
 
-/** How long the resource may take to answer, in milliseconds. */
+/** The timeout of a request to the resource, in milliseconds. */
 const RESOURCE_MS = 20_000;
 
-/** What a holder needs. */
+/** The dependencies of a holder. */
 export interface HolderPorts {
   readonly name: string;
   readonly client: Client;
   readonly notebook: Notebook<ClientEvent>;
   readonly random: Random;
-  /** URL. */
+  /** The URL of the fenced resource. */
   readonly resource: string;
   readonly stopped: () => boolean;
 }
 
-/** Goes on until it is stopped. */
+/** Acquires and uses one lease after another until the worker is stopped. */
 export async function hold(ports: HolderPorts): Promise<void> {
   for (let turn = 0; !ports.stopped(); turn++) {
     const { kind, domains, slots, coolDownMs } = drawKind(ports.random);
@@ -57,12 +57,12 @@ function drawKind(random: Random): (typeof KINDS)[number] {
   return KINDS[0];
 }
 
-/** One lease in the hands of a holder. */
+/** The use of one lease, from its grant to its release or loss. */
 class Tenure {
   readonly #ports: HolderPorts;
   readonly #lease: Lease;
   readonly #facts: { readonly domain: string; readonly token: number; readonly handle: string };
-  /** False when it was found lost. */
+  /** False once the lease is known to be lost. */
   #goesOn = true;
 
   constructor(ports: HolderPorts, lease: Lease, handle: string) {
@@ -75,7 +75,7 @@ class Tenure {
     const { notebook, random, stopped } = this.#ports;
     notebook.note({ type: 'granted', at: now(), from, ...this.#facts, ttlMs: this.#lease.ttlMs, coolDownMs });
     await this.#send('open');
-    // Half of them long enough to outlive any fault that lets the lease pass on.
+    // Half of the tenures are long enough to span a fault during which the lease goes to another client.
     const until = now() + (nextInt(random, 0, 1) === 0 ? nextInt(random, 5_000, 12_000) : nextInt(random, 200, 2_000));
     const goesOn = (): boolean => now() < until && !stopped() && this.#goesOn;
     await Promise.all([this.#watch(goesOn), this.#work(goesOn)]);
@@ -86,7 +86,7 @@ class Tenure {
     }
   }
 
-  /** Looks at the handle all the time, whatever its work waits for. */
+  /** Polls `isHeld()`, also while the work is blocked. */
   async #watch(goesOn: () => boolean): Promise<void> {
     while (goesOn()) {
       this.#goesOn = this.#claim();
@@ -100,7 +100,7 @@ class Tenure {
       const choice = nextInt(random, 0, 19);
       if (choice === 0) await this.#verify();
       else if (choice === 1) {
-        // Computes for too long, and writes without another look.
+        // Works for too long, then writes without checking the lease.
         await pause(nextInt(random, 500, 4_500));
         await this.#send('write');
       } else if (choice < 8) await this.#send('write');
@@ -113,7 +113,7 @@ class Tenure {
     const held = this.#lease.isHeld();
     const at = now();
     if (held) this.#ports.notebook.note({ type: 'claimed', from, at, ...this.#facts });
-    // In jeopardy it waits for the renewal that is under way.
+    // In jeopardy the holder keeps going, because the pending renewal may still succeed.
     return held || this.#lease.state === 'jeopardy';
   }
 

@@ -16,7 +16,7 @@ function view(token: number): LeaseView {
   return { ...ref(token), holder: 'h', metadata: [], ttlMs: TTL_MS, grantedAtUnixMs: 0 };
 }
 
-/** A call that was sent at `from` and answered at `to`. */
+/** A call that was sent at `from` and returned at `to`. */
 function called(from: number, to: number, call: ClientCall, answer: Answer): ClientEvent[] {
   const op = `op-${++ops}`;
   return [
@@ -61,17 +61,17 @@ function withdrawn(from: number, to: number, request: string): ClientEvent[] {
   return called(from, to, call, { type: 'withdraw' });
 }
 
-/** A handle of the library: granted between the two. */
+/** A lease that the client library granted between `from` and `at`. */
 function handed(from: number, at: number, token: number, coolDownMs = 0): ClientEvent[] {
   return [{ type: 'granted', from, at, domain: DOMAIN, token, handle: `handle-${token}`, ttlMs: TTL_MS, coolDownMs }];
 }
 
-/** An observer, told between 1 and 2 that it knows everything up to 100. */
+/** An observer that subscribes at `at` and, 1 ms later, has received all changes up to revision 100. */
 function observing(at = 1): ClientEvent[] {
   return [{ type: 'observing', at, observer: 'o', from: 0 }, observed(at + 1, 100)];
 }
 
-/** A token is that of a grant, a negative one that of an end at the revision behind it. */
+/** In `tokens`, a number is a grant. A pair is the end of a lease: its token, and the revision of the end. */
 function observed(
   at: number,
   to: number,
@@ -93,7 +93,7 @@ function wrote(from: number, at: number, token: number): ClientEvent[] {
   return [{ type: 'wrote', from, at, domain: DOMAIN, token, handle: `handle-${token}`, status: 'applied' }];
 }
 
-/** What the judge says of the events, put in the order of their times. */
+/** Sorts the events by time, and returns the violations that the checker finds. */
 function judged(...events: readonly (readonly (ClientEvent | Applied)[])[]): string {
   const judge = new Judge();
   for (const event of events.flat().sort((a, b) => a.at - b.at)) judge.add(event);
@@ -105,7 +105,7 @@ describe('histories that may be', () => {
   it('leases one after another, by release and by time, with repeated and concurrent calls', () => {
     const first = [...acquired(0, 10, 101), ...acquired(5, 12, 101), ...renewed(500, 510, 101)];
     const second = [...handed(800, 830, 102), ...claimed(900, 900.1, 102), ...wrote(900, 910, 102)];
-    // Nobody renews: 104 comes when the safe time of 102 is long over.
+    // Lease 102 is not renewed, and 104 is granted long after its safe deadline.
     const third = [...acquired(7_000, 7_010, 104), ...got(7_020, 7_030, 104), ...wrote(7_040, 7_050, 104)];
     expect(judged(first, released(700, 720, 101), second, got(910, 920, 102), third)).toBe('');
   });
@@ -126,7 +126,7 @@ describe('histories that may be', () => {
   it('an observer that sees all that it was told it knows, before and after those whom it concerns', () => {
     const first = [...acquired(5, 10, 101), ...released(700, 720, 101), ...acquired(710, 900, 103)];
     expect(judged(observing(), first, [observed(8, 101, 101), observed(800, 104, [101, 102], 103)])).toBe('');
-    // What was granted before it began, and what it is not told of yet.
+    // The observer need not see a grant from before its start, or one at a revision that it has not reached.
     expect(
       judged(acquired(0, 1, 99), observing(2), acquired(9_000, 9_010, 120), [observed(9_020, 110, [99, 105])]),
     ).toBe('');
@@ -154,15 +154,15 @@ describe('histories that may be', () => {
 describe('histories that must not be', () => {
   it.each([
     ['one token twice', /two holders/, [acquired(0, 10, 101, 'x'), acquired(5_000, 5_010, 101, 'y')]],
-    ['a lower token later', /after the greater token/, [acquired(0, 10, 102), acquired(9_000, 9_010, 101)]],
+    ['a lower token later', /after the higher token/, [acquired(0, 10, 102), acquired(9_000, 9_010, 101)]],
     [
       'a claim after the next grant',
-      /before the safe time/,
+      /before the safe deadline/,
       [handed(0, 10, 101), acquired(2_000, 2_010, 102), claimed(2_020, 2_021, 101)],
     ],
     [
       'a grant inside the safe time of a renewal',
-      /before the safe time/,
+      /before the safe deadline/,
       [acquired(0, 10, 101), renewed(1_000, 1_010, 101), acquired(3_500, 3_510, 102)],
     ],
     [
@@ -186,10 +186,10 @@ describe('histories that must not be', () => {
       /was not live/,
       [observing(), [observed(8, 103, 101, [101, 102], [101, 103])]],
     ],
-    ['an observer that is told of what it knew', /was told of 99/, [observing(), [observed(8, 103, 99)]]],
+    ['an observer that is told of what it knew', /received revision 99/, [observing(), [observed(8, 103, 99)]]],
     [
       'an observer that sees a live lease end',
-      /101 .* is gone before its safe time ended: o/,
+      /101 .* is gone before its safe deadline: o/,
       [observing(), acquired(5, 10, 101), [observed(11, 101, 101), observed(20, 102, [101, 102])]],
     ],
     [
@@ -218,7 +218,7 @@ describe('histories that must not be', () => {
       /after it had been withdrawn/,
       [withdrawn(0, 10, 'x'), acquired(20, 30, 101, 'x')],
     ],
-    ['a lower token at the resource, told by clients', /took a write/, [wrote(0, 10, 102), wrote(20, 30, 101)]],
+    ['a lower token at the resource, told by clients', /applied a write/, [wrote(0, 10, 102), wrote(20, 30, 101)]],
     [
       'a lower token at the resource, told by itself',
       /committed 101 after 102/,

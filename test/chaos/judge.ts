@@ -1,7 +1,3 @@
-/**
- * Judges what the clients of a chaos run noted. Events come in the order of their times. Each domain has a short life
- * (`orders.ts`), so that what is known of it can be looked at as a whole and then forgotten.
- */
 import type { Answer } from '../../src/base/api.js';
 import { slotOf } from '../../src/base/domain.js';
 import type { Domain } from '../../src/base/ids.js';
@@ -11,10 +7,10 @@ import { DomainHistory } from './history.js';
 import { Observers } from './observers.js';
 import { POOL_SLOTS } from './orders.js';
 
-/** Nothing is said of a domain for so long: it is over, in milliseconds. Longer than any call, pause and hold together. */
+/** A domain is retired after this many milliseconds without an event. No call, pause and tenure add up to as much. */
 const OVER_MS = 60_000;
 
-/** What a run has done, for the report. */
+/** The totals of a run, for the report. */
 export interface Counts {
   calls: number;
   unanswered: number;
@@ -23,24 +19,27 @@ export interface Counts {
   writes: number;
   stale: number;
   notGranted: number;
-  /** Leases that observers saw begin or end. */
+  /** Grants and ends of leases that observers saw. */
   observed: number;
-  /** Observations that began from now on: at their start, and where changes were lost for good. */
+  /** Subscriptions from the current revision: one when an observer starts, and one after each `COMPACTED` error. */
   observations: number;
-  /** Grants of slots, and of domains with a cool-down. */
+  /** Grants of semaphore slots. `coolDowns` counts the grants with a cool-down. */
   slots: number;
   coolDowns: number;
-  /** Operations whose domain's history was searched as a whole. */
+  /** Calls in histories for which the linearizability check reached a verdict. */
   searched: number;
-  /** Operations of histories for which that would have taken too long. */
+  /** Calls in histories for which the search ran out of steps. */
   undecided: number;
-  /** By cause. */
+  /** Lost leases, by cause. */
   readonly losses: Map<string, number>;
 }
 
-/** See the head of the file. */
+/**
+ * Checks the events that the clients of a chaos run recorded. Each domain is used for only one epoch (`EPOCH_MS`), so
+ * its complete history can be checked and then discarded.
+ */
 export class Judge {
-  /** Everything that must not be, once each. */
+  /** The messages of all violations found so far. */
   readonly violations = new Set<string>();
   readonly counts: Counts = {
     calls: 0,
@@ -65,10 +64,10 @@ export class Judge {
   readonly #histories = new Map<string, DomainHistory>();
   readonly #over = new Set<string>();
   readonly #open = new Map<string, Began>();
-  /** By domain, the greatest token in the resource's own account. */
+  /** The highest token of each domain, according to the resource's own event log. */
   readonly #resource = new Map<string, number>();
 
-  /** The next event. */
+  /** Records an event. Events must be added in time order. */
   add(event: ClientEvent | Applied): void {
     switch (event.type) {
       case 'began':
@@ -101,7 +100,7 @@ export class Judge {
           to: event.at,
           token: event.token,
           live: event.current,
-          how: 'verify of the library',
+          how: 'verify() of the client library',
         });
         return;
       case 'wrote':
@@ -131,7 +130,7 @@ export class Judge {
     }
   }
 
-  /** Looks at every domain that is known; at `now` those that are over are judged as a whole and forgotten. */
+  /** Checks every active domain. A domain that is idle at `now` also gets the linearizability check and is retired. */
   look(now: number): void {
     for (const [domain, facts] of this.#domains) {
       for (const sentence of facts.impossible()) this.violations.add(sentence);
@@ -157,7 +156,7 @@ export class Judge {
     const slot = slotOf(domain as Domain);
     if (slot !== undefined) this.counts.slots++;
     if (slot !== undefined && slot.number >= POOL_SLOTS)
-      this.violations.add(`${domain}: granted, and ${slot.name} has ${POOL_SLOTS} slots`);
+      this.violations.add(`${domain}: granted, but ${slot.name} has only ${POOL_SLOTS} slots`);
     this.#observers.acknowledged(domain, token);
   }
 
@@ -183,7 +182,7 @@ export class Judge {
 
   #ended(event: Ended): void {
     const began = this.#open.get(event.op);
-    if (began === undefined) throw new Error(`${event.op} ended and never began`);
+    if (began === undefined) throw new Error(`call ${event.op} ended but has no start event`);
     this.#open.delete(event.op);
     this.#historyOf(began.call).ended(event);
     if (event.answer === undefined) this.counts.unanswered++;
@@ -232,7 +231,7 @@ export class Judge {
     }
   }
 
-  /** The domain's only live lease is `token`; undefined: there is none. */
+  /** Records that `token` is the domain's only live lease. Undefined means that no lease is live. */
   #current(facts: DomainFacts, token: number | undefined, saw: (token: number, live: boolean) => void): void {
     for (const lease of facts.leases.values()) if (lease.token !== token) saw(lease.token, false);
     if (token !== undefined) saw(token, true);
@@ -249,7 +248,7 @@ export class Judge {
 
   #of({ domain, at }: { readonly domain: string; readonly at: number }): DomainFacts {
     const facts = this.#domains.get(domain) ?? new DomainFacts(domain);
-    if (this.#over.has(domain)) throw new Error(`${domain} was over and is used again`);
+    if (this.#over.has(domain)) throw new Error(`${domain} was used again after the checker had retired it`);
     this.#domains.set(domain, facts);
     facts.lastAt = Math.max(facts.lastAt, at);
     return facts;
@@ -263,7 +262,7 @@ export class Judge {
   }
 }
 
-/** The domain of a call; those of this suite have one each. */
+/** Returns the domain of a call. A recorded renewal names only one lease. */
 function domainOf(call: ClientCall): string {
   switch (call.type) {
     case 'acquire':
@@ -278,7 +277,7 @@ function domainOf(call: ClientCall): string {
   }
 }
 
-/** Rule 1 of `lease.proto`: a call that was sent at `from` and answered carries the holder so far. */
+/** Extends `heldUntil` to the safe deadline of a successful call that was sent at `from` (rule 1 in `lease.proto`). */
 function confirmed(lease: LeaseFacts, from: number, ttlMs: number): void {
   const until = from + ttlMs * 0.99 - Math.max(50, ttlMs * 0.02);
   lease.heldUntil = Math.max(lease.heldUntil, until);

@@ -1,7 +1,3 @@
-/**
- * A client with many leases that nobody else wants: takes a new one all the time, so that something has always just been
- * acknowledged when a node dies, and renews all in one call, which shows whether any is lost.
- */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { AcquireCall, LeaseRef } from '../../src/base/api.js';
@@ -14,13 +10,16 @@ import { epochAt } from './orders.js';
 
 const NEXT_MS = 100;
 const RENEW_MS = 1_200;
-/** A lease is kept so long; then it is given back, or forgotten and ends by time. */
+/** A lease is kept this long. Then it is either released or left to expire. */
 const KEEP_MS = 3_000;
 const TTL_MS = 3_500;
-/** While nothing is answered, no more than so many are asked for. */
+/** No new acquire starts while this many calls are pending. */
 const MAX_OPEN = 30;
 
-/** See the head of the file. */
+/**
+ * A client with many uncontended leases. It acquires new ones continuously, so a grant has always just been
+ * acknowledged when a node dies. It renews all of them in one call, which reveals any lease that the cluster has lost.
+ */
 export class Keeper {
   readonly #ports: CallPorts;
   readonly #calls: NotedCalls;
@@ -32,7 +31,7 @@ export class Keeper {
     this.#calls = new NotedCalls(ports);
   }
 
-  /** Goes on until it is stopped. */
+  /** Runs until the worker is stopped. */
   async run(): Promise<void> {
     let renewAt = now() + RENEW_MS;
     for (let turn = 0; !this.#ports.stopped(); turn++) {

@@ -1,4 +1,4 @@
-/** The command: `npm run chaos -- --minutes N [--seed S] [--nodes 3|5]`. Exit code 1 on any violation. */
+/** The entry point of `npm run chaos -- --minutes N [--seed S] [--nodes 3|5]`. Exits with 1 on any violation. */
 import { randomInt } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -24,10 +24,10 @@ const end = new AbortController();
 let interruptedAt: number | undefined;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.on(signal, () => {
-    // npm may pass on what the terminal has sent as well; a second one of a person ends everything at once.
+    // npm may forward a signal that the terminal has also sent. Only a later one counts as a second Ctrl-C.
     if (interruptedAt !== undefined && now() > interruptedAt + 1_000) process.exit(130);
     interruptedAt ??= now();
-    console.log(`${signal}: ending`);
+    console.log(`${signal}: stopping`);
     end.abort();
   });
 }
@@ -43,10 +43,10 @@ const result = await runChaos({
   print: console.log,
   end,
 });
-// Connections to nodes that were killed are not worth waiting for.
+// Exit explicitly, because connections to killed nodes could keep the process alive.
 process.exit(report(result) ? 0 : 1);
 
-/** Prints the result; true when nothing is wrong. */
+/** Prints the result, and returns true if the run passed. */
 function report({ violations, counts, faults, skipped, kept, tookMs }: ChaosResult): boolean {
   const { losses, ...numbers } = counts;
   console.log('\nfaults');
@@ -60,11 +60,11 @@ function report({ violations, counts, faults, skipped, kept, tookMs }: ChaosResu
   console.log(`leases lost\n  ${[...losses].map(([why, count]) => `${why} ${count}`).join(', ') || 'none'}`);
   const wrong = [...violations];
   if (counts.grants === 0 || counts.writes === 0 || counts.observed === 0)
-    wrong.push('nothing was granted, written or observed: this run says nothing');
+    wrong.push('the run proves nothing: it had no grants, no writes or no observed changes');
   if (violations.length === 0 && counts.searched <= counts.undecided)
-    wrong.push(`linearizability was decided for ${counts.searched} calls and not for ${counts.undecided}`);
+    wrong.push(`linearizability was decided for only ${counts.searched} calls and undecided for ${counts.undecided}`);
   if (process.env['FENCEPOST_FORBID_SKIPS'] === '1')
-    wrong.push(...skipped.map((text) => `nothing may be skipped here: ${text}`));
+    wrong.push(...skipped.map((text) => `FENCEPOST_FORBID_SKIPS=1 forbids skipping a fault: ${text}`));
   for (const text of wrong.slice(0, 20)) console.log(`VIOLATION  ${text}`);
   if (kept !== undefined) console.log(`the traces are in ${kept}`);
   console.log(

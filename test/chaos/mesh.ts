@@ -1,15 +1,14 @@
-/** The network of a chaos run: a proxy for each way between two nodes, and from each client process to each node. */
 import type { ProcessNode } from '../process/cluster.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 
-/** Who connects, and to whom. */
+/** The proxy through which the process `from` connects to the node `to`. */
 export interface Way {
   readonly from: string;
   readonly to: string;
   readonly proxy: TcpProxy;
 }
 
-/** See the head of the file. */
+/** The network of a chaos run: one proxy for each ordered pair of nodes, and one from each client to each node. */
 export class Mesh {
   readonly ways: readonly Way[];
 
@@ -29,14 +28,14 @@ export class Mesh {
     return new Mesh(ways);
   }
 
-  /** The address at which `from` finds `to`. */
+  /** Returns the address that `from` uses to reach `to`. */
   address(from: string, to: string): string {
     const way = this.ways.find((each) => each.from === from && each.to === to);
-    if (way === undefined) throw new Error(`there is no way from ${from} to ${to}`);
+    if (way === undefined) throw new Error(`there is no link from ${from} to ${to}`);
     return way.proxy.address;
   }
 
-  /** The proxies from the ones to the others. */
+  /** Returns the proxies of all links from any process in `from` to any node in `to`. */
   proxies(from: readonly string[], to: readonly string[]): TcpProxy[] {
     return this.ways.filter((way) => from.includes(way.from) && to.includes(way.to)).map(({ proxy }) => proxy);
   }

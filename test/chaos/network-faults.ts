@@ -1,9 +1,8 @@
-/** What happens between nodes. Blocked bytes are delivered when the fault ends: late, as from a network that has healed. */
+/** Faults of the network between nodes. Blocked bytes arrive late when a fault ends, as after a real partition. */
 import { nextInt } from '../../src/base/random.js';
 import type { TcpProxy } from '../support/tcp-proxy.js';
 import { type Fault, type FaultPorts, pick, pickSome } from './fault.js';
 
-/** The kinds of faults. */
 export const NETWORK_FAULTS: readonly Fault[] = [
   between('a node alone', aroundOne, (proxies) => {
     for (const proxy of proxies) proxy.cut();
@@ -39,7 +38,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
   { name: 'refuse', strike: refuse },
 ];
 
-/** `end` undoes whatever was done to the proxies. */
+/** Builds a fault that applies `begin` to the chosen proxies, waits, and heals them. */
 function between(
   name: string,
   choose: (ports: FaultPorts) => Promise<TcpProxy[]> | TcpProxy[],
@@ -96,7 +95,7 @@ function aroundPair({ random, stage }: FaultPorts): TcpProxy[] {
   return stage.mesh.proxies(pair, pair);
 }
 
-/** Every node sends on connections that it has opened itself, so these carry all that the leader says and no more. */
+/** Returns the proxies of the leader's outgoing messages. A node sends only on connections that it opened itself. */
 async function fromLeader({ stage }: FaultPorts): Promise<TcpProxy[]> {
   const leader = await stage.nodes.leader();
   const names = stage.nodes.all.map(({ name }) => name);

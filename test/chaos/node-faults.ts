@@ -1,13 +1,13 @@
-/** What happens to node processes. One at a time, so that a majority is left wherever a fault spares one. */
+/** Faults of node processes. They run one at a time, so a fault that hits a minority leaves a majority running. */
 import { nextInt } from '../../src/base/random.js';
 import { type ProcessNode, until } from '../process/cluster.js';
 import { flipBytes } from './byte-flip.js';
 import { type Fault, type FaultPorts, LONGEST_TTL_MS, pick, pickSome } from './fault.js';
 
-/** A node gets this long to end, to open its directory, to find a leader; in milliseconds. */
+/** How long a node may take to exit or to load its data directory, in milliseconds. */
 const LIMIT_MS = 120_000;
 
-/** The kinds of faults; those of `disk` need a disk of their own. */
+/** The faults that need no special disk. */
 export const NODE_FAULTS: readonly Fault[] = [
   kill('kill one', ({ random, stage }) => [pick(random, stage.nodes.all)]),
   kill('kill the leader', async ({ stage }) => listed(await stage.nodes.leader())),
@@ -27,7 +27,7 @@ export const NODE_FAULTS: readonly Fault[] = [
   { name: 'bytes flipped in the files of a stopped node', strike: flip },
 ];
 
-/** For a stage with a small disk. */
+/** The faults that need a `SmallDisk`. */
 export const DISK_FAULTS: readonly Fault[] = [{ name: 'disk full', strike: fillDisk }];
 
 type Victims = (ports: FaultPorts) => readonly ProcessNode[] | Promise<readonly ProcessNode[]>;
@@ -54,11 +54,11 @@ function stop(name: string, lowMs: number, highMs: number, choose: Victims): Fau
   return { name, strike };
 }
 
-/** As an operator does it: SIGTERM, and the node hands over and ends with 0. */
+/** Restarts a node as an operator would. On SIGTERM the node transfers its leadership and exits with 0. */
 async function restart(ports: FaultPorts): Promise<boolean> {
   const { random, stage, pause } = ports;
   const node = pick(random, stage.nodes.all);
-  // Before it listens to signals it would end by this one.
+  // A node that has not yet installed its signal handlers would die of the SIGTERM.
   await untilState(ports, node);
   stage.nodes.allow(node, 0);
   stage.nodes.cluster.signal(node, 'SIGTERM');
@@ -71,7 +71,7 @@ async function restart(ports: FaultPorts): Promise<boolean> {
 async function transfer({ random, stage }: FaultPorts): Promise<boolean> {
   const node = pick(random, stage.nodes.awake());
   const to = nextInt(random, 0, 1) === 0 ? undefined : pick(random, stage.nodes.all).name;
-  // What it answers is the cluster's business: the network may be down at this moment.
+  // A failure is not a violation, because another fault may have partitioned the network.
   const call = { type: 'transferLeadership', to: to as never } as const;
   return stage.nodes.cluster.call(node, call, 5_000).then(
     () => true,
@@ -79,7 +79,7 @@ async function transfer({ random, stage }: FaultPorts): Promise<boolean> {
   );
 }
 
-/** Its sockets end, and nobody is told: those who talk to it wait for answers that never come. */
+/** Kills a node behind a partition. Its peers and clients see no reset, and wait for responses that never come. */
 async function dieUnheard({ random, stage, pause }: FaultPorts): Promise<boolean> {
   const node = pick(random, stage.nodes.all);
   const others = stage.mesh.ways.map(({ from }) => from).filter((name) => name !== node.name);
@@ -95,7 +95,7 @@ async function dieUnheard({ random, stage, pause }: FaultPorts): Promise<boolean
   return true;
 }
 
-/** It must refuse to start, or be unharmed; where it refuses, it gets its files back as they were. */
+/** Corrupts a node's files. The node must exit at start or be unharmed. If it exits, its files are restored. */
 async function flip(ports: FaultPorts): Promise<boolean> {
   const { random, stage } = ports;
   const node = pick(random, stage.nodes.all);
@@ -106,7 +106,7 @@ async function flip(ports: FaultPorts): Promise<boolean> {
   stage.nodes.allow(node, 1);
   await untilState(ports, node);
   const refused = node.child === undefined;
-  stage.tell(`${node.name} ${refused ? 'refused' : 'is unharmed'}`);
+  stage.tell(`${node.name} ${refused ? 'rejected its corrupted files' : 'is unharmed'}`);
   if (refused) {
     await flipped.restore();
     stage.nodes.start(node);
@@ -117,19 +117,19 @@ async function flip(ports: FaultPorts): Promise<boolean> {
   return true;
 }
 
-/** A write that fails ends the process with 74; with room again it starts from what it has. */
+/** Fills the last node's disk. The node must exit with 74 on the failed write, and restart once there is space. */
 async function fillDisk(ports: FaultPorts): Promise<boolean> {
   const { stage, pause } = ports;
   const { disk } = stage;
   const node = stage.nodes.all.at(-1);
   if (typeof disk === 'string' || node === undefined) return false;
-  // One that is starting may refuse a full disk in other words.
+  // A node that is still starting may fail on a full disk with another exit code.
   await untilState(ports, node);
   stage.nodes.allow(node, 74);
   await until(
     `${node.name} to exit on a full disk`,
     () => {
-      // A compaction can free space, which is then taken away too.
+      // A compaction can free space, so the disk is filled again at every poll.
       disk.fill();
       return node.child === undefined;
     },
@@ -142,10 +142,10 @@ async function fillDisk(ports: FaultPorts): Promise<boolean> {
   return true;
 }
 
-/** Until the node shows a state, as it does once it has read its directory, or has ended. */
+/** Waits until the node has exited or reports a state hash, which it does once it has loaded its data directory. */
 async function untilState({ stage }: FaultPorts, node: ProcessNode): Promise<void> {
   await until(
-    `${node.name} to have a state, or to end`,
+    `${node.name} to load its state or exit`,
     async () =>
       node.child === undefined ||
       (await stage.nodes.cluster.call(node, { type: 'getStateHash' }, 2_000).catch(() => undefined)) !== undefined,

@@ -1,4 +1,4 @@
-/** The nodes of a chaos run: what they are allowed to do, and what they did without leave. */
+/** Controls the node processes of a chaos run. */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ProcessCluster, type ProcessNode, until } from '../process/cluster.js';
@@ -8,19 +8,19 @@ import type { Mesh } from './mesh.js';
 /** How a process ended: its exit code, or the signal. */
 type End = number | string;
 
-/** See the head of the file. */
+/** The nodes of a chaos run. Tracks which exits the injected faults explain, and compares the nodes' state hashes. */
 export class Nodes {
   readonly cluster: ProcessCluster;
-  /** Ends that nobody allowed. */
+  /** Unexpected exits, reports of lost acknowledged entries, and differing state hashes. */
   readonly violations: string[] = [];
   readonly #home: string;
-  /** By process id of a node that runs: how it may end. */
+  /** The expected exit codes or signals of each running node, by process id. */
   readonly #allowed = new Map<number, readonly End[]>();
   readonly #stopped = new Set<ProcessNode>();
-  /** By revision: the hash that some node had there. */
+  /** The first state hash that any node reported at each revision. */
   readonly #hashes = new Map<number, { readonly hash: string; readonly node: string }>();
 
-  /** Logs go to `home`. */
+  /** The nodes' logs are written to the directory `home`. */
   constructor(cluster: ProcessCluster, home: string) {
     this.cluster = cluster;
     this.#home = home;
@@ -30,7 +30,7 @@ export class Nodes {
     return this.cluster.nodes;
   }
 
-  /** Gives every node the addresses of the others that lead through the mesh. */
+  /** Configures every node to reach its peers through the mesh. */
   async configure(mesh: Mesh): Promise<void> {
     for (const node of this.all) {
       const members = this.all.map(({ name, peerAddress }) => ({
@@ -48,9 +48,9 @@ export class Nodes {
     if (pid === undefined) throw new Error(`${node.name} could not be started`);
     child?.stderr?.on('data', (text: string) => {
       appendFileSync(join(this.#home, `${node.name}.log`), text);
-      // No disk of a run is ever set back, so what was acknowledged and is gone was never durable.
+      // A run never rolls a disk back, so an acknowledged entry that is missing was never durable.
       const alarm = /"([^"]*although it acknowledged[^"]*)"/.exec(text)?.[1];
-      if (alarm !== undefined) this.violations.push(`${node.name} says: ${alarm}`);
+      if (alarm !== undefined) this.violations.push(`${node.name} logged: ${alarm}`);
     });
     child?.once('exit', (code, signal) => {
       const end = code ?? signal ?? 'nothing';
@@ -58,18 +58,18 @@ export class Nodes {
       this.#allowed.delete(pid);
       if (allowed.includes(end)) return;
       this.violations.push(
-        `${node.name} ended with ${end}, and nothing had been done to it that explains that: ${node.log.slice(-1_000)}`,
+        `${node.name} exited with ${end}, which no injected fault explains: ${node.log.slice(-1_000)}`,
       );
     });
   }
 
-  /** From now on the node may end like this. */
+  /** Sets the exit codes or signals that are expected of the node's current process. Any other exit is a violation. */
   allow(node: ProcessNode, ...ends: readonly End[]): void {
     const pid = node.child?.pid;
     if (pid !== undefined) this.#allowed.set(pid, ends);
   }
 
-  /** Kills and waits until they are gone. */
+  /** Kills the nodes and waits until they have exited. */
   async kill(nodes: readonly ProcessNode[]): Promise<void> {
     for (const node of nodes) {
       this.allow(node, 'SIGKILL');
@@ -78,24 +78,24 @@ export class Nodes {
     await this.cluster.kill(...nodes);
   }
 
-  /** SIGSTOP. */
+  /** Pauses the node with SIGSTOP. */
   stop(node: ProcessNode): void {
     this.#stopped.add(node);
     this.cluster.signal(node, 'SIGSTOP');
   }
 
-  /** SIGCONT. */
+  /** Resumes the node with SIGCONT. */
   wake(node: ProcessNode): void {
     this.#stopped.delete(node);
     this.cluster.signal(node, 'SIGCONT');
   }
 
-  /** Nodes that are neither dead nor stopped. */
+  /** Returns the nodes that are neither dead nor paused. */
   awake(): ProcessNode[] {
     return this.all.filter((node) => node.child !== undefined && !this.#stopped.has(node));
   }
 
-  /** The node that says it leads in the newest term; undefined when none does. */
+  /** Returns the node that reports itself as leader in the highest term, or undefined if none does. */
   async leader(): Promise<ProcessNode | undefined> {
     const seen = await Promise.all(
       this.awake().map(async (node) => ({ node, status: await this.cluster.status(node).catch(() => undefined) })),
@@ -106,7 +106,7 @@ export class Nodes {
     return leaders.sort((a, b) => b.term - a.term)[0]?.node;
   }
 
-  /** Everybody runs again. */
+  /** Resumes all paused nodes and restarts all dead ones. */
   heal(): void {
     for (const node of this.all) {
       if (this.#stopped.has(node)) this.wake(node);
@@ -114,7 +114,7 @@ export class Nodes {
     }
   }
 
-  /** Compares the state hashes of the nodes that answer with all that were seen at the same revisions. */
+  /** Compares the state hash of each responding node with the hash seen earlier at the same revision. */
   async compareHashes(): Promise<void> {
     await Promise.all(
       this.awake().map(async (node) => {
@@ -131,12 +131,12 @@ export class Nodes {
     );
   }
 
-  /** Waits until all nodes have applied the same revision; then the hashes are equal. Nothing may be written meanwhile. */
+  /** Waits until all nodes report the same revision and state hash. Clients must have stopped writing. */
   async untilEqual(limitMs: number): Promise<void> {
     const from = now();
     let last = '';
     await until(
-      'equal states everywhere',
+      'all nodes to have the same state',
       async () => {
         const answers = await Promise.all(
           this.all.map((node) => this.cluster.call(node, { type: 'getStateHash' }, 2_000).catch(() => undefined)),

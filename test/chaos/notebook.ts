@@ -1,7 +1,7 @@
 import { appendFileSync, openSync } from 'node:fs';
 import type { Applied, ClientEvent } from './events.js';
 
-/** Appends events to a file; each is in the file, if not on the disk, before `note` returns. */
+/** Appends events to a file synchronously and without fsync. An appended event survives a kill of the process. */
 export class Notebook<E extends ClientEvent | Applied> {
   readonly #file: number;
 

@@ -1,4 +1,4 @@
-/** Stock gRPC calls of one client, each noted as it begins and as it ends. */
+/** Plain gRPC calls that are recorded for the checker. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Answer } from '../../src/base/api.js';
 import { nextInt, type Random } from '../../src/base/random.js';
@@ -8,10 +8,10 @@ import type { ClientCall, ClientEvent } from './events.js';
 import type { Notebook } from './notebook.js';
 import type { StockChannels } from './stock-channel.js';
 
-/** A call without an answer is sent so often. */
+/** The maximum number of attempts for a call that gets no response. */
 const ATTEMPTS = 4;
 
-/** What a client without the library needs. */
+/** The dependencies of a client that makes plain gRPC calls. */
 export interface CallPorts {
   readonly name: string;
   readonly channels: StockChannels;
@@ -20,7 +20,7 @@ export interface CallPorts {
   readonly stopped: () => boolean;
 }
 
-/** See the head of the file. */
+/** Sends the calls of one client, and records the start and end of each in the event log. */
 export class NotedCalls {
   readonly #ports: CallPorts;
   #calls = 0;
@@ -29,12 +29,12 @@ export class NotedCalls {
     this.#ports = ports;
   }
 
-  /** The greatest revision that an answer to this process showed. */
+  /** The highest revision in any response to this process. */
   get seenRevision(): Revision {
     return this.#ports.channels.seenRevision;
   }
 
-  /** The same call until it is answered, on any nodes, now and then twice at once. */
+  /** Retries the call on random nodes until it gets a response. One attempt in four sends two copies at once. */
   async repeat(call: ClientCall): Promise<Answer | undefined> {
     const { random } = this.#ports;
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
@@ -47,7 +47,7 @@ export class NotedCalls {
     return undefined;
   }
 
-  /** One call to any node. A renewal of many leases is noted as one of each, which is how it is judged. */
+  /** Sends the call to a random node. A batch renewal is recorded as one call for each lease, as the checker needs. */
   async send(call: ClientCall): Promise<Answer | undefined> {
     const { name, channels, notebook, random } = this.#ports;
     const op = `${name}/${this.#calls++}`;

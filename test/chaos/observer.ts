@@ -1,6 +1,6 @@
 /**
- * An observer of everything, by the client library: goes on from where it was, whatever fails, and begins anew only where
- * changes are lost for good, which it is told.
+ * Observes all domains through the client library. After an error the observer resumes from its last revision. It
+ * restarts from the current revision only when the cluster reports that the missed changes were compacted.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client, DomainChange, Observation } from '../../src/client/index.js';
@@ -11,7 +11,7 @@ import type { Notebook } from './notebook.js';
 
 const AGAIN_MS = 100;
 
-/** What an observer needs. */
+/** The dependencies of an observer. */
 export interface ObserverPorts {
   readonly name: string;
   readonly client: Client;
@@ -19,7 +19,7 @@ export interface ObserverPorts {
   readonly stop: AbortSignal;
 }
 
-/** Goes on until it is stopped. */
+/** Records every observation until `stop` is aborted. */
 export async function observe({ name, client, notebook, stop }: ObserverPorts): Promise<void> {
   let next: bigint | undefined;
   while (!stop.aborted) {
@@ -39,7 +39,7 @@ export async function observe({ name, client, notebook, stop }: ObserverPorts): 
   }
 }
 
-/** An observation in the words of {@link ClientEvent}. */
+/** Converts an observation to the fields of an `observed` {@link ClientEvent}. */
 export function seenIn({ revision, changes }: Observation): {
   readonly to: number;
   readonly leases: readonly SeenLease[];

@@ -1,45 +1,45 @@
-/** What the processes of a chaos run are started with: JSON in their first argument. */
+/** The configuration of the child processes of a chaos run. Each gets it as JSON in its first argument. */
 
 /** For `worker.ts`. */
 export interface WorkerOrder {
   readonly name: string;
   readonly seed: number;
-  /** Its own way to each node. */
+  /** The addresses of this worker's proxies, one for each node. */
   readonly endpoints: readonly string[];
-  /** URL of the resource. */
+  /** The URL of the fenced resource. */
   readonly resource: string;
-  /** Where it writes its events. */
+  /** The path of the worker's event log. */
   readonly notebook: string;
-  /** The package whose client library it uses. */
+  /** The root of the package whose client library the worker uses. */
   readonly package: string;
-  /** How many loops of each kind. */
+  /** The number of loops that use the client library. `callers` is the number that make plain gRPC calls. */
   readonly holders: number;
   readonly callers: number;
 }
 
 /** For `resource.ts`. */
 export interface ResourceOrder {
-  /** Where it listens. */
+  /** The address to listen on. */
   readonly host: string;
   readonly port: number;
   readonly directory: string;
   readonly notebook: string;
-  /** The package whose guard it uses. */
+  /** The root of the package whose guard the resource uses. */
   readonly package: string;
 }
 
-/** Domains change so often, in milliseconds: each has a short history that can be judged as a whole. */
+/** Clients switch to new domains this often, in milliseconds. That keeps each history short enough to check in full. */
 export const EPOCH_MS = 15_000;
 
-/** Every counting name has so many slots. */
+/** The number of slots of every semaphore. */
 export const POOL_SLOTS = 3;
 
-/** The number of the epoch at a moment. */
+/** Returns the number of the epoch that contains the time `at`. */
 export function epochAt(at: number): number {
   return Math.floor(at / EPOCH_MS);
 }
 
-/** The order in the first argument. */
+/** Parses the JSON in the first command-line argument. */
 export function orderOf(): unknown {
   return JSON.parse(process.argv[2] ?? '{}');
 }

@@ -1,6 +1,6 @@
 /**
- * The fenced resource, a process of its own: LevelDB behind the production guard, over HTTP. Notes every write that was
- * committed, in their order.
+ * The process of the fenced resource: an HTTP server with LevelDB behind the production guard. It records every
+ * committed write, in commit order.
  *
  *     POST /open     {domain, token, cluster, incarnation}
  *     POST /write    the same
@@ -45,5 +45,5 @@ const server = createServer((request, response) => {
   });
 });
 server.listen(order.port, order.host, () => process.send?.('ready'));
-// An orphan must not outlive its run.
+// Exit with the parent, so that no process outlives the run.
 process.on('disconnect', () => process.exit());

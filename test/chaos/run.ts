@@ -1,4 +1,4 @@
-/** One chaos run: faults for a while, then everything is healed and has to work again. */
+/** One chaos run: it injects faults for a while, then heals everything and checks that the cluster works again. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
 import type { Domain, RequestId } from '../../src/base/ids.js';
@@ -16,8 +16,8 @@ import { FaultSchedule } from './schedule.js';
 import { Stage, type StageSettings } from './stage.js';
 
 /**
- * After everything is healed the cluster gets this long to serve again, its clients to end what they do, and then its
- * states to be equal. Seconds are enough, but for a machine that is busy with other things.
+ * The time limit for each step after healing: the cluster serves again, the clients finish, and the states converge.
+ * Each step takes seconds, but the machine may be busy with other work.
  */
 const HEALED_MS = 120_000;
 /** How long a run may go on past its duration to inject the faults that are still due. */
@@ -25,38 +25,38 @@ const OVERTIME_MS = 600_000;
 const LOOK_MS = 2_000;
 const REPORT_MS = 30_000;
 
-/** What a run is asked for. */
+/** The settings of a run. */
 export interface ChaosSettings extends StageSettings {
   /** Faults are injected for at least this long, and until each kind has taken effect. */
   readonly ms: number;
-  /** Every so many milliseconds a line. */
+  /** Receives a progress line every `REPORT_MS`. */
   readonly print: (line: string) => void;
-  /** Aborted by the caller or by the run itself: no more faults. */
+  /** Ends fault injection when the caller or the run itself aborts it. */
   readonly end: AbortController;
 }
 
-/** What came of it. */
+/** The result of a run. */
 export interface ChaosResult {
   readonly violations: readonly string[];
   readonly counts: Counts;
-  /** How often each fault was made; zero for those that never were. */
+  /** How often each kind of fault was injected. A kind that never was has a count of zero. */
   readonly faults: ReadonlyMap<string, number>;
-  /** What could not be made on this machine, and why. */
+  /** The faults that this machine cannot inject, each with the reason. */
   readonly skipped: readonly string[];
-  /** Where the traces are; undefined when they were not worth keeping. */
+  /** The directory with the traces. Undefined if there was no violation, in which case they are deleted. */
   readonly kept: string | undefined;
-  /** With start and end. */
+  /** The duration of the run, including setup and teardown. */
   readonly tookMs: number;
 }
 
-/** Faults of which one is made at a time. */
+/** A group of faults that are injected one at a time. Lanes run concurrently. */
 interface Lane {
   readonly faults: readonly Fault[];
-  /** The longest time of peace between two, in milliseconds. */
+  /** The longest pause between two faults, in milliseconds. */
   readonly restMs: number;
 }
 
-/** Runs it. Everything that it starts is ended, whatever happens. The first violation ends it. */
+/** Runs the chaos test, and stops at the first violation. It ends all its processes, even after an error. */
 export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
   const startedAt = now();
   const stage = await Stage.create(settings);
@@ -65,7 +65,7 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
   const skipped = typeof stage.disk === 'string' ? [`disk full: ${stage.disk}`] : [];
   const wrong = (): string[] => [...judge.violations, ...stage.violations()];
   const { end } = settings;
-  /** What fails here is a violation too, and nothing goes on beside it. True when it did not. */
+  /** Returns true if `work` succeeds. A failure counts as a violation and ends fault injection. */
   const guarded = async (work: Promise<void>): Promise<boolean> => {
     try {
       await work;
@@ -83,7 +83,7 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
     const lanes: readonly Lane[] = [
       { faults: [...NODE_FAULTS, ...(typeof stage.disk === 'string' ? [] : DISK_FAULTS)], restMs: 5_000 },
       { faults: NETWORK_FAULTS, restMs: 5_000 },
-      // Leases change hands while the cluster is well and their holders are not.
+      // Shorter pauses make leases change hands while the cluster is healthy and only their holders are faulty.
       { faults: CLIENT_FAULTS, restMs: 1_500 },
       { faults: CONNECTION_FAULTS, restMs: 3_000 },
     ];
@@ -95,7 +95,7 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
     const look = (): void => {
       const due = [...faults].filter(([, count]) => count === 0).map(([name]) => name);
       if (!end.signal.aborted && due.length > 0 && now() > endsAt + OVERTIME_MS) {
-        judge.violations.add(`these faults could not be injected, however often they were tried: ${due.join(', ')}`);
+        judge.violations.add(`these faults could not be injected despite repeated attempts: ${due.join(', ')}`);
       }
       if (wrong().length > 0 || (due.length === 0 && now() >= endsAt)) end.abort();
     };
@@ -114,16 +114,16 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
   return { violations, counts: judge.counts, faults, skipped, kept, tookMs: now() - startedAt };
 }
 
-/** Ends all faults; then every node serves, clients end well, and all states are equal. */
+/** Ends all faults. Then every node must serve, the clients must exit cleanly, and all states must converge. */
 async function heal(stage: Stage): Promise<void> {
-  stage.tell('everything is healed');
+  stage.tell('all faults have ended');
   stage.nodes.heal();
   await untilServing(stage);
   await Promise.all(stage.workers.map((worker) => worker.end(HEALED_MS)));
   await stage.nodes.untilEqual(HEALED_MS);
 }
 
-/** One fault after another, with times of peace between, until the end. */
+/** Injects the faults of one lane, with a pause before each, until `end` is aborted. */
 async function strike(
   stage: Stage,
   { faults, restMs }: Lane,
@@ -140,17 +140,17 @@ async function strike(
     if (end.aborted) return;
     const fault = schedule.next();
     const { name } = fault;
-    // Each fault draws from a stream of its own: what one of them met does not change the next.
+    // Each fault has its own random stream, so the number of its draws does not change later faults.
     const own = createRandom(nextUint32(random));
     const ports: FaultPorts = { stage, random: own, pause: (lowMs, highMs) => wait(own, lowMs, highMs) };
     stage.tell(`${name} …`);
     if (await fault.strike(ports)) counts.set(name, (counts.get(name) ?? 0) + 1);
     else schedule.repeat(fault);
-    stage.tell(`${name} is over`);
+    stage.tell(`${name} has ended`);
   }
 }
 
-/** Reads what clients and nodes say, and judges it, until it is told to end. */
+/** Periodically checks the clients' events and the nodes' state hashes, until `done` is aborted. */
 async function watch(
   stage: Stage,
   judge: Judge,
@@ -171,19 +171,19 @@ async function watch(
     const { calls, grants, claims, writes, stale } = judge.counts;
     const wrong = judge.violations.size + stage.violations().length;
     print(
-      `${Math.round((now() - startedAt) / 1_000)} s: ${calls} calls, ${grants} grants, ${claims} claims, ${writes} writes, ${stale} stale writes refused, ${wrong} violations`,
+      `${Math.round((now() - startedAt) / 1_000)} s: ${calls} calls, ${grants} grants, ${claims} claims, ${writes} writes, ${stale} stale writes rejected, ${wrong} violations`,
     );
   }
 }
 
-/** Every node takes an acquire of a domain of its own and grants it. */
+/** Waits until an acquire of a new domain succeeds through each node. */
 async function untilServing(stage: Stage): Promise<void> {
   for (const node of stage.nodes.all) {
     const requestId = randomUUID() as RequestId;
     const domain = `healed/${node.name}` as Domain;
     const call = { type: 'acquire', domain, requestId, holder: 'run', ttlMs: 3_000, metadata: [], ...PLAIN } as const;
     await until(
-      `${node.name} to grant again after everything was healed`,
+      `${node.name} to grant again after all faults had ended`,
       async () => {
         const sent = stage.nodes.cluster.call(node, { ...call, seenRevision: ZERO_REVISION }, 5_000);
         return await sent.then(({ answer }) => answer.outcome.type === 'granted').catch(() => false);

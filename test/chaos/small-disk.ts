@@ -1,12 +1,12 @@
-/** A tmpfs for one node's data, with room to spare until it is taken away. Needs root and `mount`. */
+/** The disk for the "disk full" fault. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, statfsSync } from 'node:fs';
 
 const ROOM = '256m';
-/** What is left when it is filled: a few blocks of the log. */
+/** The space that stays free after `fill`: a few blocks of the log. */
 const LEFT_BYTES = 64 * 1024;
 
-/** See the head of the file. */
+/** A tmpfs for one node's data that can be shrunk until it is full. It needs root and `mount`. */
 export class SmallDisk {
   readonly path: string;
 
@@ -14,14 +14,14 @@ export class SmallDisk {
     this.path = path;
   }
 
-  /** Mounts it; a text says why that is not possible. */
+  /** Mounts a new tmpfs at `path`. If that is not possible, returns the reason as a string. */
   static mount(path: string): SmallDisk | string {
     if (process.getuid?.() !== 0) return 'not root';
     mkdirSync(path);
     try {
       execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${ROOM}`, 'tmpfs', path], { stdio: 'pipe' });
     } catch (error) {
-      return `no mount: ${String(error)}`;
+      return `mount failed: ${String(error)}`;
     }
     return new SmallDisk(path);
   }
@@ -32,12 +32,12 @@ export class SmallDisk {
     if (bfree * bsize > LEFT_BYTES) this.#resize(`${(blocks - bfree) * bsize + LEFT_BYTES}`);
   }
 
-  /** Gives it back. */
+  /** Restores the original size. */
   empty(): void {
     this.#resize(ROOM);
   }
 
-  /** Its files are gone as soon as nobody has them open. */
+  /** Unmounts lazily: the files disappear once no process has them open. */
   unmount(): void {
     execFileSync('umount', ['--lazy', this.path], { stdio: 'pipe' });
   }

@@ -1,4 +1,4 @@
-/** Everything that runs in a chaos run, and where its traces are. */
+/** Sets up and tears down the processes of a chaos run. */
 import { cp, mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { appendFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,17 +19,17 @@ const WORKERS = 4;
 const HOLDERS = 3;
 const CALLERS = 3;
 
-/** What a run is started with. */
+/** The settings of a {@link Testbed}. */
 export interface StageSettings {
   readonly seed: number;
   readonly nodes: number;
-  /** The package that runs: its root. */
+  /** The root directory of the package under test. */
   readonly package: string;
-  /** The bundled programs. */
+  /** The paths of the bundled child programs. */
   readonly programs: { readonly worker: string; readonly resource: string };
 }
 
-/** See the head of the file. */
+/** The nodes, network, clients and fenced resource of a chaos run. Their traces are in the directory `home`. */
 export class Stage {
   readonly home: string;
   readonly nodes: Nodes;
@@ -37,7 +37,7 @@ export class Stage {
   readonly workers: readonly Program[];
   readonly resource: Program;
   readonly tail: Tail<ClientEvent | Applied>;
-  /** The disk of the last node; a text says why it has none of its own. */
+  /** The disk of the last node, or the reason why it could not be mounted. */
   readonly disk: SmallDisk | string;
   readonly #startedAt = now();
   readonly #endNow: () => void;
@@ -50,7 +50,7 @@ export class Stage {
     this.resource = parts.resource;
     this.tail = parts.tail;
     this.disk = parts.disk;
-    // Whatever becomes of this process, no other outlives it.
+    // No child process may outlive this process, even if it exits without calling `close`.
     this.#endNow = (): void => {
       for (const { child } of this.nodes.all) child?.kill('SIGKILL');
       for (const program of [...this.workers, this.resource]) program.endNow();
@@ -59,7 +59,7 @@ export class Stage {
     process.once('exit', this.#endNow);
   }
 
-  /** Makes everything; nothing runs yet. */
+  /** Creates the directories, proxies and programs. It starts no process. */
   static async create(settings: StageSettings): Promise<Stage> {
     const home = await mkdtemp(join(tmpdir(), `fencepost-chaos-${settings.seed}-`));
     const cluster = await ProcessCluster.create({ nodes: settings.nodes, package: settings.package });
@@ -68,7 +68,7 @@ export class Stage {
     const mesh = await Mesh.between(cluster.nodes, names);
     await nodes.configure(mesh);
     const last = cluster.nodes.at(-1);
-    if (last === undefined) throw new Error('a node expected');
+    if (last === undefined) throw new Error('a chaos run needs at least one node');
     const tail = new Tail<ClientEvent | Applied>(home);
     const [port = 0] = await freePorts(1);
     const random = createRandom(settings.seed);
@@ -111,17 +111,17 @@ export class Stage {
     await Promise.all([...this.workers, this.resource].map((program) => program.start()));
   }
 
-  /** A line in the story of the run. */
+  /** Appends a line with the elapsed time to `story.log`. */
   tell(text: string): void {
     appendFileSync(join(this.home, 'story.log'), `${((now() - this.#startedAt) / 1_000).toFixed(3)} s  ${text}\n`);
   }
 
-  /** What happened without leave so far. */
+  /** Returns the violations of the nodes and child programs so far, such as unexpected exits. */
   violations(): string[] {
     return [...this.nodes.violations, ...[...this.workers, this.resource].flatMap((program) => program.violations)];
   }
 
-  /** Ends every process. The traces are kept when `keep`. */
+  /** Ends every process. With `keep`, the traces and a copy of each data directory stay in `home`. */
   async close(keep: boolean): Promise<void> {
     await Promise.all([...this.workers, this.resource].map((program) => program.kill()));
     await this.nodes.kill(this.nodes.all);

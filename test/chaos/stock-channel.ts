@@ -1,4 +1,4 @@
-/** Calls as a stock gRPC client makes them, to each node through its proxy. Retries nothing. */
+/** Unary calls as a generated gRPC client makes them, without the client library. */
 import { Client, connectivityState, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import type { Answer, Call } from '../../src/base/api.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
@@ -19,9 +19,9 @@ const OPTIONS = {
   'grpc.max_reconnect_backoff_ms': 500,
 };
 
-/** See the head of the file. */
+/** One plain gRPC channel to each node. It retries nothing. */
 export class StockChannels {
-  /** The greatest revision that an answer showed. */
+  /** The highest revision in any response. */
   seenRevision: Revision = ZERO_REVISION;
   readonly #endpoints: readonly string[];
   readonly #clients = new Map<string, Client>();
@@ -34,7 +34,7 @@ export class StockChannels {
     return this.#endpoints.length;
   }
 
-  /** One call to the node at this place of the list. */
+  /** Sends one call to the endpoint with the index `at`. */
   send(at: number, call: Call, timeoutMs: number): Promise<StockReply> {
     const endpoint = this.#endpoints[at % this.#endpoints.length] ?? '';
     const client = this.#clients.get(endpoint) ?? new Client(endpoint, credentials.createInsecure(), OPTIONS);
@@ -55,7 +55,7 @@ export class StockChannels {
             done({ type: 'answer', answer: response.answer, revision });
             return;
           }
-          // A connect that never ends would keep this client for ever (grpc-node #2785).
+          // A connection attempt that hangs would block this client forever (grpc-node #2785), so it is replaced.
           if (client.getChannel().getConnectivityState(false) !== connectivityState.READY) this.#drop(endpoint, client);
           done(failureOf(error));
         },
@@ -73,7 +73,7 @@ export class StockChannels {
   }
 }
 
-/** Without word from a node, only a refused argument would be certain; all else may have happened, or happen yet. */
+/** Only a node's `not-done` trailer proves that a call had no effect. Any other failed call may still take effect. */
 function failureOf(error: ServiceError | null): StockReply {
   const text = (name: string): string => String(error?.metadata.get(name)[0] ?? '');
   return {

@@ -1,29 +1,29 @@
-/** Reads the notebooks of several processes while they are written, and puts their events in the order of their times. */
+/** Reads the event logs of several processes while they are being written, and merges the events in time order. */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { now } from './clock.js';
 
 interface Open {
   readonly file: number;
-  /** The beginning of a line whose end is not there yet. */
+  /** The start of a line that is not complete yet. */
   rest: string;
 }
 
-/** `E` has the time of an event as `at`. */
+/** Follows a set of event logs. `at` is the time of an event on the shared clock. */
 export class Tail<E extends { readonly at: number }> {
   readonly #home: string;
   readonly #files: Open[] = [];
   readonly #buffer = Buffer.alloc(1 << 20);
   #waiting: E[] = [];
 
-  /** `home` is the folder of the notebooks. */
+  /** `home` is the directory for the event logs. */
   constructor(home: string) {
     this.#home = home;
   }
 
   /**
-   * An empty notebook for one start of a process, by its path. A process that is killed leaves half a line now and then
-   * (the kernel writes page by page), so the next start must not write on behind it.
+   * Creates an empty event log for one start of a process, and returns its path. A killed process may leave half a
+   * line, because the kernel writes page by page. Its next start must therefore not append to the same file.
    */
   open(name: string): string {
     const path = join(this.#home, `${name}.${this.#files.length}.jsonl`);
@@ -32,8 +32,8 @@ export class Tail<E extends { readonly at: number }> {
   }
 
   /**
-   * The events that are complete: all from before this call began, none of which can be told before one that it follows
-   * from. `all` gives the rest too; for the end.
+   * Returns the new events with a time before this call. Later events are held back, because an event that caused them
+   * may be in a file that was already read. `all` returns those too, for the last read of a run.
    */
   read(all = false): E[] {
     const before = now();

@@ -1,4 +1,4 @@
-/** A client process of a chaos run: some users of the library, some of stock gRPC. Ends when it is told to. */
+/** A client process of a chaos run, with library users and plain gRPC callers. It runs until it is stopped. */
 import { createRandom, nextUint32 } from '../../src/base/random.js';
 import type * as library from '../../src/client/index.js';
 import { Caller } from './caller.js';
@@ -19,13 +19,13 @@ const random = createRandom(order.seed);
 
 const end = new AbortController();
 const stopped = (): boolean => end.signal.aborted;
-// In a container it has no parent to hear from.
+// A worker in a container has no IPC channel, so it also listens for SIGTERM.
 for (const event of ['message', 'SIGTERM']) {
   process.on(event, () => {
     end.abort();
   });
 }
-// An orphan must not outlive its run.
+// Exit with the parent, so that no process outlives the run.
 process.on('disconnect', () => process.exit());
 process.send?.('ready');
 
