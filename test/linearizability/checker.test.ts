@@ -1,11 +1,11 @@
-/** The search alone, on registers: the textbook model. */
+/** Tests the generic search with the textbook model of a register. */
 import { describe, expect, it } from 'vitest';
 import { type Model, search, type Timed } from './checker.js';
 
 interface Access extends Timed {
   readonly type: 'read' | 'write' | 'swap';
   readonly value: number;
-  /** For a swap: what was there before. */
+  /** The value that a swap replaced. */
   readonly before?: number;
 }
 
@@ -55,7 +55,7 @@ describe('search', () => {
     ['an unknown write that never did', [write(0, undefined, 1), read(10, 11, 0), read(12, 13, 0)]],
     ['an unknown swap that could not', [swap(0, undefined, 7, 8), read(1, 2, 0)]],
     ['only unknown ones', [write(0, undefined, 1), write(0, undefined, 2)]],
-    // The first way that is tried, the longest-known write first, is wrong.
+    // The search first tries the write that was invoked first, and must backtrack.
     ['a way that must be gone back', [write(0, 10, 1), swap(1, 9, 0, 2), write(2, 8, 3), read(11, 12, 1)]],
   ])('finds an order: %s', (_, history) => {
     expect(found(history)).toBe('linearizable');
@@ -101,7 +101,7 @@ describe('search', () => {
     const history = (returnedAt: number): Access[] => [write(0, 1, 5), read(50, returnedAt, 0)];
     expect(search(falling, history(99), 1_000).type).toBe('impossible');
     expect(search(falling, history(100), 1_000).type).toBe('linearizable');
-    // Whatever follows it in the order lies after it in time.
+    // An operation that is ordered after the internal step also takes effect after it in time.
     expect(search(falling, [...history(100), read(51, 99, 5)], 1_000).type).toBe('linearizable');
     expect(search(falling, [...history(150), write(60, 90, 7), read(91, 95, 7)], 1_000).type).toBe('linearizable');
     expect(search(falling, [write(0, 1, 5), read(50, 200, 0), read(201, 202, 5)], 1_000).type).toBe('impossible');

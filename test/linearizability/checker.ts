@@ -1,50 +1,47 @@
 /**
- * Linearizability: is there one order of all operations, each at a moment between its invocation and its return, in
- * which a sequential model gives every answer that was given? A Wing–Gong search with Lowe's memory of (operations
- * done, state), so that no position is looked at twice.
+ * A generic linearizability search. It looks for an order of all operations in which each takes effect between its
+ * invocation and its return, and in which a sequential model gives every recorded response. The algorithm is that of
+ * Wing and Gong, with Lowe's cache of (operations done, state), so no position is visited twice.
  *
- * For histories of leases call `judge` of judge.ts: `judge(operations, log?)` returns `{ type: 'holds' }`,
- * `{ type: 'violated', faults }` with texts for people, or `{ type: 'unknown' }` when the search ran out of steps, which
- * is never a pass. `operations` is a list of {@link file://./operations.ts} in any order; `log` says which request was
- * granted which token. This file knows nothing of leases: `search` takes any {@link Model}.
+ * `search` takes any {@link Model} and knows nothing about leases. For a history of lease calls, use `checkHistory`.
  *
- * The memory holds a 64-bit hash of the operations done. A collision could refuse a history that holds, never the
- * reverse: a refused history is worth a look in any case.
+ * The cache identifies the set of operations done by a 64-bit hash. A collision could reject a valid history, but it
+ * can never accept an invalid one.
  */
 
-/** When an operation ran, on one monotone clock. */
+/** The time interval of an operation, on one monotonic clock. */
 export interface Timed {
   readonly invokedAt: number;
-  /** Undefined for an operation of unknown outcome: it takes effect at some time after its invocation, or never. */
+  /** Undefined if the outcome is unknown. Such an operation takes effect at any time after its invocation, or never. */
   readonly returnedAt: number | undefined;
 }
 
-/** What operations do, one at a time. States are values: never changed. */
+/** A sequential specification. States are immutable. */
 export interface Model<State, Op> {
   readonly initial: State;
   /**
-   * The state after `operation`, undefined if it cannot give its answer in `state`. The same object says that it only
-   * reads; such an operation is taken as soon as it can be, which closes no other way.
+   * Returns the state after `operation`, or undefined if `state` cannot give the operation's response. Returning the
+   * same object marks a read. The search takes a read as early as possible, because that rules out no other order.
    */
   apply(state: State, operation: Op): State | undefined;
   /**
-   * The states that may follow by themselves at a moment not later than `latest`. Whatever comes after such a step lies
-   * after it in time, so a step with an earliest moment is offered if that is not above `latest`.
+   * Returns the states that can follow without an operation, at or before the time `latest`. A step with an earliest
+   * time is offered only if that time is at most `latest`, because all later operations take effect after the step.
    */
   internal(state: State, latest: number): readonly State[];
-  /** Equal exactly for states that behave equally. */
+  /** Returns a cache key that is equal exactly for states with the same behaviour. */
   key(state: State): string;
 }
 
-/** What a search came to. */
+/** The result of a search. */
 export type Found<State, Op> =
   | { readonly type: 'linearizable' }
-  /** There is no such order. The longest attempt ended in `state`, and `operation` is the first that could not follow. */
+  /** No order exists. The longest attempt took `done` operations and was blocked at `operation` in `state`. */
   | { readonly type: 'impossible'; readonly state: State; readonly operation: Op; readonly done: number }
-  /** More than `budget` applications of the model. */
+  /** The search ran out of steps. */
   | { readonly type: 'unknown' };
 
-/** Looks for an order of `operations`. `budget`: how many times the model may be asked, at most. */
+/** Searches for a linearization of `operations`. `budget` limits the number of calls to the model. */
 export function search<State, Op extends Timed>(
   model: Model<State, Op>,
   operations: readonly Op[],
@@ -88,7 +85,7 @@ export function search<State, Op extends Timed>(
   return { type: 'impossible', ...best };
 }
 
-/** One way on: an operation that is taken, or a step of the model by itself. */
+/** One move of the search: the operation with the index `taken`, or an internal step of the model. */
 interface Way<State> {
   readonly state: State;
   readonly taken: number | undefined;
@@ -111,7 +108,7 @@ function nextWay<State>(frames: Frame<State>[], open: OpenOperations): Way<State
   return undefined;
 }
 
-/** The operations that are not done, in two doubly linked lists: by invocation, and by return those that returned. */
+/** The operations that are not done yet, in two doubly linked lists: by invocation time and by return time. */
 class OpenOperations {
   /** Indices in the order in which they were taken. */
   readonly done: number[] = [];
@@ -138,23 +135,23 @@ class OpenOperations {
     );
   }
 
-  /** The open operation that was invoked first; `operations.length` for none. */
+  /** The index of the open operation that was invoked first, or `operations.length` if there is none. */
   get first(): number {
     return this.#byInvocation.after(this.#operations.length);
   }
 
-  /** The open operation invoked after `index`, which may have been taken just now. */
+  /** Returns the next open operation in invocation order. `index` may be the operation that was just taken. */
   after(index: number): number {
     return this.#byInvocation.after(index);
   }
 
-  /** The open operation that returned first: everything that comes next comes before its return. */
+  /** The open operation that returned first. The next step must take effect before its return. */
   get nextToReturn(): number | undefined {
     const index = this.#byReturn.after(this.#operations.length);
     return index === this.#operations.length ? undefined : index;
   }
 
-  /** The moment before which the next step must be. */
+  /** The latest time at which the next step can take effect. */
   get latest(): number {
     const index = this.nextToReturn;
     return index === undefined ? Infinity : (at(this.#operations, index).returnedAt ?? Infinity);
@@ -172,7 +169,7 @@ class OpenOperations {
     this.#toggle(index);
   }
 
-  /** Undoes every `take` beyond the first `mark`, the last first. */
+  /** Undoes `take` in reverse order until only `mark` operations are done. */
   putBack(mark: number): void {
     while (this.done.length > mark) {
       const index = this.done.pop();
@@ -193,7 +190,7 @@ class OpenOperations {
   }
 }
 
-/** A circular list of indices below `end`, which stands for both its ends. */
+/** A circular doubly linked list of indices below `end`. The index `end` is the sentinel. */
 class Links {
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
@@ -213,7 +210,7 @@ class Links {
     return at(this.#next, index);
   }
 
-  /** Keeps the links of what is removed, for `after` and `putBack`. */
+  /** The removed element keeps its own links, which `after` and `putBack` rely on. */
   remove(index: number): void {
     const next = at(this.#next, index);
     const previous = at(this.#previous, index);
@@ -227,7 +224,7 @@ class Links {
   }
 }
 
-/** 32 bits that look like chance: the finaliser of MurmurHash 3. */
+/** Hashes a number to 32 bits with the finaliser of MurmurHash3. */
 function mixed(value: number, seed: number): number {
   let bits = (value + 1) ^ seed;
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
@@ -237,6 +234,6 @@ function mixed(value: number, seed: number): number {
 
 function at<T>(list: ArrayLike<T>, index: number): T {
   const value = list[index];
-  if (value === undefined) throw new Error(`there is no element ${index} of ${list.length}`);
+  if (value === undefined) throw new Error(`index ${index} is outside a list of length ${list.length}`);
   return value;
 }

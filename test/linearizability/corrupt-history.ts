@@ -1,4 +1,4 @@
-/** One thing made wrong in a history that holds: what a judge is for. */
+/** Corrupts one operation of a valid history, to test that the checker detects it. */
 import type { AcquireAnswer, Answer, EndedView, LeaseState, LeaseView } from '../../src/base/api.js';
 import { nextInt, type Random } from '../../src/base/random.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
@@ -7,7 +7,7 @@ import type { Operation } from './operations.js';
 
 type Change = (operation: Operation, all: readonly Operation[]) => Operation | undefined;
 
-/** By name: makes one operation wrong; undefined where it does not apply. */
+/** The corruptions by name. Each returns the changed operation, or undefined if it does not apply to the operation. */
 export const CORRUPTIONS = {
   'a grant of another token': acquireTold((outcome) =>
     outcome.type === 'granted'
@@ -73,7 +73,7 @@ export const CORRUPTIONS = {
 /** The name of a corruption. */
 export type Corruption = keyof typeof CORRUPTIONS;
 
-/** The history with one operation made wrong in this way; undefined when it applies to none. */
+/** Returns the history with one random operation corrupted, or undefined if the corruption applies to none. */
 export function corrupt(
   history: readonly Operation[],
   how: Corruption,
@@ -168,7 +168,7 @@ function isGrant({ outcome }: Operation): boolean {
   return outcome.type === 'answer' && outcome.answer.type === 'acquire' && outcome.answer.outcome.type === 'granted';
 }
 
-/** The newest lease of the same domain that an answer showed before. */
+/** For a Get, returns the last lease that an earlier operation was granted in the same domain. */
 function lastLease(operation: Operation, all: readonly Operation[]): LeaseView | undefined {
   for (const { outcome } of all.slice(0, all.indexOf(operation)).reverse()) {
     if (outcome.type !== 'answer') continue;

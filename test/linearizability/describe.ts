@@ -1,8 +1,8 @@
-/** Operations as text for people. */
+/** Formats operations for violation messages. */
 import type { Answer, EndedView, LeaseState } from '../../src/base/api.js';
 import type { JudgedCall, Operation } from './operations.js';
 
-/** `c1 [12, 15] acquire orders 4f… -> granted 17 (at 18)`. */
+/** Returns one line, such as `c1 [12, 15] acquire orders 4f… -> granted 17 (at 18)`. */
 export function describe(operation: Operation): string {
   const { client, call, invokedAt, returnedAt, outcome } = operation;
   const returned = outcome.type === 'answer' && returnedAt !== undefined ? round(returnedAt) : '…';

@@ -1,4 +1,4 @@
-/** Histories made by hand: what may be told, and what must be refused and with which code. */
+/** Small example histories: valid ones, and invalid ones with the violation code that the checker must report. */
 import { describe, expect, it } from 'vitest';
 import { judge } from './judge.js';
 import {

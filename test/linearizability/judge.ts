@@ -1,4 +1,4 @@
-/** Judges a history: every check of this folder, domain by domain (locality: a history holds if each domain's does). */
+/** Runs every check of this folder on a history. Linearizability is local, so each domain is searched separately. */
 import type { Domain } from '../../src/base/ids.js';
 import { search } from './checker.js';
 import { describe } from './describe.js';
@@ -9,19 +9,20 @@ import { type Span, spansOf } from './spans.js';
 import { type DomainFacts, gather } from './tenures.js';
 import { domainOf, type Told, toldBy } from './told.js';
 
-/** What is to be said of a history. `faults` begin with a code: ANSWER, LEASE, ONCE, ORDER, PHANTOM, STALE or LINEAR. */
+/** The result of a check. Each violation starts with a code: ANSWER, LEASE, ONCE, ORDER, PHANTOM, STALE or LINEAR. */
 export type Verdict =
   | { readonly type: 'holds' }
   | { readonly type: 'violated'; readonly faults: readonly string[] }
-  /** Not decided within the budget: no pass. */
+  /** The search of this domain ran out of steps. This is not a pass. */
   | { readonly type: 'unknown'; readonly domain: Domain };
 
-/** Steps of one domain's search. A history that holds needs about one for each operation, times those under way with it. */
+/** The step limit for one domain. A valid history needs about its length times the number of concurrent operations. */
 const DEFAULT_BUDGET = 5_000_000;
 
 /**
- * Judges the history of one incarnation. `log` is what the applied log of any member says of grants: with it nothing has
- * to be guessed. `budget` limits the search of one domain.
+ * Checks the history of one incarnation. The operations may be in any order. `log` holds the grants in the applied log
+ * of any member; with it, the search need not guess which request got which token. `budget` limits the steps of each
+ * domain's search.
  */
 export function judge(history: readonly Operation[], log?: LogFacts, budget = DEFAULT_BUDGET): Verdict {
   const operations = history.flatMap(eachLease).map(toldBy);
@@ -37,7 +38,7 @@ export function judge(history: readonly Operation[], log?: LogFacts, budget = DE
   for (const { domain, facts } of domains) {
     const { spans, faults: misfits } = spansOf(facts);
     const found = [...facts.faults, ...misfits, ...checkLine(spans), ...checkWithdrawals(facts)];
-    // The search of what contradicts itself already would say the same, less clearly.
+    // If the history already contradicts itself, the search would only report the same violation less clearly.
     const verdict = found.length > 0 ? found : inOrder(facts, spans, budget);
     if (verdict === 'unknown') undecided ??= domain;
     else faults.push(...verdict);
@@ -61,7 +62,7 @@ function inOrder(facts: DomainFacts, spans: readonly Span[], budget: number): st
   const looks = spans.flatMap((span): Look[] => {
     const { invokedAt, returnedAt } = span.told.operation;
     if (!isLinearizable(span.told.operation)) return [];
-    if (returnedAt === undefined) throw new Error(`an answer without its time: ${describe(span.told.operation)}`);
+    if (returnedAt === undefined) throw new Error(`a response has no return time: ${describe(span.told.operation)}`);
     return [{ invokedAt, returnedAt, ...span }];
   });
   const found = search(leaseModel(facts.tenures), looks, budget);
@@ -71,9 +72,9 @@ function inOrder(facts: DomainFacts, spans: readonly Span[], budget: number): st
   const tenure = facts.tenures[position >> 1];
   const where =
     tenure === undefined || position % 2 === 0
-      ? `nobody holds it, ${position >> 1} leases are over`
-      : `token ${tenure.token} lives, and nothing can have ended it by then`;
+      ? `the domain is free and ${position >> 1} leases have ended`
+      : `token ${tenure.token} is live and cannot have ended yet`;
   return [
-    `LINEAR: after ${found.done} answers, where ${where}, nothing explains ${describe(found.operation.told.operation)}`,
+    `LINEAR: after ${found.done} responses, when ${where}, no order explains ${describe(found.operation.told.operation)}`,
   ];
 }

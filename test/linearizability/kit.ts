@@ -1,4 +1,4 @@
-/** Short ways to write operations by hand: one domain, one holder for each request, times in milliseconds. */
+/** Builders for example operations. They use one domain, one holder for each request, and times in milliseconds. */
 import type { AcquireAnswer, Answer, EndedView, EndReason, LeaseState, LeaseView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
@@ -7,11 +7,11 @@ import type { JudgedCall, Operation } from './operations.js';
 
 /** The TTL of every lease. */
 export const TTL_MS = 1_000;
-/** How long after the sending of a confirmed call its holder is safe. */
+/** The time from sending a successful Acquire or Renew to the holder's safe deadline. */
 export const SAFE_MS = 940;
 const DOMAIN = 'd' as Domain;
 
-/** When a call was sent and when its answer came. */
+/** When a call was sent and when its response arrived. */
 export type When = readonly [invokedAt: number, returnedAt: number];
 
 export const rev = (value: number): Revision => value as Revision;
@@ -30,7 +30,7 @@ export function ended(token: number | undefined, reason: EndReason, current = 0)
 
 type AcquireOutcome = AcquireAnswer['outcome'];
 
-/** Calls whose answer is lost: they may have taken effect. */
+/** Calls whose response was lost. They may have taken effect. */
 export const unanswered = {
   acquire: (sentAt: number, request: string): Operation => open(sentAt, acquireCall(request)),
   release: (sentAt: number, token: number): Operation => open(sentAt, releaseCall(token)),
@@ -38,7 +38,7 @@ export const unanswered = {
   forceRelease: (sentAt: number, token: number): Operation => open(sentAt, forceCall(token)),
 };
 
-/** An Acquire that is granted `token`; `at` is the revision of the answer. */
+/** An Acquire that is granted `token`. In all builders, `at` is the revision of the response. */
 export function granted(when: When, request: string, token: number, at = token): Operation {
   return acquired(when, request, at, { type: 'granted', lease: lease(token, request) });
 }
@@ -48,23 +48,23 @@ export function held(when: When, request: string, token: number, other: string, 
   return acquired(when, request, at, notGranted('held', lease(token, other)));
 }
 
-/** An Acquire that comes during the hold of a restored history. */
+/** An Acquire during the grant freeze at the start of an incarnation. */
 export function recovering(when: When, request: string, at: number): Operation {
   return acquired(when, request, at, notGranted('recovering'));
 }
 
-/** An Acquire whose request is over. */
+/** An Acquire whose request has already ended. */
 export function acquireEnded(when: When, request: string, end: EndedView, at: number): Operation {
   return acquired(when, request, at, { type: 'ended', ended: end });
 }
 
-/** A Renew; `end` undefined: the lease lives. */
+/** A Renew. Without `end`, the lease is live. */
 export function renewed(when: When, token: number, at: number, end?: EndedView): Operation {
   const call: JudgedCall = { type: 'renew', leases: [{ domain: DOMAIN, token: rev(token) }] };
   return answered(when, call, at, { type: 'renew', results: [stateOf(end)] });
 }
 
-/** A Verify; `end` undefined: the lease lives. */
+/** A Verify. Without `end`, the lease is live. */
 export function verified(when: When, token: number, at: number, end?: EndedView): Operation {
   const call: JudgedCall = {
     type: 'verify',
@@ -74,7 +74,7 @@ export function verified(when: When, token: number, at: number, end?: EndedView)
   return answered(when, call, at, { type: 'verify', outcome: stateOf(end) });
 }
 
-/** A Release; `end` undefined: it is told that it, or an earlier copy, ended the lease. */
+/** A Release. Without `end`, the response says that this call or an earlier copy released the lease. */
 export function released(when: When, token: number, at: number, end?: EndedView): Operation {
   return answered(when, releaseCall(token), at, { type: 'release', released: end === undefined, ended: end });
 }
@@ -83,13 +83,13 @@ export function withdrawn(when: When, request: string, at: number): Operation {
   return answered(when, withdrawCall(request), at, { type: 'withdraw' });
 }
 
-/** A ForceRelease that ended the lease, or with `current`, the token that lives, did not. */
+/** A ForceRelease that ended the lease. With `current`, it ended nothing and reports that token as the live one. */
 export function forced(when: When, token: number, at: number, current?: number): Operation {
   const currentToken = current === undefined ? ZERO_REVISION : rev(current);
   return answered(when, forceCall(token), at, { type: 'forceRelease', released: current === undefined, currentToken });
 }
 
-/** A Get; `live` undefined: nobody holds the domain. */
+/** A Get. If `live` is undefined, the domain is free. */
 export function got(
   when: When,
   live: LeaseView | undefined,
@@ -100,7 +100,7 @@ export function got(
   return answered(when, call, at, domainAnswer(DOMAIN, live));
 }
 
-/** The operation, refused without any effect. */
+/** The same operation, but rejected without any effect. */
 export function refused(operation: Operation): Operation {
   return { ...operation, outcome: { type: 'not-done' } };
 }

@@ -1,11 +1,11 @@
 /**
- * The leases of one domain as a model for the search of checker.ts. Grants and ends are its internal steps: each may come
- * from the moment at which a client's call, or the clock, can have brought it about; so calls of unknown outcome are
- * steps that may be taken late or never. An answered call is a look at the state at some moment between its invocation
- * and its return: an Acquire that is told `granted 7` needs a moment at which 7 lives.
+ * The leases of one domain, as a model for the linearizability search. Grants and ends are internal steps. Each may
+ * happen from the first moment at which a call or the clock can have caused it, so a call of unknown outcome may take
+ * effect late or never. A call with a response reads the state at some moment between its invocation and its return:
+ * an Acquire that returns `granted 7` needs a moment at which lease 7 is live.
  *
- * Expiry (contract 3): every answer that confirms a lease comes before its end, or it would not say "live". So no expiry
- * comes before the latest safe deadline that any answer in the whole history gave.
+ * The model also checks that no lease expires early. Every response that confirms a lease precedes the lease's end, or
+ * it would not say "live". So an expiry must not come before the latest safe deadline of that lease in the history.
  */
 import type { RequestId } from '../../src/base/ids.js';
 import type { Model, Timed } from './checker.js';
@@ -19,20 +19,20 @@ export interface Look extends Span, Timed {
 
 /** The state of a domain. */
 export interface DomainState {
-  /** See spans.ts. */
+  /** The position in the domain's sequence of states; see {@link Span}. */
   readonly position: number;
-  /** What became of the requests of which it is open, the last first. */
+  /** The outcomes that the search has assumed for undecided requests, as a linked list with the newest first. */
   readonly fates: Fates | undefined;
 }
 
 interface Fates {
   readonly id: RequestId;
-  /** The tenure that it was granted; undefined: withdrawn before any grant. */
+  /** The index of the tenure that the request was granted. Undefined if it was withdrawn before any grant. */
   readonly tenure: number | undefined;
   readonly before: Fates | undefined;
 }
 
-/** The model of the domain with these tenures. */
+/** Returns the model of a domain with these tenures. */
 export function leaseModel(tenures: readonly Tenure[]): Model<DomainState, Look> {
   return {
     initial: { position: 0, fates: undefined },
@@ -52,7 +52,7 @@ export function leaseModel(tenures: readonly Tenure[]): Model<DomainState, Look>
   };
 }
 
-/** A look that concerns a request whose fate is open: a withdrawal decides it. */
+/** Applies a read that concerns an undecided request. A withdrawal decides that the request gets no further grant. */
 function decided(state: DomainState, { told }: Look, id: RequestId): DomainState | undefined {
   const fate = fateOf(state.fates, id);
   if (told.notGranted !== undefined) return fate === undefined ? state : undefined;
@@ -89,7 +89,7 @@ function fateOf(fates: Fates | undefined, id: RequestId): Fates | undefined {
   return undefined;
 }
 
-/** In the order of ids: which came first changes nothing that follows. */
+/** Returns a key that is sorted by request id, because the order of the decisions does not affect later steps. */
 function fatesKey(fates: Fates | undefined): string {
   if (fates === undefined) return '';
   const texts: string[] = [];

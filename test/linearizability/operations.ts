@@ -1,11 +1,11 @@
 /**
- * A history: what clients asked of a cluster and what they were told, call by call, for the judges of this folder. One
- * history belongs to one incarnation. Whoever records keeps to this:
- *  - An operation is one call as it reached a node, not what a client library makes of several: a repeated Acquire with
- *    the same request id is an operation of its own.
- *  - Every call on a domain is recorded, by whomever: a grant that nobody asked for is judged as a fault.
- *  - A Renew of many leases is one operation for each, see {@link eachLease}.
- *  - Different request ids come with different holders or metadata: answers name a lease's holder, never its request id.
+ * The input of the checker. A history lists the calls that clients made to one incarnation, with their outcomes. A
+ * recorder must follow these rules:
+ *  - An operation is one call to one node, not one call to the client library. A retried Acquire with the same request
+ *    id is a separate operation.
+ *  - Every call on a domain is recorded, from every client. A grant without a recorded request is a violation.
+ *  - A Renew of many leases counts as one operation for each lease; see {@link splitRenewal}.
+ *  - Different request ids use different holders or metadata, because a lease in a response has no request id.
  */
 import type {
   Answer,
@@ -18,47 +18,47 @@ import type {
 import type { NodeId, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 
-/** The calls that are judged. */
+/** The calls that the checker understands. */
 export type JudgedCall = Exclude<
   ForwardableCall,
   TransferLeadershipCall | ListCall | ChangeLimitsCall | ChangeMembersCall
 >;
 
-/** What became of a call. */
+/** The outcome of a call. */
 export type Outcome =
-  /** `revision` is that of the header. */
+  /** The call got a response. `revision` comes from the response header. */
   | { readonly type: 'answer'; readonly answer: Answer; readonly revision: Revision }
-  /** Refused, and what refused it says that it did nothing (trailer `fencepost-outcome: not-done`), or never sent. */
+  /** The call was never sent, or was rejected without effect (trailer `fencepost-outcome: not-done`). */
   | { readonly type: 'not-done' }
-  /** An error that leaves it open, or nothing was heard: it may have taken effect, or may still, or never will. */
+  /** Any other error, or no response. The call may have taken effect, may do so later, or may never. */
   | { readonly type: 'unknown' };
 
-/** One call. Times are milliseconds of one monotone clock for the whole history: true time, or that of the one recorder. */
+/** One call. All times of a history are milliseconds on one monotonic clock: true time, or the recorder's clock. */
 export interface Operation {
-  /** Who called, for messages to people. */
+  /** The caller's name, for violation messages. */
   readonly client: string;
   /** The node that was called. */
   readonly node?: NodeId;
   readonly call: JudgedCall;
-  /** Before the call was sent. */
+  /** A time before the call was sent. */
   readonly invokedAt: number;
-  /** After the answer had come; undefined where there is none. Not used unless the outcome is an answer. */
+  /** A time after the response arrived. It is ignored, and may be undefined, if the call got no response. */
   readonly returnedAt: number | undefined;
   readonly outcome: Outcome;
   /**
-   * For an answer that says "you hold it": until when the holder is safe, on the history's clock. Default: contract 3's
-   * deadline from `invokedAt` at true rate. A recorder that knows the rate of the holder's clock says what is true.
+   * The holder's safe deadline on the history's clock, if the response grants or renews a lease. By default it is
+   * computed from `invokedAt` for a clock without drift. A recorder that knows the holder's drift sets the true value.
    */
   readonly safeUntil?: number;
 }
 
-/** What the applied log of any member says; makes sure what answers leave open. */
+/** Facts from the applied log of any member. They decide the questions that the responses leave open. */
 export interface LogFacts {
-  /** The token that each request was granted, complete up to the last revision that any answer shows. */
+  /** The token that each request was granted. It must be complete up to the highest revision in any response. */
   readonly granted: ReadonlyMap<RequestId, Revision>;
 }
 
-/** The operation, one for each lease of a Renew. */
+/** Splits a Renew into one operation for each lease. Any other operation is returned unchanged. */
 export function eachLease(operation: Operation): readonly Operation[] {
   const { call, outcome } = operation;
   if (call.type !== 'renew' || call.leases.length === 1) return [operation];

@@ -1,4 +1,4 @@
-/** Random histories: those that hold are accepted, one wrong answer is found. */
+/** The checker accepts valid random histories, and detects a single wrong response in them. */
 import { describe, expect, it } from 'vitest';
 import { createRandom } from '../../src/base/random.js';
 import { corrupt, type Corruption, CORRUPTIONS } from './corrupt-history.js';
@@ -39,9 +39,9 @@ describe('histories that hold', () => {
   });
 });
 
-/** Of histories with one thing wrong, the share that must be found. */
+/** The share of corrupted histories that the checker must reject. */
 const FOUND = 0.97;
-/** What is changed may be right as well: nobody else saw the lease, or the answer could have been that one. */
+/** These corruptions may leave a history valid: no other call saw the lease, or the new response was possible too. */
 const MAY_BE_RIGHT: Partial<Record<Corruption, number>> = {
   'a grant that says it was not done': 0.75,
   'a domain shown held': 0.85,

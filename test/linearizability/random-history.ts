@@ -1,6 +1,6 @@
 /**
- * Random histories that hold: the production state machine applies one entry after another, each at its moment of one
- * clock, and every call is sent before and answered after the moment at which it takes effect.
+ * Generates valid random histories. The production state machine applies one entry after another on a single clock.
+ * Every call is sent before the moment at which it takes effect, and returns after it.
  */
 import type { Answer, LeaseRef } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
@@ -19,32 +19,32 @@ import type { JudgedCall, Operation, Outcome } from './operations.js';
 
 const BASE = 1_000_000 as Revision;
 const HISTORY: History = { base: BASE, start: 0 };
-/** Nobody waits in these histories. */
+/** These histories have no waiters, so no command has to skip one. */
 const ENDING = { detached: [], atUnixMs: 0 } as const;
 
-/** What kind of history. */
+/** The parameters of a random history. */
 export interface Shape {
   readonly operations: number;
   readonly domains: number;
-  /** The greatest time between two moments, in milliseconds; TTLs are 1–3 s. */
+  /** The longest time between the effects of two calls, in milliseconds. TTLs are 1–3 s. */
   readonly gapMs: number;
-  /** The greatest time from sending to effect and from effect to answer. */
+  /** The longest time from sending a call to its effect, and from the effect to the response. */
   readonly delayMs: number;
-  /** Of 100 calls, how many lose their answer. */
+  /** The percentage of calls whose response is lost. */
   readonly lostPercent: number;
   /** How many finished requests the state remembers. */
   readonly keep: number;
-  /** After how much of its TTL a lease that is not renewed ends. 1.01 is right; below 0.97 no history holds for long. */
+  /** The multiple of its TTL after which a lease expires. 1.01 is correct; below 0.97 histories become invalid. */
   readonly expiry: number;
 }
 
-/** A history and, for the judge's facts, what its log granted. */
+/** A history, and the grants in its log for the checker's `LogFacts`. */
 export interface Made {
   readonly operations: readonly Operation[];
   readonly granted: ReadonlyMap<RequestId, Revision>;
 }
 
-/** The history with this seed. */
+/** Generates the history for a seed. */
 export function randomHistory(seed: number, shape: Shape): Made {
   const world = new World(createRandom(seed), shape);
   for (let i = 0; i < shape.operations; i++) world.call();
@@ -66,7 +66,7 @@ class World {
   readonly #state: State;
   readonly #requests: Known[] = [];
   readonly #leases: LeaseRef[] = [];
-  /** When the leader ends it, by token. */
+  /** When the leader expires each lease, by token. */
   readonly #deadlines = new Map<Revision, number>();
   #now = 0;
 
@@ -81,24 +81,24 @@ class World {
     this.#state = createState(summary, HISTORY, BASE, []);
   }
 
-  /** Time goes on, leases expire, and one call takes effect. */
+  /** Advances the clock, expires the leases that are due, and performs one random call. */
   call(): void {
     this.#now += this.#upTo(this.#shape.gapMs);
     this.#expire();
     const call = this.#draw();
-    // What an operator asks for is not passed on again.
+    // A node never forwards an operator's call a second time.
     const twice = this.#upTo(20) === 0 && call.type !== 'forceRelease';
     const invokedAt = this.#now - this.#upTo(this.#shape.delayMs);
     const fate = this.#upTo(99);
     const lost = fate < this.#shape.lostPercent;
-    // Of those that are lost some never took effect.
+    // Some of the lost calls never take effect.
     if (lost && fate % 3 === 0) {
       this.#record(call, invokedAt, { type: fate % 2 === 0 ? 'unknown' : 'not-done' });
       return;
     }
     let outcome = this.#answer(call);
     if (twice) {
-      // Passed on to a second leader after the first had taken it: the answer is what that one finds.
+      // The call is forwarded to a second leader after the first has applied it. The second leader responds.
       this.#now += this.#upTo(this.#shape.delayMs);
       this.#expire();
       outcome = this.#answer(call);
@@ -135,7 +135,7 @@ class World {
       };
       this.#requests.push(known);
     }
-    // Every request has a holder of its own.
+    // The checker needs a unique holder for each request.
     return { type: 'acquire', ...known, holder: `of ${known.requestId}`, metadata: [], ...PLAIN };
   }
 
@@ -154,7 +154,7 @@ class World {
     return { type: 'answer', answer, revision: this.#state.revision };
   }
 
-  /** Undefined for an error. */
+  /** Applies the call and returns its response, or undefined for an error. */
   #answerTo(call: JudgedCall): Answer | undefined {
     switch (call.type) {
       case 'renew':
@@ -212,7 +212,7 @@ class World {
     return nextInt(this.#random, 0, greatest);
   }
 
-  /** Mostly one of the newest. */
+  /** Picks a random element, usually one of the newest. */
   #pick<T>(list: readonly T[]): T | undefined {
     const back = this.#upTo(3) === 0 ? this.#upTo(30) : this.#upTo(2);
     return list[Math.max(0, list.length - 1 - back)];

@@ -1,9 +1,10 @@
 /**
- * What the revisions of answers must do, in linear time and without a search:
- *  - An answer that came before a linearizable call was sent has a revision not above that call's.
- *  - A token is greater than every revision that was told before its request was first sent; one request is granted once.
- *  - In the order of their revisions all answers about a domain, those of LOCAL reads too, tell of one line of states.
- *  - A request that was withdrawn before a grant is over from there.
+ * Checks on the revisions of responses. They need no search.
+ *  - A linearizable call returns a revision at least as high as that of every response from before it was sent.
+ *  - A token is higher than every revision that was returned before its request was first sent.
+ *  - A request is granted at most once.
+ *  - In revision order, all responses about a domain describe one sequence of states. This includes local reads.
+ *  - A request that was withdrawn before any grant stays withdrawn.
  */
 import type { RequestId } from '../../src/base/ids.js';
 import { describe } from './describe.js';
@@ -13,8 +14,8 @@ import type { DomainFacts } from './tenures.js';
 import type { Told } from './told.js';
 
 /**
- * True for a call whose answer includes everything that was answered before it was sent. That a request is still queued
- * is no claim to anything: its caller is to call again, and a leader that was deposed may say so.
+ * Returns true if the response must reflect every call that returned before this call was sent. A `queued` response
+ * need not. It promises nothing and only makes the caller ask again, so even a deposed leader may send it.
  */
 export function isLinearizable({ call, outcome }: Operation): boolean {
   if (outcome.type === 'answer' && outcome.answer.type === 'acquire' && outcome.answer.outcome.type === 'queued') {
@@ -23,14 +24,14 @@ export function isLinearizable({ call, outcome }: Operation): boolean {
   return (call.type !== 'get' && call.type !== 'verify') || call.freshness === 'linearizable';
 }
 
-/** Checks the revisions of all answers of a history against real time, and its tokens against revisions. */
+/** Checks the revisions of all responses against real time, and the tokens against the revisions. */
 export function checkRealTime(operations: readonly Told[]): string[] {
   const faults: string[] = [];
   const returned = operations.flatMap(({ operation: { outcome, returnedAt } }) =>
     outcome.type === 'answer' && returnedAt !== undefined ? [{ at: returnedAt, revision: outcome.revision }] : [],
   );
   returned.sort((left, right) => left.at - right.at);
-  /** By request: the greatest revision told before it was first sent. */
+  /** For each request, the highest revision that had been returned before it was first sent. */
   const toldBefore = new Map<RequestId, number>();
   let told = 0;
   let next = 0;
@@ -43,23 +44,23 @@ export function checkRealTime(operations: readonly Told[]): string[] {
     if (call.type === 'acquire' && !toldBefore.has(call.requestId)) toldBefore.set(call.requestId, told);
     if (outcome.type !== 'answer') continue;
     if (isLinearizable(operation) && outcome.revision < told) {
-      faults.push(`STALE: revision ${told} was told before ${describe(operation)} was sent`);
+      faults.push(`STALE: revision ${told} was returned before ${describe(operation)} was sent`);
     }
     const token = over ?? current;
     const before = grantedTo === undefined ? undefined : toldBefore.get(grantedTo);
     if (before !== undefined && token <= before) {
-      faults.push(`ORDER: revision ${before} was told before the request of ${describe(operation)} was first sent`);
+      faults.push(`ORDER: revision ${before} was returned before the request of ${describe(operation)} was first sent`);
     }
     if (current > outcome.revision || (grantedTo !== undefined && token > outcome.revision)) {
-      faults.push(`ORDER: a token above its own revision in ${describe(operation)}`);
+      faults.push(`ORDER: a token is higher than the response's revision in ${describe(operation)}`);
     }
   }
   return faults;
 }
 
 /**
- * Checks that no two domains share a granted request, and that the log granted only what was asked for. One entry may end
- * leases of several domains and hand each over, so they may share a token.
+ * Checks that no request was granted in two domains, and that the log has no grant without a request. Two domains may
+ * share a token, because one entry can end leases in several domains and grant each to its next waiter.
  */
 export function checkAcross(domains: readonly DomainFacts[], log: LogFacts | undefined): string[] {
   const faults: string[] = [];
@@ -75,12 +76,12 @@ export function checkAcross(domains: readonly DomainFacts[], log: LogFacts | und
   }
   for (const [id, token] of log?.granted ?? []) {
     if (!known.has(id))
-      faults.push(`PHANTOM: the log grants ${token} to ${id}, and no call of it can have been granted`);
+      faults.push(`PHANTOM: the log grants ${token} to ${id}, but no recorded call can have caused that grant`);
   }
   return faults;
 }
 
-/** Checks that the answers about a domain, in the order of their revisions, can be those of one line of states. */
+/** Checks that the responses about a domain, in revision order, fit one sequence of states. */
 export function checkLine(spans: readonly Span[]): string[] {
   const ordered = spans.toSorted((left, right) => revisionOf(left.told) - revisionOf(right.told));
   let position = 0;
@@ -88,7 +89,7 @@ export function checkLine(spans: readonly Span[]): string[] {
     const group: Span[] = [];
     const start = ordered[first];
     if (start === undefined) break;
-    // Answers with one revision are answers of one state.
+    // Responses with the same revision describe the same state.
     for (let span = ordered[first]; span !== undefined; span = ordered[first]) {
       if (revisionOf(span.told) !== revisionOf(start.told)) break;
       group.push(span);
@@ -98,13 +99,13 @@ export function checkLine(spans: readonly Span[]): string[] {
     if (group.some(({ free }) => free) && position % 2 === 1) position++;
     const bad = group.find(({ high }) => position > high);
     if (bad !== undefined) {
-      return [`ORDER: by its revision, ${describe(bad.told.operation)} came after what it does not know yet`];
+      return [`ORDER: ${describe(bad.told.operation)} shows an older state than its revision implies`];
     }
   }
   return [];
 }
 
-/** Checks what is told of requests that were never granted anything: held before, over after their withdrawal. */
+/** Checks that a request is reported as withdrawn only after a withdrawal, and is never reported as open afterwards. */
 export function checkWithdrawals({ requests, told }: DomainFacts): string[] {
   const faults: string[] = [];
   const lastOpen = new Map<RequestId, number>();
@@ -119,10 +120,10 @@ export function checkWithdrawals({ requests, told }: DomainFacts): string[] {
     const request = withdrawn === undefined ? undefined : requests.get(withdrawn);
     if (request === undefined) continue;
     if (said.left !== true && request.withdrawFrom > (operation.returnedAt ?? Infinity)) {
-      faults.push(`LEASE: nobody had withdrawn the request of ${describe(operation)}`);
+      faults.push(`LEASE: no call had withdrawn the request of ${describe(operation)}`);
     }
     if (revisionOf(said) < (lastOpen.get(request.id) ?? 0)) {
-      faults.push(`LEASE: a request was answered as not withdrawn after ${describe(operation)}`);
+      faults.push(`LEASE: a request was reported as not withdrawn after ${describe(operation)}`);
     }
   }
   return faults;

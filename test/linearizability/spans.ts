@@ -1,26 +1,25 @@
-/**
- * Where each answer lies on its domain's one line of states. Tokens fix the order of the tenures, so a domain passes
- * through positions 0, 1, 2 …: 2i is "free, before the tenure i", 2i + 1 is "tenure i lives". An answer that tells of the
- * state tells of a stretch of positions.
- */
+/** Locates each response in its domain's sequence of states. */
 import type { Revision } from '../../src/base/revision.js';
 import { describe } from './describe.js';
 import type { DomainFacts, Request } from './tenures.js';
 import type { Told } from './told.js';
 
-/** See the head of the file. */
+/**
+ * The range of positions at which a domain can have given a response. Tokens fix the order of the tenures, so a domain
+ * passes through the positions 0, 1, 2 …. At position 2i it is free before tenure i. At 2i + 1, tenure i is live.
+ */
 export interface Span {
   readonly told: Told;
-  /** The least and the greatest position at which this could be answered. */
+  /** The lowest and highest position that fit the response, inclusive. */
   readonly low: number;
   readonly high: number;
-  /** Only where nobody holds the domain: the even positions. */
+  /** True if the response needs a free domain, so that only even positions fit. */
   readonly free: boolean;
-  /** A request of which it is open whether it was granted one of the tenures. */
+  /** The request that the response concerns, if it is undecided whether that request was granted a tenure. */
   readonly open: Request | undefined;
 }
 
-/** The spans of all answers, in the order of `facts.told`; answers that fit no position are `faults`. */
+/** Returns the spans of all responses, in the order of `facts.observed`. A response without a span is a violation. */
 export function spansOf(facts: DomainFacts): { readonly spans: readonly Span[]; readonly faults: readonly string[] } {
   const tokens = facts.tenures.map(({ token }) => token);
   const places = new Map(tokens.map((token, index) => [token, index]));
@@ -30,15 +29,15 @@ export function spansOf(facts: DomainFacts): { readonly spans: readonly Span[]; 
     if (told.fault !== undefined) return [];
     const span = spanOf(told, tokens, places, facts, open);
     if (span.low <= span.high && !(span.free && span.low === span.high && span.low % 2 === 1)) return [span];
-    faults.push(`ORDER: no state with the revision ${revisionOf(told)} can answer ${describe(told.operation)}`);
+    faults.push(`ORDER: no state at revision ${revisionOf(told)} explains ${describe(told.operation)}`);
     return [];
   });
   return { spans, faults };
 }
 
-/** The revision that came with the answer. */
+/** Returns the revision in the response header. */
 export function revisionOf({ operation }: Told): Revision {
-  if (operation.outcome.type !== 'answer') throw new Error('nothing is told without an answer');
+  if (operation.outcome.type !== 'answer') throw new Error('an operation without a response has no revision');
   return operation.outcome.revision;
 }
 
@@ -49,7 +48,7 @@ function spanOf(
   facts: DomainFacts,
   open: ReadonlySet<Request>,
 ): Span {
-  // The revision is that of the state which answered: it tells which grants had been made.
+  // The revision identifies the state that gave the response, and so the grants that had been made.
   const granted = countUpTo(tokens, revisionOf(told));
   let low = Math.max(0, 2 * granted - 1);
   let high = 2 * granted;
@@ -82,7 +81,7 @@ function spanOf(
   };
 }
 
-/** How many of the ascending `tokens` are not above `revision`. */
+/** Counts the ascending `tokens` that are at most `revision`. */
 function countUpTo(tokens: readonly Revision[], revision: Revision): number {
   let low = 0;
   let high = tokens.length;

@@ -1,9 +1,9 @@
 /**
- * The tenures of one domain as its operations tell of them: in the order of their tokens, which is the order in which
- * they were granted, with the earliest moment at which each can have begun and ended. Whatever contradicts itself without
- * any regard to time is found here.
+ * Reconstructs the tenures of one domain from its operations. They are sorted by token, which is the order of their
+ * grants. Each has the earliest times at which it can have begun and ended. This step also finds the contradictions
+ * that do not depend on time.
  *
- * A grant of which no answer and no log tells is left out: it would explain nothing that was told.
+ * A grant that appears in no response and not in the log is left out, because no response needs it as an explanation.
  */
 import type { AcquireCall, EndReason, LeaseView, Metadata } from '../../src/base/api.js';
 import type { RequestId } from '../../src/base/ids.js';
@@ -13,35 +13,35 @@ import { describe } from './describe.js';
 import type { LogFacts } from './operations.js';
 import { type End, tokenOf, type Told } from './told.js';
 
-/** What is known of one request id. */
+/** The known facts about one request id. */
 export interface Request {
   readonly id: RequestId;
-  /** Its Acquires that were not refused as not done. They may differ in their metadata. */
+  /** Its Acquire calls, except those with the outcome `not-done`. They may differ in their metadata. */
   readonly asked: AcquireCall[];
-  /** What it was granted; undefined: nothing, or nothing that is known. */
+  /** The token that it was granted. Undefined if no grant is known. */
   token: Revision | undefined;
-  /** The first moment at which one of its calls can have been granted something; Infinity: none can. */
+  /** The earliest time at which one of its calls can have caused a grant. Infinity if none can. */
   grantFrom: number;
-  /** The first moment at which a Withdraw of it can have taken effect. */
+  /** The earliest time at which a Withdraw of it can have taken effect. */
   withdrawFrom: number;
 }
 
 /** One lease from grant to end. */
 export interface Tenure {
   readonly token: Revision;
-  /** Whom it was granted to; several where answers leave it open. */
+  /** The request that was granted the lease, or all candidates if the responses leave that open. */
   readonly requests: readonly Request[];
-  /** The first moment at which it can end, whoever it was granted to; a Withdraw of `requests` comes on top. */
+  /** The earliest time at which an expiry, release or force-release can end it. A Withdraw may end it earlier. */
   readonly endFrom: number;
   /** False when a Withdraw cannot have ended it. */
   readonly withdrawable: boolean;
 }
 
-/** The history of one domain, without the order. */
+/** The facts about one domain that do not depend on the order of its operations. */
 export interface DomainFacts {
   readonly tenures: readonly Tenure[];
   readonly requests: ReadonlyMap<RequestId, Request>;
-  /** The operations that were answered. */
+  /** The operations that got a response. */
   readonly told: readonly Told[];
   readonly faults: readonly string[];
 }
@@ -52,18 +52,18 @@ interface Draft {
   view: LeaseView | undefined;
   ttlMs: number | undefined;
   end: End | undefined;
-  /** The holder may act until here. */
+  /** The latest safe deadline of the holder. */
   safeUntil: number;
   releaseFrom: number;
   forceFrom: number;
-  /** Operations that were told that they, and nobody else, ended it by force. */
+  /** The number of ForceRelease calls that reported ending this lease. More than one is a violation. */
   forced: number;
 }
 
-/** Ends that say that the lease had been there. The others say that nothing is known of it. */
+/** The end reasons that prove that the lease existed. The others mean that the cluster has no record of it. */
 const REAL_ENDS: ReadonlySet<EndReason> = new Set(['expired', 'released', 'withdrawn', 'force_released']);
 
-/** Gathers the facts of the operations of one domain. */
+/** Collects the facts from the operations of one domain. */
 export function gather(operations: readonly Told[], log: LogFacts | undefined): DomainFacts {
   const gatherer = new Gatherer();
   const told = operations.filter(({ operation }) => operation.outcome.type === 'answer');
@@ -79,7 +79,7 @@ class Gatherer {
   readonly faults: string[] = [];
   readonly #drafts = new Map<Revision, Draft>();
 
-  /** Notes a request, and from when it can have been granted something. */
+  /** Records a request, and the earliest times at which it can have been granted or withdrawn. */
   asked({ operation, grantedTo, waits }: Told): void {
     const { call, invokedAt, outcome } = operation;
     if ((call.type !== 'acquire' && call.type !== 'withdraw') || outcome.type === 'not-done') return;
@@ -89,7 +89,7 @@ class Gatherer {
       return;
     }
     request.asked.push(call);
-    // A call that was told that it is not granted, or withdrawn, has granted nothing.
+    // A call that did not wait and returned no lease cannot have caused a grant.
     if (outcome.type === 'unknown' || grantedTo !== undefined || waits === true) {
       request.grantFrom = Math.min(request.grantFrom, invokedAt);
     }
@@ -118,7 +118,7 @@ class Gatherer {
     if (operation.call.type === 'forceRelease') draft.forced++;
   }
 
-  /** Notes from when a call can have ended a lease. */
+  /** Records the earliest time at which a call can have ended a lease. */
   mayEnd({ operation, over, end }: Told): void {
     const { call, invokedAt, outcome } = operation;
     if (outcome.type === 'not-done') return;
@@ -127,7 +127,7 @@ class Gatherer {
     if (draft === undefined) return;
     const unknown = outcome.type === 'unknown';
     if (call.type === 'release') {
-      // "Not released, and how it ended is forgotten" may follow a first attempt of the same call that released it.
+      // An earlier attempt of the same call may have released the lease, with the reason forgotten since.
       const can = unknown || end?.reason === 'released' || end?.reason === 'unspecified';
       if (can) draft.releaseFrom = Math.min(draft.releaseFrom, invokedAt);
     } else if (call.type === 'forceRelease') {
@@ -145,7 +145,7 @@ class Gatherer {
 
   tenures(log: LogFacts | undefined): Tenure[] {
     const drafts = [...this.#drafts.values()].sort((left, right) => left.token - right.token);
-    // With the log nothing is open: who is not in it was granted nothing.
+    // With the log, no request is undecided: a request that is not in the log was never granted.
     const open =
       log === undefined
         ? [...this.requests.values()].filter(({ token, grantFrom }) => token === undefined && grantFrom < Infinity)
@@ -156,14 +156,14 @@ class Gatherer {
   #tenure(draft: Draft, open: readonly Request[]): Tenure {
     const { token, request, end, forced, safeUntil, releaseFrom, forceFrom } = draft;
     const requests = request === undefined ? open.filter((each) => fits(draft, each)) : [request];
-    if (requests.length === 0) this.#fault(`PHANTOM: token ${token} was granted, and nobody asked for it`);
+    if (requests.length === 0) this.#fault(`PHANTOM: token ${token} was granted, but no request matches it`);
     if (request?.grantFrom === Infinity) {
-      this.#fault(`PHANTOM: token ${token} was granted to ${request.id}, no call of which can have been granted it`);
+      this.#fault(`PHANTOM: token ${token} was granted to ${request.id}, but none of its calls can have caused that`);
     }
     if (request !== undefined && request.asked.length > 0 && !fits(draft, request)) {
-      this.#fault(`LEASE: token ${token} is not what request ${request.id} asked for`);
+      this.#fault(`LEASE: the lease with token ${token} does not match request ${request.id}`);
     }
-    if (forced > 1) this.#fault(`LEASE: token ${token} was ended by force ${forced} times`);
+    if (forced > 1) this.#fault(`LEASE: token ${token} was force-released ${forced} times`);
     const from: Partial<Record<EndReason, number>> = {
       expired: safeUntil,
       released: releaseFrom,
@@ -219,13 +219,13 @@ class Gatherer {
   #view(draft: Draft, view: LeaseView, said: Told): void {
     if (draft.view === undefined) draft.view = view;
     else if (!sameLease(draft.view, view)) {
-      this.#fault(`LEASE: token ${draft.token} was shown as another lease before: ${describe(said.operation)}`);
+      this.#fault(`LEASE: token ${draft.token} had different lease fields before: ${describe(said.operation)}`);
     }
   }
 
   #ttl(draft: Draft, ttlMs: number | undefined, said: Told): void {
     if (ttlMs !== undefined && draft.ttlMs !== undefined && draft.ttlMs !== ttlMs) {
-      this.#fault(`LEASE: token ${draft.token} had another TTL before: ${describe(said.operation)}`);
+      this.#fault(`LEASE: token ${draft.token} had a different TTL before: ${describe(said.operation)}`);
     }
     draft.ttlMs ??= ttlMs;
   }
@@ -233,7 +233,7 @@ class Gatherer {
   #end(draft: Draft, end: End, said: Told): void {
     const { end: known } = draft;
     if (known !== undefined && !sameEnd(known, end)) {
-      this.#fault(`LEASE: token ${draft.token} had ended otherwise before: ${describe(said.operation)}`);
+      this.#fault(`LEASE: token ${draft.token} had a different end before: ${describe(said.operation)}`);
     }
     draft.end = known?.by === undefined ? end : known;
   }
@@ -243,7 +243,7 @@ class Gatherer {
   }
 }
 
-/** Can the lease be what the request asked for? */
+/** Returns true if the lease's TTL, holder and metadata match one of the request's calls, as far as they are known. */
 function fits({ view, ttlMs }: Draft, { asked }: Request): boolean {
   return asked.some(
     (call) =>
@@ -268,7 +268,7 @@ function sameMetadata(left: Metadata, right: Metadata): boolean {
   );
 }
 
-/** As far as both say. */
+/** Compares only the fields that both ends report. */
 function sameEnd(left: End, right: End): boolean {
   if (left.reason !== right.reason) return false;
   return left.by === undefined || right.by === undefined || (left.by === right.by && left.note === right.note);

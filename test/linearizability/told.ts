@@ -1,56 +1,59 @@
-/** What one answer says of its domain, in one form for all calls. */
+/** Converts the response of any call into one common form: the facts that it reports about its domain. */
 import type { AcquireAnswer, Answer, EndedView, EndReason, LeaseState, LeaseView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import type { JudgedCall, Operation } from './operations.js';
 
-/** How a lease ended, as far as it was said. */
+/** How a lease ended, as far as a response reports it. */
 export interface End {
   readonly reason: EndReason;
-  /** Who and with what note; undefined where the answer has no place for them. */
+  /** The principal that ended the lease. This and `note` are undefined if the response has no such fields. */
   readonly by: string | undefined;
   readonly note: string | undefined;
 }
 
 /**
- * An operation and what its answer says; nothing, if there was none. Everything is as of the one moment at which the
- * answering state was looked at.
+ * An operation and the facts in its response. An operation without a response has no facts. All facts hold at the one
+ * moment at which the responding node read its state.
  */
 export interface Told {
   readonly operation: Operation;
-  /** The token of the live lease, 0 for none; undefined when nothing is said of it. */
+  /** The token of the live lease, or 0 if the domain is free. Undefined if the response does not say. */
   readonly current?: Revision;
   /** The live lease in full. */
   readonly view?: LeaseView;
-  /** TTL of the lease `current`, where only that is told. */
+  /** The TTL of the lease `current`, if the response has no full `view`. */
   readonly ttlMs?: number;
-  /** A lease that is over, or was never there: see `end.reason`. */
+  /** The token of a lease that has ended or never existed. `end.reason` says which. */
   readonly over?: Revision;
   readonly end?: End;
-  /** The request that `over`, or else `current`, was granted to. */
+  /** The request that was granted `endedToken`, or `current` if there is no `endedToken`. */
   readonly grantedTo?: RequestId;
-  /** A request that has been granted nothing. */
+  /** A request that has not been granted so far. */
   readonly notGranted?: RequestId;
-  /** A request that holds nothing and will hold nothing. */
+  /** A request that holds no lease and will never get one. */
   readonly withdrawn?: RequestId;
-  /** It left its queue by itself: `withdrawn` is over without a Withdraw. */
+  /** The request `withdrawn` left the queue without a Withdraw call. */
   readonly left?: true;
-  /** The request waits or waited: it may be granted later by this call, or was, for a while of which nobody was told (F7). */
+  /**
+   * The request waits or has waited, so this call may cause a grant that its response does not show. The grant may come
+   * later. It may also have raced with the end of the wait, and been released before any client learned of it.
+   */
   readonly waits?: true;
-  /** Nothing has been granted in this history yet. */
+  /** The grant freeze is still active, so this incarnation has granted nothing yet. */
   readonly recovering?: true;
-  /** The caller holds `current` and counts from this call. */
+  /** The caller holds `current`, and counts its safe deadline from this call. */
   readonly confirms?: true;
-  /** The answer does not fit the call. */
+  /** Describes how the response fails to match the call. */
   readonly fault?: string;
 }
 
-/** The domain a call is about. */
+/** Returns the domain of a call. Throws for a Renew that does not name exactly one lease. */
 export function domainOf(call: JudgedCall): Domain {
   switch (call.type) {
     case 'renew': {
       const [first] = call.leases;
-      if (first === undefined || call.leases.length > 1) throw new Error('a renew is one operation for each lease');
+      if (first === undefined || call.leases.length > 1) throw new Error('a renew operation must name one lease');
       return first.domain;
     }
     case 'release':
@@ -64,7 +67,7 @@ export function domainOf(call: JudgedCall): Domain {
   }
 }
 
-/** The token that a call names; undefined if it names none. */
+/** Returns the token that a call names, if any. */
 export function tokenOf(call: JudgedCall): Revision | undefined {
   switch (call.type) {
     case 'renew':
@@ -81,13 +84,13 @@ export function tokenOf(call: JudgedCall): Revision | undefined {
   }
 }
 
-/** What the answer of the operation says. */
+/** Extracts the facts from the operation's response. */
 export function toldBy(operation: Operation): Told {
   if (operation.outcome.type !== 'answer') return { operation };
   const told = { operation, ...read(operation.call, operation.outcome.answer) };
   const { view } = told;
   if (view !== undefined && view.domain !== domainOf(operation.call)) {
-    return { operation, fault: `tells of a lease of ${view.domain}` };
+    return { operation, fault: `reports a lease of another domain, ${view.domain}` };
   }
   return told;
 }
@@ -111,8 +114,8 @@ function read(call: JudgedCall, answer: Answer): Said {
     case 'release':
       if (call.type !== 'release') break;
       if (answer.released)
-        return { ...over(call.lease.token, 'released'), ...(answer.ended && { fault: 'tells of another end' }) };
-      return answer.ended === undefined ? { fault: 'lacks the end' } : ended(call, answer.ended);
+        return { ...over(call.lease.token, 'released'), ...(answer.ended && { fault: 'also reports another end' }) };
+      return answer.ended === undefined ? { fault: 'does not say how the lease ended' } : ended(call, answer.ended);
     case 'withdraw':
       if (call.type === 'withdraw') return { withdrawn: call.requestId };
       break;
@@ -121,9 +124,9 @@ function read(call: JudgedCall, answer: Answer): Said {
       return answer.lease === undefined ? { current: ZERO_REVISION } : live(answer.lease);
     case 'forceRelease':
       if (call.type !== 'forceRelease') break;
-      if (answer.currentToken === call.token) return { fault: 'tells that the lease lives' };
+      if (answer.currentToken === call.token) return { fault: 'reports that the lease is still live' };
       if (!answer.released) return { current: answer.currentToken };
-      // Of a lease that it ended it says no more: whoever waited may hold the domain now.
+      // The response says nothing about the current lease, because a waiter may hold the domain by now.
       return over(call.token, 'force_released');
     case 'list':
     case 'changeLimits':
@@ -132,7 +135,7 @@ function read(call: JudgedCall, answer: Answer): Said {
     case 'getStatus':
     case 'getStateHash':
   }
-  return { fault: 'does not belong to the call' };
+  return { fault: 'has a response that does not match the call' };
 }
 
 function acquired(requestId: RequestId, { outcome }: AcquireAnswer): Said {
@@ -144,7 +147,7 @@ function acquired(requestId: RequestId, { outcome }: AcquireAnswer): Said {
     case 'notGranted':
       if (outcome.reason === 'recovering') return { recovering: true, notGranted: requestId };
       if (outcome.current === undefined && outcome.reason === 'held')
-        return { fault: 'lacks the lease that stands in the way' };
+        return { fault: 'does not name the lease that holds the domain' };
       if (outcome.reason === 'wait_over')
         return { ...inTheWay(outcome.current), withdrawn: requestId, left: true, waits: true };
       return { notGranted: requestId, ...inTheWay(outcome.current) };
@@ -154,12 +157,12 @@ function acquired(requestId: RequestId, { outcome }: AcquireAnswer): Said {
       if (reason === 'left_queue') return { withdrawn: requestId, left: true, waits: true, current: currentToken };
       return reason === 'withdrawn'
         ? { withdrawn: requestId, current: currentToken }
-        : { fault: 'lacks the lease that ended' };
+        : { fault: 'does not name the lease that ended' };
     }
   }
 }
 
-/** Nobody holds a domain that somebody waits for while it is closed, or free for who calls next. */
+/** A domain with waiters can be free: during a cool-down, or while it awaits the next call of a waiter. */
 function inTheWay(current: LeaseView | undefined): Said {
   return current === undefined ? { current: ZERO_REVISION } : live(current);
 }
@@ -179,9 +182,9 @@ function state(call: JudgedCall, result: LeaseState): Said {
 function ended(call: JudgedCall, view: EndedView): Said {
   const token = tokenOf(call);
   if (token === undefined || view.lease?.token !== token || view.lease.domain !== domainOf(call)) {
-    return { fault: 'tells of the end of another lease' };
+    return { fault: 'reports the end of another lease' };
   }
-  if (view.currentToken === token) return { fault: 'tells that the lease has ended and lives' };
+  if (view.currentToken === token) return { fault: 'reports the lease as both ended and live' };
   return { over: token, ...end(view) };
 }
 
