@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 
-/** Tests that start processes start what `dist` holds, so it has to be what `src` says. Costs 0.4 s when it is. */
+/** Builds `dist`, which the tests that start processes run. The build is incremental, so it is fast when up to date. */
 export default function setup(): void {
   execFileSync(process.execPath, ['node_modules/typescript/bin/tsc', '-b', 'src', '--noCheck'], { stdio: 'inherit' });
 }

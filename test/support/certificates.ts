@@ -1,4 +1,4 @@
-/** Certificates for one test, in folders that go with it, and the TLS of a node that reads them. */
+/** Test certificates in temporary folders, and a node's TLS setup that loads them. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import type { Port } from '../../src/node/tls/certificates.js';
 import { loadTls } from '../../src/node/tls/node-tls.js';
 import { configOf } from '../node/config/kit.js';
 
-/** Signs for members and clients alike, which is the harder case. */
+/** One CA signs for both members and clients. That is the harder case, because the CA cannot tell them apart. */
 export const AUTHORITY = await createAuthority('ours');
 export const FOREIGN = await createAuthority('theirs');
 
@@ -23,7 +23,7 @@ export const asMember = (node: string): Order => ({
   usages,
 });
 
-/** As if it were issued so many days from now. */
+/** Issues a certificate with the clock shifted by `days`. */
 export async function issuedIn(days: number, order: Order): Promise<Pair> {
   const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + days * 86_400_000);
   try {
@@ -47,7 +47,7 @@ export function filesIn(folder: string): Files {
   return { certFile: join(folder, 'cert.pem'), keyFile: join(folder, 'key.pem'), caFile: join(folder, 'ca.pem') };
 }
 
-/** Writes a pair and the authorities that its owner trusts, by default into a new folder. */
+/** Writes a certificate, its key and the trusted CAs, by default into a new temporary folder. */
 export function written(pair: Pair, ca = AUTHORITY.cert, files = filesIn(temporaryFolder())): Files {
   writeFileSync(files.certFile, pair.cert);
   writeFileSync(files.keyFile, pair.key);
@@ -55,7 +55,7 @@ export function written(pair: Pair, ca = AUTHORITY.cert, files = filesIn(tempora
   return files;
 }
 
-/** The TLS of a node with these files at one port, and what it logs. It looks at them only when the test says so. */
+/** Loads a node's TLS setup for one port and captures its log. The files are read again only by `reload()`. */
 export function tlsOf(port: Port, files: Files, node = 'n1') {
   const lines: LogFields[] = [];
   const note = (level: string) => (message: string, fields?: LogFields) =>

@@ -7,7 +7,7 @@ import type { Replica } from '../../src/replica/replica.js';
 import type { CallResult, Event, ReplicaOptions } from '../../src/replica/types.js';
 import type { MemoryDisk, MemoryStore } from '../../src/testing/memory-store.js';
 
-/** One node: its disk outlives its process. */
+/** One node of a `MemoryCluster`. Its disk survives restarts. */
 export interface ClusterNode {
   readonly member: Member;
   readonly disk: MemoryDisk;
@@ -24,20 +24,20 @@ export interface ClusterNode {
   failed: { readonly cause: 'disk' | 'assertion'; readonly error: Error } | undefined;
 }
 
-/** What a test may set. */
+/** The settings of a `MemoryCluster`. */
 export interface ClusterSettings {
   readonly nodes?: number;
   readonly seed?: number;
   readonly options?: Partial<ReplicaOptions>;
   readonly holdMs?: number;
   readonly limits?: Partial<StateLimits>;
-  /** Writes are reported before they are synced: a crash loses what was acknowledged. Only for the deliberate break. */
+  /** If false, writes complete before they are synced, so a crash loses acknowledged data. The default is true. */
   readonly sync?: boolean;
-  /** Asked at each start of a node. */
+  /** Called at each start of a node. */
   readonly meter?: (name: string) => Meter;
 }
 
-/** A client's call and what became of it. */
+/** A client's call and, once it has arrived, its result. */
 export interface ClusterCall {
   readonly id: number;
   readonly node: NodeId;

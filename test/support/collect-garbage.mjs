@@ -1,4 +1,4 @@
-/** Preloaded into a node: SIGUSR2 makes it collect its garbage and report the heap that is still in use. */
+/** Preloaded into a node process. On SIGUSR2 it collects garbage and reports the size of the live heap. */
 import process from 'node:process';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';

@@ -10,13 +10,13 @@ declare module 'vitest' {
 }
 
 /**
- * Names this run, and removes what bears its name when the runner ends, also after Ctrl-C or a worker's death. This
- * stands in for the reaper of testcontainers, whose image would have to be pulled.
+ * Gives this test run a name, and removes the Docker resources with that name when the runner exits, also after Ctrl-C
+ * or a worker's crash. This replaces the reaper of testcontainers, whose image would have to be pulled.
  */
 export default function setup(project: TestProject): void {
   const run = `fencepost-test-${randomBytes(4).toString('hex')}`;
   project.provide('containerRun', run);
-  // In front of the runner's own listener, which ends the process.
+  // This listener must run before the runner's own, which ends the process.
   process.prependOnceListener('exit', () => {
     sweep(run);
     spawnSync('docker', ['image', 'rm', run]);

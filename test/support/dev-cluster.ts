@@ -69,7 +69,7 @@ export class DevCluster implements AsyncDisposable {
     for (;;) {
       const match = pattern.exec(this.#out);
       if (match !== null) return match;
-      if (!this.#running) throw new Error(`ended without ${String(pattern)}:\n${this.#out}${this.#err}`);
+      if (!this.#running) throw new Error(`exited without printing ${String(pattern)}:\n${this.#out}${this.#err}`);
       await new Promise<void>((resolve) => (this.#changed = resolve));
     }
   }

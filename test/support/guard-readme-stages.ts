@@ -1,19 +1,21 @@
-/** How the code blocks in the README of the guards are run. */
+/** The setup and expected output of each code block in the pages under `docs/guards`. */
 
-/** What a block runs on, beside Node. */
+/** A server or driver that a block needs besides Node. */
 export type Need = 'dynamodb' | 'mariadb' | 'postgres' | 'redis' | 's3' | 'sqlite';
 
-/** How a block is run: found by what it says, with what stands before it, and what it comes to. */
+/** How to run one code block. */
 export interface Stage {
+  /** A string that occurs in this block and no other. */
   readonly block: string;
+  /** The code that runs before the block. */
   readonly given: string;
-  /** Behind the last statement of the block; what it prints. */
+  /** The code that runs after the block. The program's output must match `prints`. */
   readonly show: string;
   readonly prints: RegExp;
   readonly needs?: Need;
 }
 
-/** A service over gRPC and a client of it, without a proto file. */
+/** Helpers for a gRPC service and its client that need no proto file. */
 const GRPC = `interface Stock { region: string; qty: number }
 const encode = (value: object) => Buffer.from(JSON.stringify(value));
 const decode = (bytes: Buffer) => JSON.parse(bytes.toString());
@@ -31,7 +33,7 @@ import { credentials, makeClientConstructor, Server, ServerCredentials } from '@
 import type { ServiceDefinition } from '@grpc/grpc-js';\n`;
 const SKU = "const sku = 'a';\n";
 
-/** One for each block; their order is that of nothing, but the outbox sends what the block before it wrote down. */
+/** One entry for each block, in any order. The outbox dispatcher's block depends on the `enqueue` block's message. */
 export const STAGES: readonly Stage[] = [
   {
     block: "from 'fencepost/guard/leveldb'",
@@ -121,7 +123,7 @@ console.log(done.status, (await pool.query('select qty from stock')).rows[0].qty
     needs: 'postgres',
   },
   {
-    // The service is that of the block before, as far as its client can see.
+    // To the client, this stub looks like the service of the previous block.
     block: "send('http://stock/orders/eu/tenure'",
     given: `const headers = { 'content-type': 'application/json' };
 const service = createServer((request, response) => {
@@ -205,7 +207,7 @@ console.log((await new pg.Pool().query('select qty from stock')).rows[0].qty);`,
     needs: 'postgres',
   },
   {
-    // It runs for as long as it leads: this one ends when the first mail is there. It sends what the block before wrote down.
+    // The dispatcher runs as long as it leads, so the test exits once it has sent the enqueued mail.
     block: 'outboxDispatcher(',
     given: `const mailServer = 'MAIL';
 const send = fetch;
@@ -226,6 +228,6 @@ globalThis.fetch = async (...args) => {
 for (let at = 0; at < 2; at++) await fetch('http://127.0.0.1:PORT', { method: 'POST', headers: { 'idempotency-key': 'x' }, body });`,
     prints: /^one mail$/,
   },
-  // Nothing is there to be checked: the kit's own tests run it.
+  // This block has no output to check. The tests of the conformance kit run the same code.
   { block: 'conformanceCases(subject)', given: '', show: '', prints: /^never$/ },
 ];

@@ -1,8 +1,8 @@
-/** A mail server for tests: no SMTP, takes each id once, and can keep a sender waiting for its answer. */
+/** A fake mail server over HTTP. It delivers each idempotency key once, and can delay its responses to a sender. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-/** A request that arrived, whether its mail was new or not. */
+/** A received request, which may be a duplicate. */
 interface Arrival {
   readonly id: string;
   readonly from: string;
@@ -11,7 +11,7 @@ interface Arrival {
 export class MailServer implements AsyncDisposable {
   readonly arrivals: Arrival[] = [];
   readonly url: string;
-  /** By their ids: what a customer has got cannot be taken back. */
+  /** The delivered mails by id. A delivery cannot be undone. */
   readonly #mails = new Map<string, string>();
   readonly #held = new Map<string, ServerResponse[]>();
   readonly #server: Server;
@@ -40,12 +40,12 @@ export class MailServer implements AsyncDisposable {
     return new MailServer(server);
   }
 
-  /** What the customers have got, in this order. */
+  /** The texts of the delivered mails, in order. */
   get texts(): string[] {
     return [...this.#mails.values()];
   }
 
-  /** From now on this sender waits for its answers; its mails are taken. */
+  /** Withholds the responses to this sender until `release`. Its mails are still delivered. */
   hold(from: string): void {
     this.#held.set(from, []);
   }

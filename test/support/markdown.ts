@@ -1,4 +1,4 @@
-/** A table as Markdown, its columns as wide as prettier makes them, with an empty line before and after. */
+/** Formats a Markdown table with the column widths that Prettier uses, and an empty line before and after. */
 export function markdownTable(rows: readonly (readonly string[])[]): string {
   const widths = rows[0]?.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0))) ?? [];
   const line = (cells: readonly string[]): string =>

@@ -1,7 +1,4 @@
-/**
- * A whole cluster in one process and in virtual time: the production replica and executor over a memory network and
- * memory disks. One seed fixes everything. Every effect is carried out by the executor as in production.
- */
+/** The in-process cluster for tests of the replica. */
 import type { Call } from '../../src/base/api.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import { STATE_LIMITS, TICK_MS } from '../../src/base/limits.js';
@@ -23,19 +20,22 @@ import { VirtualTime } from './virtual-time.js';
 /** The wall clock at virtual time 0. */
 export const START_UNIX_MS = Date.UTC(2026, 11, 1, 12);
 
-/** See the head of the file. */
+/**
+ * A whole cluster in one process and in virtual time. It runs the production replica and executor over an in-memory
+ * network and in-memory disks. One seed determines the whole run.
+ */
 export class MemoryCluster {
-  /** Whose calls the next ones are. */
+  /** The principal of all following calls. */
   principal = { name: 'addr:test', authenticated: false };
   readonly nodes = new Map<NodeId, ClusterNode>();
   readonly genesis: Genesis;
-  /** Directed links that are cut, as `from>to`. */
+  /** The directed links that drop all messages, as `from>to`. */
   readonly cutLinks = new Set<string>();
-  /** Milliseconds that a message is under way at least and at most. */
+  /** The shortest and longest delay of a message, in milliseconds. */
   latency: readonly [number, number] = [0.1, 0.4];
-  /** Chance in 1 000 that a core message is lost. */
+  /** How many of 1 000 Raft messages are lost, on average. */
   loss = 0;
-  /** How long a disk takes to sync, at least and at most. */
+  /** The shortest and longest time that a disk takes to sync, in milliseconds. */
   diskMs: readonly [number, number] = [0.3, 1];
   readonly watches = new MemoryWatches((name, event) => {
     this.dispatchTo(this.node(name), event);
@@ -76,7 +76,7 @@ export class MemoryCluster {
     for (const member of members) this.#create(member);
   }
 
-  /** Runs a node with a new data directory that has the record of the beginning and nothing else; an old one is lost. */
+  /** Starts a node with a new data directory that holds only the Genesis record. Any old directory is discarded. */
   join(name: string): void {
     if (this.nodes.get(name as NodeId)?.running !== undefined) this.kill(name);
     this.#create({ node: name as NodeId, directory: hex(this.#random) as DirectoryId });
@@ -108,14 +108,14 @@ export class MemoryCluster {
 
   replica(name: string): Replica {
     const { running } = this.node(name);
-    if (running === undefined) throw new Error(`${name} does not run`);
+    if (running === undefined) throw new Error(`${name} is not running`);
     return running.replica;
   }
 
-  /** Starts a node from what its disk holds. */
+  /** Starts a node from the contents of its disk. */
   start(name: string): void {
     const node = this.node(name);
-    if (node.running !== undefined) throw new Error(`${name} runs already`);
+    if (node.running !== undefined) throw new Error(`${name} is already running`);
     const store = openMemoryStore(node.disk, {
       sync: this.#settings.sync ?? true,
       schedule: (complete) => {
@@ -183,14 +183,14 @@ export class MemoryCluster {
     this.#tick(node, executor);
   }
 
-  /** Kills a node; what was not synced is lost. */
+  /** Kills a node as a power loss would: unsynced writes are lost. */
   kill(name: string): void {
     const node = this.node(name);
     node.running?.store.crash();
     this.stop(name);
   }
 
-  /** Ends a node's process without losing what the kernel has. */
+  /** Ends a node's process. Writes that the kernel has accepted are kept. */
   stop(name: string): void {
     const node = this.node(name);
     node.running?.executor.halt();
@@ -206,7 +206,7 @@ export class MemoryCluster {
     }
   }
 
-  /** Stops a node's clock of turns; what arrives waits in its inbox. */
+  /** Pauses a node. It gets no ticks, and incoming events wait in its inbox. */
   pause(name: string): void {
     this.node(name).paused = true;
   }
@@ -218,7 +218,7 @@ export class MemoryCluster {
     for (const turn of this.#held.get(node)?.splice(0) ?? []) turn();
   }
 
-  /** Cuts both directions between `left` and each of `right`. */
+  /** Blocks both directions between `left` and each node in `right`. */
   cut(left: string, ...right: string[]): void {
     for (const other of right) {
       this.cutLinks.add(`${left}>${other}`);
@@ -230,7 +230,7 @@ export class MemoryCluster {
     this.cutLinks.clear();
   }
 
-  /** Sends a call to a node, as a client of it. */
+  /** Sends a client call to a node. */
   call(name: string, call: Call, timeoutMs = 10_000): ClusterCall {
     const node = this.node(name);
     const pending: ClusterCall = {
@@ -251,7 +251,7 @@ export class MemoryCluster {
     return pending;
   }
 
-  /** The client of a call goes away. */
+  /** Cancels a call, as when its client disconnects. */
   cancel(call: ClusterCall): void {
     this.#calls.delete(call.id);
     this.dispatchTo(this.node(call.node), { type: 'cancel', id: call.id });
@@ -265,17 +265,17 @@ export class MemoryCluster {
   /** Runs until `condition` holds; throws when it does not within `limitMs` of virtual time. */
   async until(what: string, condition: () => boolean, limitMs = 20_000): Promise<void> {
     await this.#runUntil(this.now + limitMs, condition);
-    if (!condition()) throw new Error(`not within ${limitMs} ms of virtual time: ${what}`);
+    if (!condition()) throw new Error(`timed out after ${limitMs} ms of virtual time waiting for: ${what}`);
   }
 
-  /** The answer of a call, once there. */
+  /** Runs until the call has a result, and returns it. */
   async answered(call: ClusterCall, limitMs = 20_000): Promise<CallResult> {
-    await this.until(`an answer to call ${call.id}`, () => call.result !== undefined, limitMs);
+    await this.until(`a response to call ${call.id}`, () => call.result !== undefined, limitMs);
     if (call.result === undefined) throw new Error('no result');
     return call.result;
   }
 
-  /** The one ready leader of the highest term, if there is one. */
+  /** Returns the ready, unpaused leader with the highest term, if there is one. */
   leader(): NodeId | undefined {
     let best: { node: NodeId; term: number } | undefined;
     for (const [name, { running, paused }] of this.nodes) {
@@ -320,7 +320,7 @@ export class MemoryCluster {
       }
       this.#transfers.check();
       if (!this.#clock.runNext(end)) return;
-      // A snapshot's reader is asynchronous: let it go on before time does.
+      // A snapshot reader is asynchronous, so it gets a turn of the event loop before virtual time advances.
       if (this.#transfers.underWay > 0) await new Promise((resolve) => setImmediate(resolve));
     }
   }
@@ -382,7 +382,7 @@ export class MemoryCluster {
         return;
       }
       case 'peers':
-        // Everybody here finds everybody.
+        // The in-memory network needs no addresses.
         return;
       case 'identify': {
         const { node, peerAddress } = effect;

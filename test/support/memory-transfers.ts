@@ -1,11 +1,11 @@
-/** Snapshots on their way between the nodes of a memory cluster: each on a connection of its own, which keeps the order. */
+/** Snapshot transfers between the nodes of a `MemoryCluster`. */
 import type { Effect, Event } from '../../src/replica/types.js';
 import type { ClusterNode } from './cluster-node.js';
 
-/** What a transfer needs of the cluster. */
+/** The parts of the cluster that a transfer uses. */
 export interface TransferSurroundings {
   readonly after: (ms: number, task: () => void) => void;
-  /** Milliseconds that a message is under way. */
+  /** Returns the delay of one message, in milliseconds. */
   readonly delay: () => number;
   readonly isCut: (from: ClusterNode, to: ClusterNode) => boolean;
   readonly dispatchTo: (node: ClusterNode, event: Event) => void;
@@ -13,15 +13,15 @@ export interface TransferSurroundings {
 
 /** Virtual milliseconds between two chunks. */
 const CHUNK_EVERY_MS = 0.1;
-/** A transfer that nobody ended is over after this. */
+/** A transfer that neither side has ended fails after this time. */
 const GIVE_UP_MS = 5_000;
 
-/** See the head of the file. */
+/** Delivers the chunks of each snapshot in order, as its own connection would. */
 export class MemoryTransfers {
-  /** How many have not ended. */
+  /** The number of transfers that have not ended. */
   underWay = 0;
   readonly #surroundings: TransferSurroundings;
-  /** By sender and receiver: ends the transfer under way. An aborted one (undefined) is not reported, as in production. */
+  /** Ends the current transfer, by `sender>receiver`. As in production, an abort (undefined) is not reported. */
   readonly #ends = new Map<string, (ok: boolean | undefined) => void>();
   #failed: { readonly error: unknown } | undefined;
 
@@ -34,14 +34,14 @@ export class MemoryTransfers {
     if (this.#failed !== undefined) throw new Error('a snapshot could not be read', { cause: this.#failed.error });
   }
 
-  /** Begins to send the newest cut of `from`. */
+  /** Starts to send the newest snapshot of `from`. */
   send(from: ClusterNode, target: ClusterNode, effect: Extract<Effect, { type: 'sendSnapshot' }>): void {
     this.#send(from, target, effect).catch((error: unknown) => {
       this.#failed = { error };
     });
   }
 
-  /** What `node` decided about a transfer: as its sender, or as its receiver. */
+  /** Ends a transfer that `node` has aborted as its sender, or has rejected or completed as its receiver. */
   end(node: ClusterNode, effect: Extract<Effect, { type: 'abortSnapshot' | 'refuseChunks' | 'chunksDone' }>): void {
     const { node: self } = node.member;
     const key = effect.type === 'abortSnapshot' ? `${self}>${effect.to.node}` : `${effect.from.node}>${self}`;

@@ -1,4 +1,4 @@
-/** The watchers of a memory cluster: streams that are read at once, or not at all. */
+/** The watch streams of a `MemoryCluster`. */
 import type { Header } from '../../src/base/api.js';
 import type { Failure } from '../../src/base/errors.js';
 import type { Revision } from '../../src/base/revision.js';
@@ -6,20 +6,20 @@ import type { ChangeView, WatchNews } from '../../src/base/watch.js';
 import type { WatchEffect } from '../../src/replica/ports.js';
 import type { Event, WatchId } from '../../src/replica/types.js';
 
-/** One stream. */
+/** One watch stream. */
 export interface MemoryWatch {
   readonly id: WatchId;
   readonly node: string;
   /** Every message, oldest first. */
   readonly messages: { readonly header: Header; readonly news: WatchNews }[];
   failure: Failure | undefined;
-  /** Messages are taken as they come; one that was sent while it was false is taken once it is true again. */
+  /** While true, messages are consumed at once. While false, the stream is backpressured after one message. */
   reading: boolean;
-  /** A message was sent and not taken yet. */
+  /** True if a message was sent and has not been consumed yet. */
   waiting: boolean;
 }
 
-/** See the head of the file. */
+/** Plays the client side of watch streams, and throws if a node ignores backpressure or writes to an ended stream. */
 export class MemoryWatches {
   readonly #open = new Map<WatchId, MemoryWatch>();
   readonly #dispatch: (node: string, event: Event) => void;
@@ -52,33 +52,33 @@ export class MemoryWatches {
   perform(node: string, effect: WatchEffect): void {
     const watch = this.#open.get(effect.id);
     if (watch === undefined) return;
-    if (watch.node !== node) throw new Error(`${node} serves watch ${effect.id} of ${watch.node}`);
+    if (watch.node !== node) throw new Error(`${node} wrote to watch ${effect.id}, which belongs to ${watch.node}`);
     if (watch.failure !== undefined || watch.messages.at(-1)?.news.type === 'compacted')
-      throw new Error(`watch ${effect.id} goes on after its end`);
+      throw new Error(`watch ${effect.id} was sent a message after it had ended`);
     if (effect.type === 'watchFailed') {
       watch.failure = effect.failure;
       this.close(watch);
       return;
     }
-    if (watch.waiting) throw new Error(`watch ${effect.id} was sent a message before it could take one`);
+    if (watch.waiting) throw new Error(`watch ${effect.id} was sent a message before it had consumed the last one`);
     watch.messages.push({ header: effect.header, news: effect.news });
     watch.waiting = true;
     if (effect.news.type === 'compacted') this.close(watch);
     else if (watch.reading) this.#take(watch);
   }
 
-  /** Begins or stops to read. */
+  /** Resumes or pauses reading. */
   read(watch: MemoryWatch, reading: boolean): void {
     watch.reading = reading;
     if (reading && watch.waiting) this.#take(watch);
   }
 
-  /** Its reader goes away. */
+  /** Closes the stream, as when its client disconnects. */
   close(watch: MemoryWatch): void {
     if (this.#open.delete(watch.id)) this.#dispatch(watch.node, { type: 'watchClosed', id: watch.id });
   }
 
-  /** The node has ended: its streams are gone. */
+  /** Drops all streams of a node that has stopped. */
   nodeGone(node: string): void {
     for (const watch of [...this.#open.values()]) if (watch.node === node) this.#open.delete(watch.id);
   }
@@ -89,17 +89,17 @@ export class MemoryWatches {
   }
 }
 
-/** All changes that a watch was told, in order. */
+/** Returns all changes that a watch has received, in order. */
 export function changesSeen({ messages }: MemoryWatch): ChangeView[] {
   return messages.flatMap(({ news }) => (news.type === 'events' ? news.events : []));
 }
 
-/** Up to where a watcher knows everything; 0 before the first message. */
+/** Returns the revision up to which a watch has received all changes, or 0 before its first message. */
 export function seenUpTo({ messages }: MemoryWatch): number {
   return messages.at(-1)?.header.revision ?? 0;
 }
 
-/** A change in one line, for comparisons. */
+/** Formats a change as one line, for comparisons. */
 export function inWords(change: ChangeView): string {
   switch (change.type) {
     case 'granted':

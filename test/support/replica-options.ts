@@ -23,7 +23,7 @@ import {
 import type { Member } from '../../src/raft/types.js';
 import type { Genesis, ReplicaOptions } from '../../src/replica/types.js';
 
-/** What a node of the product runs its replica with; the seed is the caller's. */
+/** The replica options of a production node. The caller adds the seed. */
 export function defaultOptions(self: Member, genesis: Genesis): Omit<ReplicaOptions, 'seed'> {
   return {
     self,

@@ -1,4 +1,4 @@
-/** The code in a Markdown file: found, checked as TypeScript, and run as JavaScript, by a program that has the package installed. */
+/** Finds the code blocks in a page of the docs, and type-checks and runs them in a project that uses the package. */
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -9,18 +9,18 @@ import ts from 'typescript';
 const ROOT = resolve(import.meta.dirname, '../..');
 const run = promisify(execFile);
 
-/** The package in the folder of {@link UserProject.installed}. */
+/** The file name of the packed package in the folder of {@link UserProject.installed}. */
 export const TARBALL = 'fencepost.tgz';
 
 /** One fenced block of code. */
 export interface Snippet {
   readonly language: 'js' | 'ts';
   readonly code: string;
-  /** The line of the file at which its fence stands. */
+  /** The line number of the opening fence. */
   readonly line: number;
 }
 
-/** The fenced blocks of JavaScript and TypeScript. Throws for a block in a language that nobody would check. */
+/** Returns the fenced JavaScript and TypeScript blocks. Throws for any other language, which would go unchecked. */
 export function snippetsIn(markdown: string): Snippet[] {
   return [...markdown.matchAll(/^```(\S*)\n(.*?)^```$/gms)].map((found): Snippet => {
     const [, language = '', code = ''] = found;
@@ -31,7 +31,7 @@ export function snippetsIn(markdown: string): Snippet[] {
   });
 }
 
-/** An empty project of a user, with the package installed. Use with `await using`. */
+/** An empty user project with the package installed. Use with `await using`. */
 export class UserProject implements AsyncDisposable {
   readonly home: string;
 
@@ -39,11 +39,11 @@ export class UserProject implements AsyncDisposable {
     this.home = home;
   }
 
-  /** With what `npm pack` gives, kept as {@link TARBALL} and installed without scripts. Needs the registry or npm's cache. */
+  /** Installs the output of `npm pack`, kept as {@link TARBALL}, without scripts. Needs the registry or npm's cache. */
   static async installed(): Promise<UserProject> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-user-'));
     await writeFile(join(home, 'package.json'), JSON.stringify({ type: 'module' }));
-    // Without the build of `prepack`: other tests are using `dist`, which is up to date.
+    // Skip the `prepack` build: `dist` is up to date, and other tests are using it.
     const packed = await run('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', home], {
       cwd: ROOT,
     });
@@ -53,7 +53,7 @@ export class UserProject implements AsyncDisposable {
     return new UserProject(home);
   }
 
-  /** With a link to this repository, which takes no time. */
+  /** Links to this repository instead of installing, which is much faster. */
   static async create(): Promise<UserProject> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-user-'));
     await mkdir(join(home, 'node_modules'));
@@ -66,8 +66,8 @@ export class UserProject implements AsyncDisposable {
   }
 
   /**
-   * What the compiler finds in each, against the declarations that were built, with the options that README names. All in
-   * one go: it reads the declarations of Node and of all packages first, which takes seconds.
+   * Returns the compiler errors of each snippet, checked in strict mode against the built declarations. All snippets
+   * are compiled together, because loading the declarations of Node and the packages takes seconds.
    */
   async faults(codes: readonly string[]): Promise<string[][]> {
     const files = codes.map((_, at) => join(this.home, `snippet${at}.ts`));
@@ -85,7 +85,7 @@ export class UserProject implements AsyncDisposable {
     const found = ts.getPreEmitDiagnostics(program);
     return files.map((file) =>
       found
-        // What belongs to no file is wrong with every one.
+        // An error without a file applies to every snippet.
         .filter(({ file: where }) => where === undefined || where.fileName === file)
         .map(({ messageText, file: where, start = 0 }) => {
           const line = where === undefined ? 0 : where.getLineAndCharacterOfPosition(start).line + 1;
@@ -94,7 +94,7 @@ export class UserProject implements AsyncDisposable {
     );
   }
 
-  /** Runs it with Node, JavaScript as it stands, TypeScript without its types; what it prints. Rejects when it fails. */
+  /** Runs a snippet with Node, after stripping any types, and returns its standard output. Rejects if it fails. */
   async run({ language, code }: Pick<Snippet, 'language' | 'code'>): Promise<string> {
     const options = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
     const plain = language === 'js' ? code : ts.transpileModule(code, { compilerOptions: options }).outputText;

@@ -9,7 +9,7 @@ afterEach(() => {
   for (const directory of directories.splice(0)) rmSync(directory, { recursive: true });
 });
 
-/** Runs these test files by the real runner with the real reporter. */
+/** Runs these test files with the real runner and the real reporter. */
 function run(files: Readonly<Record<string, string>>, environment: Readonly<Record<string, string>> = {}) {
   const directory = mkdtempSync(join(tmpdir(), 'fencepost-tally-'));
   directories.push(directory);

@@ -1,20 +1,20 @@
 import type { SerializedError } from 'vitest';
 import type { Reporter, TestCase, TestModule } from 'vitest/node';
 
-/** Set to 1 where everything must run (`.ci/run`): a skipped test then fails the run. */
+/** If this variable is 1, as in `.ci/run`, a skipped test fails the run. */
 const FORBID_SKIPS = 'FENCEPOST_FORBID_SKIPS';
 
 /**
- * Prints `N passed, N failed, N skipped` as the last line of a run, and before it what failed, and what was skipped and why.
+ * Prints `N passed, N failed, N skipped` as the last line of a run, after a list of the failed and skipped tests.
  *
- * It counts what the runner's own summary hides: a file that cannot be imported, a worker that was killed and a
- * rejection after the last test each count as a failure. It writes at process exit, so nothing comes after it.
+ * It counts failures that the runner's own summary hides: a file that cannot be imported, a killed worker and a
+ * rejection after the last test. It writes at process exit, so nothing comes after it.
  */
 export default class Tally implements Reporter {
   #passed = 0;
-  /** Stands if the run ends before its end was reported. */
+  /** Starts at 1, so that a run that exits before `onTestRunEnd` counts as failed. */
   #failed = 1;
-  /** Names of what failed: `.ci/run` says them again at its end, a thousand lines after the runner's own report. */
+  /** One line for each failure. `.ci/run` repeats them at its end, far below the runner's own report. */
   #failures: string[] = [];
   #skipped: string[] = [];
 
@@ -26,7 +26,7 @@ export default class Tally implements Reporter {
         process.stdout.write(`Nothing may be skipped here (${FORBID_SKIPS}=1): provide what the tests above need.\n`);
         process.exitCode = 1;
       }
-      // Whatever made the run fail without failing a test, for example a global set-up.
+      // A run can fail without a failed test, for example in a global setup. That counts as one failure.
       const failed = code === 0 && !forbidden ? this.#failed : Math.max(1, this.#failed);
       process.stdout.write(`${this.#passed} passed, ${failed} failed, ${this.#skipped.length} skipped\n`);
     });

@@ -1,10 +1,10 @@
-/** A TCP proxy that stands for a bad network between two processes on one machine. Its faults never close a socket by themselves. */
+/** A TCP proxy that simulates a faulty network between two local processes. Only `reset` and `close` close sockets. */
 import { type AddressInfo, connect, createServer, type Server, type Socket, type TcpNetConnectOpts } from 'node:net';
 
-/** The way of the bytes: from who connected to the target, or back. */
+/** The direction of the bytes: from the connecting client to the target, or back. */
 export type Direction = 'toTarget' | 'toClient';
 
-/** A port on loopback, or what says for each connection where it goes. */
+/** A loopback port, or a function that returns the destination of each new connection. */
 export type Target = number | (() => TcpNetConnectOpts);
 
 interface Way {
@@ -12,7 +12,7 @@ interface Way {
   delayMs: number;
 }
 
-/** Forwards connections to one target until told otherwise. */
+/** Forwards connections to one target, and injects faults on request. */
 export class TcpProxy {
   readonly #target: () => TcpNetConnectOpts;
   readonly #ways: Record<Direction, Way> = {
@@ -40,7 +40,7 @@ export class TcpProxy {
     return proxy;
   }
 
-  /** Where to connect to. */
+  /** The port on which the proxy listens. */
   get port(): number {
     return this.#port;
   }
@@ -50,12 +50,12 @@ export class TcpProxy {
     return `127.0.0.1:${this.#port}`;
   }
 
-  /** Connections open now. */
+  /** The number of open sockets. A forwarded connection has two. */
   get open(): number {
     return this.#sockets.size;
   }
 
-  /** Drops everything in both directions, without a word, as an unplugged cable; {@link heal} delivers it late. */
+  /** Silently holds back all bytes in both directions, like an unplugged cable. {@link heal} delivers them late. */
   cut(): void {
     this.block('toTarget');
     this.block('toClient');
@@ -66,17 +66,17 @@ export class TcpProxy {
     this.#ways[direction].blocked = true;
   }
 
-  /** New connections are accepted and never answered; those that are open go on. */
+  /** Accepts new connections but never forwards them. Open connections are not affected. */
   silence(): void {
     this.#silent = true;
   }
 
-  /** A connection that has carried `bytes` in one direction carries no more in it, until {@link heal}. */
+  /** Blocks each direction of a connection once it has carried `bytes`, until {@link heal}. */
   choke(bytes: number): void {
     this.#chokeBytes = bytes;
   }
 
-  /** How many connections are choked in one of their directions. */
+  /** The number of choked directions, over all connections. */
   get choked(): number {
     return [...this.#pumps].filter((pump) => pump.carried >= this.#chokeBytes).length;
   }
@@ -87,7 +87,7 @@ export class TcpProxy {
     this.#ways.toClient.delayMs = ms;
   }
 
-  /** Ends block, silence and delay. Connections that met silence stay silent. */
+  /** Ends all blocking, choking, silence and delay. Connections that were accepted during silence stay silent. */
   heal(): void {
     this.#silent = false;
     this.#chokeBytes = Infinity;
@@ -104,7 +104,7 @@ export class TcpProxy {
     for (const socket of this.#sockets) socket.resetAndDestroy();
   }
 
-  /** Refuses new connections; open ones go on. */
+  /** Stops listening, so new connections get "connection refused". Open connections are not affected. */
   async refuse(): Promise<void> {
     const server = this.#server;
     this.#server = undefined;
@@ -116,7 +116,7 @@ export class TcpProxy {
     });
   }
 
-  /** Takes connections again, on the same port. */
+  /** Starts listening. After {@link refuse} it uses the same port. */
   async listen(): Promise<void> {
     const server = createServer((socket) => {
       this.#accept(socket);
@@ -140,7 +140,7 @@ export class TcpProxy {
     this.accepted += 1;
     this.#keep(client);
     if (this.#silent) {
-      // Reads, so that it notices when the other end gives up.
+      // The socket must be read, or it would not notice when the client closes it.
       client.resume();
       return;
     }
@@ -166,22 +166,22 @@ export class TcpProxy {
     );
     this.#pumps.add(pump);
     from.on('close', () => {
-      // What a block holds back is still to be delivered, the end of the connection too.
+      // A blocked pump stays, because it must still deliver its bytes and the end of the connection.
       if (pump.ended) this.#pumps.delete(pump);
     });
   }
 }
 
-/** Carries bytes, and the end of the stream, one way. */
+/** Carries the bytes and the end of a stream in one direction. */
 class Pump {
-  /** Bytes taken from the sender so far. */
+  /** The number of bytes read from the sender so far. */
   carried = 0;
   readonly #from: Socket;
   readonly #blocked: () => boolean;
   readonly #delayMs: () => number;
-  /** Held back by a block. */
+  /** The deliveries that a block holds back. */
   readonly #waiting: (() => void)[] = [];
-  /** On their way. */
+  /** The deliveries that wait for their delay. */
   readonly #delayed: (() => void)[] = [];
 
   constructor(from: Socket, to: Socket, blocked: () => boolean, delayMs: () => number) {
@@ -206,12 +206,12 @@ class Pump {
     });
   }
 
-  /** True when the sender is gone and nothing of it is held back. */
+  /** True if the sender's socket is closed and no delivery is held back. */
   get ended(): boolean {
     return this.#from.destroyed && this.#waiting.length === 0;
   }
 
-  /** Delivers what was held back. */
+  /** Performs the deliveries that were held back, and resumes reading. */
   go(): void {
     for (const step of this.#waiting.splice(0)) step();
     if (!this.#from.destroyed) this.#from.resume();
@@ -223,7 +223,7 @@ class Pump {
       this.#deliver(step);
       return;
     }
-    // Each timer delivers the oldest, whichever it was set for: bytes never overtake each other.
+    // Each timer performs the oldest delivery, not its own, so a change of the delay cannot reorder bytes.
     this.#delayed.push(step);
     setTimeout(() => {
       const oldest = this.#delayed.shift();

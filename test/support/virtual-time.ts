@@ -1,22 +1,22 @@
-/** Tasks in the order of virtual time; tasks of one moment in the order in which they were given. */
+/** Runs tasks in the order of virtual time. Tasks with the same time run in the order in which they were scheduled. */
 
 interface Task {
   readonly at: number;
   readonly order: number;
-  /** Undefined once it was cancelled. */
+  /** Undefined once the task is cancelled. */
   run: (() => void) | undefined;
 }
 
-/** A clock that moves only when its next task is run. Milliseconds. */
+/** A clock in milliseconds that advances only in {@link runNext}. */
 export class VirtualTime {
   now = 0;
-  /** Tasks that were run. */
+  /** The number of tasks that have run. */
   count = 0;
   #order = 0;
   /** A binary heap. */
   readonly #queue: Task[] = [];
 
-  /** Runs `run` when `ms` have passed, unless the function that it returns was called before. */
+  /** Schedules `run` for `ms` from now. Returns a function that cancels it. */
   after(ms: number, run: () => void): () => void {
     const task: Task = { at: this.now + Math.max(0, ms), order: this.#order++, run };
     const queue = this.#queue;
@@ -35,7 +35,7 @@ export class VirtualTime {
     };
   }
 
-  /** Runs the next task and moves the clock to it; false, with the clock at `end`, when there is none until then. */
+  /** Advances to the next task and runs it. If no task is due by `end`, advances to `end` and returns false. */
   runNext(end: number): boolean {
     for (;;) {
       const next = this.#queue[0];
