@@ -1,4 +1,3 @@
-/** Drives the production rules of forming over the simulated network and a member's disk: what `node/forming.ts` does. */
 import type { Incarnation, NodeId } from '../../src/base/ids.js';
 import type { Forming, FormingEffect, FormingEvent } from '../../src/bootstrap/machine.js';
 import type { Store } from '../../src/replica/ports.js';
@@ -6,36 +5,36 @@ import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../
 import type { SimNetwork } from './network/network.js';
 import type { Disk, FormingEndpoint } from './ports.js';
 
-/** How often forming looks around, and how long an ask may take, in milliseconds. */
+/** The tick interval of the bootstrap, and the timeout of one request to a peer. */
 const FORM_TICK_MS = 50;
 const ASK_TIMEOUT_MS = 1_000;
 
-/** The process in which it runs. */
+/** The parts of its process that the bootstrap uses. */
 export interface FormingPorts {
   readonly node: NodeId;
   readonly disk: Disk;
   readonly network: SimNetwork;
   readonly trace: (line: string) => void;
-  /** An operator replaces who lost its disk. */
+  /** Whether this run has an operator who replaces members that lost their disk. */
   readonly replaced: boolean;
   readonly time: () => Time;
-  /** True milliseconds that the machine takes for `ms`. */
+  /** Converts a duration on the machine's clock to true time. */
   readonly trueMs: (ms: number) => number;
   readonly alive: () => boolean;
-  /** Runs a task when the process does not stand still; never when it is gone. */
+  /** Runs a task as soon as the process is not paused. The task is dropped if the process has ended. */
   readonly whenAwake: (task: () => void) => void;
   readonly later: (ms: number, task: () => void) => void;
-  /** It makes a new history. */
+  /** Called before the Genesis record of an incarnation is stored. */
   readonly decided: (incarnation: Incarnation) => void;
-  /** The directory has become a member's. */
+  /** Called when the directory has been initialised for a member and opened. */
   readonly opened: (store: Store) => void;
   readonly formed: (genesis: Genesis) => void;
   readonly refused: (message: string) => void;
-  /** The record could not be stored. */
+  /** Called if the Genesis record could not be stored. */
   readonly failed: (error: unknown) => void;
 }
 
-/** See the head of the file. */
+/** Drives the production bootstrap state machine over the simulated network and disk, as `src/node` does. */
 export class SimForming implements FormingEndpoint {
   readonly #forming: Forming;
   readonly #ports: FormingPorts;
@@ -48,7 +47,7 @@ export class SimForming implements FormingEndpoint {
     this.#ports = ports;
   }
 
-  /** Looks around now and again and again. */
+  /** Ticks the state machine now and then periodically. */
   tick(): void {
     this.#form({ type: 'tick' });
     this.#ports.later(this.#formed ? 4 * FORM_TICK_MS : FORM_TICK_MS, () => {
@@ -62,7 +61,7 @@ export class SimForming implements FormingEndpoint {
     this.#form({ type: 'asked', id, request });
   }
 
-  /** The configuration in force lists these. */
+  /** Tells the state machine which members the current configuration lists. */
   configured(members: readonly ListedMember[]): void {
     this.#form({ type: 'configured', members });
   }
@@ -102,7 +101,7 @@ export class SimForming implements FormingEndpoint {
         return;
       case 'log':
         trace(`${self} says: ${effect.message}`);
-        // It waits to be replaced. Where nobody does that its machine is taken away.
+        // A wiped node waits to be replaced. In a run without an operator to do that, its machine is retired.
         if (!this.#ports.replaced && effect.message.includes('the disk was wiped')) this.#ports.refused(effect.message);
     }
   }

@@ -1,8 +1,8 @@
-/** How often something happened. Faults and rare paths count themselves here; a run prints it, and a zero is a failure. */
+/** Counts how often each fault and each rare path occurred. `expected-coverage.ts` lists those that must occur. */
 export class Coverage {
   readonly counts = new Map<string, number>();
 
-  /** `name` happened. Names are short lower-case phrases, one for each path: `snapshot installed`. */
+  /** Counts an occurrence. Each path has its own short lower-case name, such as `snapshot installed`. */
   count(name: string, times = 1): void {
     this.counts.set(name, (this.counts.get(name) ?? 0) + times);
   }

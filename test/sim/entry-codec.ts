@@ -1,10 +1,12 @@
-/** The production codec of entries, for one run: members and judges that hold the very same bytes decode them once. */
 import type { Command } from '../../src/lease/commands.js';
 import type { EntryCodec } from '../../src/replica/ports.js';
 import { entryCodec } from '../../src/wire/record/command.js';
 import { deepFreeze } from '../scenario/harness/freeze.js';
 
-/** Remembers only what was decoded: the command that a leader encoded is still held against what its bytes say. */
+/**
+ * Creates a caching wrapper of the production entry codec for one run. Members and checkers that share a byte array
+ * decode it only once. Encoding does not fill the cache, so a leader's command is still compared with its own bytes.
+ */
 export function createEntryCodec(): EntryCodec {
   const commands = new Map<Uint8Array, Command>();
   return {

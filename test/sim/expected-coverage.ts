@@ -1,6 +1,6 @@
 import { PLOTS } from './faults/scripted/scenarios.js';
 
-/** The faults and rare paths that must occur in every 2 000 seeds: a counter at zero is a path that nothing proves. */
+/** The faults and rare paths that must occur in any 2 000 seeds. A counter at zero means an untested path. */
 export const LISTED: readonly string[] = [
   // Processes, machines and disks.
   'process killed',
@@ -44,7 +44,7 @@ export const LISTED: readonly string[] = [
   'directory cloned',
   'second process refused',
   'clone let in',
-  // Forming.
+  // Bootstrap.
   'forming broken off',
   'crash while forming files',
   'forming refused for its clocks',
@@ -147,7 +147,7 @@ export const LISTED: readonly string[] = [
   'answer SHUTTING_DOWN',
   'force release',
   'withdrawn while granted',
-  // Queues, cool-downs, counting names.
+  // Queues, cool-downs and semaphores.
   'waiter queued',
   'queue of three',
   'called again',

@@ -1,42 +1,44 @@
-/** A process's client listener: the calls and the watches that it has taken, each of which is told when the process ends. */
 import type { Header } from '../../src/base/api.js';
 import type { ClientPort, WatchPort } from '../../src/replica/ports.js';
 import type { CallId, CallResult, Event, WatchId } from '../../src/replica/types.js';
 import { WatchTable } from '../../src/server/watch-table.js';
 import type { Server } from './ports.js';
 
-/** A client's call that the process has not answered. */
+/** A client call that has no response yet. */
 interface Pending {
   readonly done: (header: Header, result: CallResult) => void;
   readonly lost: () => void;
 }
 
-/** See the head of the file. One for each process, from the start of its replica on. */
+/**
+ * The client listener of one process, created when its replica starts. It tracks the open calls and watches, and
+ * notifies each of them when the process ends.
+ */
 export class Listener implements ClientPort {
   readonly #dispatch: (event: Event) => void;
   readonly #calls = new Map<CallId, Pending>();
   readonly #table = new WatchTable();
-  /** By watch: tells its client that the process is gone. */
+  /** For each watch, the callback that tells its client that the process has ended. */
   readonly #lost = new Map<WatchId, () => void>();
   #last = 0;
 
-  /** `dispatch` does nothing once the process is gone. */
+  /** `dispatch` must do nothing once the process has ended. */
   constructor(dispatch: (event: Event) => void) {
     this.#dispatch = dispatch;
     this.#table.attach(dispatch);
   }
 
-  /** Where the replica's news of watches go. */
+  /** The port that receives the replica's watch events. */
   get watchers(): WatchPort {
     return this.#table;
   }
 
-  /** How many streams of watches are open. */
+  /** The number of open watch streams. */
   get watched(): number {
     return this.#table.size;
   }
 
-  /** As {@link Server.call}. */
+  /** Implements {@link Server.call}. */
   readonly call: Server['call'] = (principal, timeoutMs, call, done, lost) => {
     const id = ++this.#last;
     this.#calls.set(id, { done, lost });
@@ -52,7 +54,7 @@ export class Listener implements ClientPort {
     pending?.done(header, result);
   }
 
-  /** As {@link Server.watch}. */
+  /** Implements {@link Server.watch}. */
   readonly watch: Server['watch'] = (principal, call, sink, lost) => {
     const id = this.#table.open(principal, call, sink);
     this.#lost.set(id, lost);
@@ -61,7 +63,7 @@ export class Listener implements ClientPort {
     };
   };
 
-  /** The process is gone. */
+  /** Tells every open call and watch that the process has ended. */
   end(): void {
     const all = [...[...this.#calls.values()].map(({ lost }) => lost), ...this.#lost.values()];
     this.#calls.clear();

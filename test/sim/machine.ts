@@ -1,9 +1,8 @@
-/** One simulated machine: its clocks, and whether it runs, stands still or sleeps. */
 import type { Scheduler } from './scheduler.js';
 
 /**
- * The clocks of a machine, each of which may be wrong in its own way. `rate` is that of monotonic clock, uptime and wall
- * clock against true time (contract 3 allows 0.99 to 1.01).
+ * The clocks of one simulated machine. Each clock can be wrong in its own way. `rate` is the speed of the monotonic
+ * clock, the uptime and the wall clock relative to true time. The guarantees assume 0.99 to 1.01 (docs/guarantees.md).
  */
 export class Machine {
   readonly rate: number;
@@ -11,11 +10,11 @@ export class Machine {
   readonly #monotonicOffset: number;
   readonly #wallOffset: number;
   #wallJumps = 0;
-  /** True milliseconds spent asleep: the monotonic clock does not count them. */
+  /** The true time spent suspended, which the monotonic clock does not count. */
   #asleepMs = 0;
   #asleepSince: number | undefined;
 
-  /** `monotonicOffsetMs`: what the monotonic clock shows at true time 0; `wallOffsetMs`: likewise, since 1970. */
+  /** The offsets are the readings of the monotonic clock and of the wall clock (Unix time) at true time 0. */
   constructor(scheduler: Scheduler, rate: number, monotonicOffsetMs: number, wallOffsetMs: number) {
     this.#scheduler = scheduler;
     this.rate = rate;
@@ -23,41 +22,41 @@ export class Machine {
     this.#wallOffset = wallOffsetMs;
   }
 
-  /** Never goes back; stands while the machine sleeps. */
+  /** Never goes backwards. Stops while the machine is suspended. */
   get monotonicMs(): number {
     const { now } = this.#scheduler;
     const asleep = this.#asleepMs + (this.#asleepSince === undefined ? 0 : now - this.#asleepSince);
     return this.#monotonicOffset + (now - asleep) * this.rate;
   }
 
-  /** Goes on while the machine sleeps. */
+  /** Keeps running while the machine is suspended. */
   get uptimeMs(): number {
     return this.#monotonicOffset + this.#scheduler.now * this.rate;
   }
 
-  /** Milliseconds since 1970; goes on while the machine sleeps, and jumps. */
+  /** Unix time. Keeps running while the machine is suspended, and can jump. */
   get wallMs(): number {
     return this.#wallOffset + this.#wallJumps + this.#scheduler.now * this.rate;
   }
 
-  /** The wall clock jumps by so much, either way. */
+  /** Moves the wall clock by `ms`, which may be negative. */
   jumpWall(ms: number): void {
     this.#wallJumps += ms;
   }
 
-  /** The machine is suspended: the monotonic clock stands. Whoever simulates its processes stops them too. */
+  /** Suspends the machine, which stops its monotonic clock. The caller must also pause the machine's processes. */
   sleep(): void {
     this.#asleepSince ??= this.#scheduler.now;
   }
 
-  /** Ends a suspend. */
+  /** Resumes a suspended machine. */
   wake(): void {
     if (this.#asleepSince === undefined) return;
     this.#asleepMs += this.#scheduler.now - this.#asleepSince;
     this.#asleepSince = undefined;
   }
 
-  /** True milliseconds that it takes this machine's monotonic clock to count `ms`, while it is awake. */
+  /** Converts a duration on this machine's monotonic clock to true time, assuming that the machine stays awake. */
   trueMs(ms: number): number {
     return ms / this.rate;
   }

@@ -1,4 +1,4 @@
-/** What a worker process of the simulator runs; see `runner/`. */
+/** The entry point of the simulator's worker processes, which `runner/pool.ts` starts. */
 import { runSeed } from './run.js';
 import { serve } from './runner/worker.js';
 

@@ -1,8 +1,3 @@
-/**
- * One member's machine: its disk, its clocks, and the processes that live on it one after the other. A process does what
- * `node/node.ts` does: looks at its directory, forms or opens, then drives the production replica with the production
- * executor; here over simulated ports.
- */
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import { nextUint32 } from '../../src/base/random.js';
 import { createForming } from '../../src/bootstrap/machine.js';
@@ -21,38 +16,42 @@ import type { CrashHow, Disk, Server, Surroundings } from './ports.js';
 import { CLUSTER, type Ending, type Life } from './process.js';
 import { between, chance, hexId } from './random.js';
 
-/** What a member needs of its world. */
+/** The parts of the simulated world that a member uses. */
 export interface MemberPorts extends Surroundings {
   readonly parameters: Parameters;
   readonly network: SimNetwork;
   readonly codec: EntryCodec;
   readonly observer: Observer;
   readonly addresses: readonly MemberAddress[];
-  /** A process starts: its number. */
+  /** Called when a process starts. Returns the number of that process within the run. */
   readonly nextRun: (starting: SimMember) => number;
-  /** A member makes a new history. */
+  /** Called when a member is about to store the Genesis record of an incarnation. */
   readonly decided: (incarnation: Incarnation) => void;
-  /** A process ended by itself. */
+  /** Called when a process exits by itself. */
   readonly ended: (member: SimMember, ending: Ending) => void;
 }
 
 const DISK_LOOK_MS = 1_000;
 const PLENTY_BYTES = 1_000_000;
 
-/** See the head of the file. */
+/**
+ * One member's machine: its disk, its clocks and the successive processes that run on it. Each process does what
+ * `src/node/node.ts` does, over simulated ports. It inspects its data directory and bootstraps or opens it. Then it
+ * drives the production replica with the production executor.
+ */
 export class SimMember implements Server {
   readonly node: NodeId;
   readonly machine: Machine;
   readonly disk: Disk;
-  /** Its disk was emptied: it may not come back as the same member. */
+  /** The disk was wiped, so the machine must not rejoin as the same member. */
   wiped = false;
-  /** A byte on its disk was changed: it may refuse to start. */
+  /** A byte on the disk was corrupted, so the process is allowed to fail at startup. */
   flipped = false;
-  /** Started with `--form`; else, with an empty disk, it waits to be added. */
+  /** The process starts with `--form`. Without that flag, a node with an empty disk waits to be added. */
   forms: boolean;
-  /** It is not started any more. */
+  /** The machine is gone for good and is not restarted. */
   gone = false;
-  /** Bytes free on the disk, as the process sees them. */
+  /** The free disk space that the process sees. */
   freeBytes = PLENTY_BYTES;
   readonly #ports: MemberPorts;
   #life: Life | undefined;
@@ -66,12 +65,12 @@ export class SimMember implements Server {
     this.#ports = ports;
   }
 
-  /** A process exists, whatever it is doing. */
+  /** Whether a process exists, in any state. */
   get up(): boolean {
     return this.#life !== undefined;
   }
 
-  /** A process is up and its directory holds no member yet, nor has anybody been told that it does. */
+  /** Whether a process is up with a directory that holds no member yet, and has not told any peer otherwise. */
   get isNew(): boolean {
     return this.#life?.forming !== undefined && this.#life.store === undefined;
   }
@@ -84,39 +83,39 @@ export class SimMember implements Server {
     return this.#life?.running !== undefined;
   }
 
-  /** How many streams of watches are open here. */
+  /** The number of open watch streams. */
   get watched(): number {
     return this.#life?.running?.listener.watched ?? 0;
   }
 
-  /** The replica that runs here, if one does. */
+  /** The running replica, if any. */
   get replica(): Replica | undefined {
     return this.#life?.running?.replica;
   }
 
-  /** The process whose replica runs here, if one does. */
+  /** The process of the running replica, if any. */
   get process(): Process | undefined {
     return this.#life?.running?.process;
   }
 
-  /** The member that this machine is, once its directory has an identity. */
+  /** The member identity of this machine, once its directory has an id. */
   get member(): Member | undefined {
     return this.#directory === undefined ? undefined : { node: this.node, directory: this.#directory };
   }
 
-  /** Of the process that is up. */
+  /** The boot id of the current process. */
   get boot(): BootId | undefined {
     return this.#life?.boot;
   }
 
-  /** Another machine that is configured as this one. Only `stepped` hears of it, and nobody starts it again. */
+  /** Creates a second machine with the same configuration. Only `stepped` observes it, and it is never restarted. */
   twin(disk: Disk, stepped: Observer['stepped']): SimMember {
     const ended = (): void => undefined;
     const unseen = { observer: { started: ended, stepped, ended }, nextRun: () => 0, ended };
     return new SimMember(this.node, false, this.machine, disk, { ...this.#ports, ...unseen });
   }
 
-  /** Starts a process on what the disk holds. */
+  /** Starts a process from the contents of the disk, unless one is already up. */
   start(): void {
     if (this.#life !== undefined) return;
     const life: Life = {
@@ -135,7 +134,7 @@ export class SimMember implements Server {
     });
   }
 
-  /** The process is gone at once. */
+  /** Ends the process immediately. */
   kill(how: CrashHow): void {
     const life = this.#life;
     if (life === undefined) return;
@@ -147,7 +146,7 @@ export class SimMember implements Server {
     this.disk.crash(how);
   }
 
-  /** As by SIGTERM: hands over, answers what it took, closes. */
+  /** Stops the process like SIGTERM: it transfers leadership, responds to its open calls and closes its store. */
   stop(): void {
     const life = this.#life;
     if (life?.running === undefined) return;
@@ -155,7 +154,7 @@ export class SimMember implements Server {
     this.dispatch({ type: 'stop' });
   }
 
-  /** The process stands still; what arrives waits. */
+  /** Pauses the process like SIGSTOP. Incoming events are buffered. */
   pause(): void {
     if (this.#life === undefined || this.#life.paused) return;
     this.#ports.trace(`pause ${this.node}`);
@@ -163,7 +162,7 @@ export class SimMember implements Server {
     this.#ports.network.pause(this.node, this.#life.boot);
   }
 
-  /** It goes on: with what waited in the order of its arrival, or with its overdue timers before or after all that. */
+  /** Resumes the process. Buffered events keep their order. Overdue timers fire either before or after all of them. */
   resume(): void {
     const life = this.#life;
     if (life?.paused !== true) return;
@@ -179,7 +178,7 @@ export class SimMember implements Server {
     go(!timersFirst);
   }
 
-  /** Queues an event for the replica that runs here. */
+  /** Queues an event for the running replica. */
   dispatch(event: Event): void {
     const life = this.#life;
     if (life?.running === undefined) return;
@@ -195,7 +194,7 @@ export class SimMember implements Server {
 
   #listener(): Listener {
     const running = this.#life?.running;
-    if (running === undefined) throw new Error(`${this.node} does not listen`);
+    if (running === undefined) throw new Error(`${this.node} is not listening`);
     return running.listener;
   }
 
@@ -358,7 +357,7 @@ export class SimMember implements Server {
     );
   }
 
-  /** The process ends by its own decision. */
+  /** Ends a process that exits by itself. */
   #endBy(life: Life, ending: Ending): void {
     if (this.#life !== life) return;
     this.#ports.trace(`${this.node} ends: ${ending.type}${ending.type === 'refused' ? `: ${ending.message}` : ''}`);
@@ -378,7 +377,7 @@ export class SimMember implements Server {
     }
   }
 
-  /** Runs `task` in the process: now, or when it no longer stands still; never when it is gone. */
+  /** Runs `task` now, or when the paused process resumes. The task is dropped if the process has ended. */
   #whenAwake(life: Life, task: () => void, timer = false): void {
     if (this.#life !== life) return;
     if (life.paused) life.held.push({ task, timer });

@@ -1,4 +1,7 @@
-/** Who is a member, as the logs of the running ones say: for faults that must leave a majority, and for what holds in the end. */
+/**
+ * Derives the cluster's membership from the logs of the running members. Faults use it to leave a majority intact, and
+ * the final checks use it to know which members must converge.
+ */
 import { keyOf } from '../../src/raft/member.js';
 import type { Configuration, Member } from '../../src/raft/types.js';
 import { membershipOf } from '../../src/raft/view.js';
@@ -8,12 +11,12 @@ import type { SimNetwork } from './network/network.js';
 
 type Raft = Context['raft'];
 
-/** Every member that a configuration ever listed. */
+/** The set of all members that any configuration has listed. */
 export class Admitted {
   readonly #keys = new Set<string>();
   readonly #seen = new WeakSet<Configuration>();
 
-  /** Looks at the configuration that a running core goes by. */
+  /** Adds the members of the current configuration of `raft`. */
   note(raft: Raft): void {
     const { configuration } = membershipOf(raft);
     if (this.#seen.has(configuration)) return;
@@ -26,12 +29,12 @@ export class Admitted {
   }
 }
 
-/** Everybody whom a configuration names. */
+/** Returns all voters, outgoing voters and learners. */
 function listedBy({ voters, outgoing, learners }: Configuration): readonly Member[] {
   return [...voters, ...outgoing, ...learners];
 }
 
-/** Whether `leader` takes this machine, with the directory that it has now, for a member; true while nobody leads. */
+/** Whether the leader's configuration lists this machine with its current directory. True if there is no leader. */
 export function isListed(leader: SimMember | undefined, { member }: SimMember): boolean {
   const raft = leader?.replica?.context.raft;
   if (raft === undefined) return true;
@@ -39,8 +42,9 @@ export function isListed(leader: SimMember | undefined, { member }: SimMember): 
 }
 
 /**
- * Whether this disk may be lost. Of every half that counts, or may count again when a log is cut, more than half must still
- * hold what they promised; and everybody must run, or there may be a log that nobody sees.
+ * Whether the cluster can afford to lose this member's disk. A majority of every voter set must keep its data. That
+ * includes the voter sets that a log truncation could bring back. All members with an intact disk must also be running,
+ * because the log of a stopped member could hold a configuration that this function cannot see.
  */
 export function maySpare(members: readonly SimMember[], member: SimMember): boolean {
   const { process } = member;
@@ -64,20 +68,20 @@ export function maySpare(members: readonly SimMember[], member: SimMember): bool
   });
 }
 
-/** No change of the members is half done at this leader: its configuration is not joint, and it votes in it. */
+/** Whether this leader has no unfinished membership change: its configuration is not joint and lists it as a voter. */
 export function isSettled(raft: Raft): boolean {
   const { voters, outgoing } = membershipOf(raft).configuration;
   return outgoing.length === 0 && voters.some((voter) => keyOf(voter) === raft.key);
 }
 
-/** One line for each machine: whom its log lists, and what it is by that. For people who look at a cluster that stands still. */
+/** Describes the role, log and configurations of each machine in one line, to help debug a liveness failure. */
 export function describeMembers(members: readonly SimMember[]): string {
   return members.map(textOf).join('\n');
 }
 
 function textOf(machine: SimMember): string {
   const { node, replica, member, wiped } = machine;
-  if (replica === undefined || member === undefined) return `${node} ${wiped ? 'lost its disk' : 'is no member'}`;
+  if (replica === undefined || member === undefined) return `${node} ${wiped ? 'lost its disk' : 'is not a member'}`;
   const { raft } = replica.context;
   const last = raft.log.entries.at(-1) ?? raft.log.anchor;
   const open = openConfigurations(raft).map(({ index, configuration }) => {
@@ -87,14 +91,14 @@ function textOf(machine: SimMember): string {
     return `${index}: ${outgoing === '' ? '' : `${outgoing} → `}${voters}${learners === '' ? '' : ` + ${learners}`}`;
   });
   const { term } = raft.hard;
-  return `${shortName(member)} ${raft.role.type} t${term} commit ${raft.commit} last ${last.index}@${last.term}${raft.expelled ? ' told that it is none' : ''}; ${open.join('; ')}`;
+  return `${shortName(member)} ${raft.role.type} t${term} commit ${raft.commit} last ${last.index}@${last.term}${raft.expelled ? ' (told of its removal)' : ''}; ${open.join('; ')}`;
 }
 
 function shortName({ node, directory }: Member): string {
   return `${node}/${directory.slice(0, 3)}`;
 }
 
-/** Everybody hears everybody, and no leader works at a change of the members. */
+/** Whether all links are up and no leader is working on a membership change. */
 export function isQuiet(members: readonly SimMember[], { wire }: SimNetwork): boolean {
   return members.every(({ node, replica }) => {
     const work = replica?.context.leadership?.memberWork ?? [];
@@ -102,12 +106,12 @@ export function isQuiet(members: readonly SimMember[], { wire }: SimNetwork): bo
   });
 }
 
-/** The newest one that is known to be committed, and those behind it. */
+/** Returns the latest configuration that is known to be committed, and all later ones. */
 function openConfigurations({ configurations, commit }: Raft): Raft['configurations'] {
   return configurations.filter((_each, at) => (configurations[at + 1]?.index ?? Infinity) > commit);
 }
 
-/** Whether it lists that member, in whatever role. */
+/** Whether the configuration lists the member in any role. */
 export function names(configuration: Configuration, member: Member): boolean {
   return listedBy(configuration).some((each) => keyOf(each) === keyOf(member));
 }

@@ -1,6 +1,8 @@
 /**
- * The parameters of one run, drawn from its seed: each run is another kind of world (swarm testing). Small limits make
- * rare paths common. There is one distribution, for clean runs and for the detection gate alike.
+ * The parameters of one run, drawn from its seed so that each run tests a different kind of cluster (swarm testing).
+ * Small limits make rare paths common. Ordinary runs and mutation tests use the same distribution.
+ *
+ * A pair of numbers is a minimum and a maximum. Probabilities are in thousandths.
  */
 import type { Domain } from '../../src/base/ids.js';
 import { MAX_PAGE_BYTES, STATE_LIMITS, STEP_BUDGET, WATCH_LIMITS } from '../../src/base/limits.js';
@@ -11,63 +13,63 @@ import { FAULT_WEIGHTS, type FaultKind } from './faults/kinds.js';
 import type { NetworkParameters } from './network/parameters.js';
 import { between, chance, skewed, skewedInt, stream, weighted } from './random.js';
 
-/** What a replica is run with but for who it is. */
+/** The replica options that are the same for every member. */
 export type ReplicaParameters = Omit<ReplicaOptions, 'self' | 'addresses' | 'seed' | 'limits'>;
 
-/** Disks: how long a sync, and any other operation, takes at least and at most. */
+/** Disk latencies: `syncMs` for a sync and `stepMs` for any other operation. */
 export interface DiskParameters {
   readonly syncMs: readonly [number, number];
   readonly stepMs: readonly [number, number];
-  /** One in so many operations of a disk of bytes is preceded by a trial: what would a start find now? */
+  /** A byte-level disk runs a recovery trial before one in this many operations. */
   readonly trialEvery: number;
 }
 
-/** The clients and what they do. */
+/** The clients and their workload. */
 export interface ClientParameters {
-  /** Processes that run the production client. */
+  /** The number of processes that run the production client. */
   readonly workers: number;
-  /** Sessions that speak the protocol themselves. */
+  /** The number of sessions that use the protocol directly, without the client library. */
   readonly raws: number;
   readonly domains: number;
-  /** More of them, which are judged alike, and which only a plot asks for. */
+  /** Extra domains that only a scripted scenario uses. They are checked like the others. */
   readonly reserved?: readonly Domain[];
   readonly ttlMs: readonly [number, number];
-  /** Milliseconds between two acts of one client, at least and at most. */
+  /** The delay between two actions of one client. */
   readonly pauseMs: readonly [number, number];
-  /** Milliseconds to a node, at least and at most. */
+  /** The latency between a client and a node. */
   readonly latencyMs: readonly [number, number];
-  /** In 1 000 calls: how many, or whose answers, get lost. */
+  /** The probability that a call or its response is lost. */
   readonly loss: number;
-  /** In 1 000 leases of a worker: in how many its machine sleeps. */
+  /** The probability that a worker's machine is suspended during a lease. */
   readonly sleeps: number;
-  /** In 1 000 grants of a session: how many leases it leaves to their end, to be there when it comes. */
+  /** The probability that a raw session lets a lease run out and then acts at about the time of its expiry. */
   readonly toTheEnd: number;
-  /** In 1 000 acquires: how many may wait, and for how long, in milliseconds at least and at most. */
+  /** The probability that an acquire may wait. `waitMs` says for how long. */
   readonly waits: number;
   readonly waitMs: readonly [number, number];
-  /** In 1 000 acquires: how many ask for a cool-down, and of how many milliseconds, at least and at most. */
+  /** The probability that an acquire asks for a cool-down. `coolDownMs` gives its length. */
   readonly coolDowns: number;
   readonly coolDownMs: readonly [number, number];
-  /** How many slots each domain has: 1 for one that does not count. */
+  /** The number of slots of each domain. A domain with 1 slot is an exclusive lock, any other is a semaphore. */
   readonly slots: readonly number[];
-  /** Processes that observe with the production client; few, since each is told everything. */
+  /** The number of processes that watch with the production client. It is small, because each receives every change. */
   readonly watchers: number;
-  /** In 1 000 observations of a watcher: after how many it reads nothing for a while. */
+  /** The probability that a watcher stops reading for a while after an observation. */
   readonly naps: number;
-  /** Messages that are on their way to a watcher before the node waits for it to read. */
+  /** The number of messages that can be in flight to a watcher before the node sees backpressure. */
   readonly window: number;
-  /** Mean milliseconds between two changes of the limits by an operator; 0 for none. */
+  /** The mean interval at which an operator changes the limits, or 0 for never. */
   readonly limitsEveryMs: number;
-  /** Likewise, of the members. */
+  /** The mean interval at which an operator changes the membership, or 0 for never. */
   readonly membersEveryMs: number;
 }
 
-/** Everything that a run is. */
+/** All parameters of one run. */
 export interface Parameters {
   readonly seed: number;
-  /** Those that form the cluster. */
+  /** The number of initial members. */
   readonly nodes: number;
-  /** Machines with empty disks that wait to be added. */
+  /** The number of machines with empty disks that wait to be added. */
   readonly spares: number;
   /** Every message and record goes through the real codecs, and the disk holds bytes. */
   readonly codecs: boolean;
@@ -77,32 +79,38 @@ export interface Parameters {
   readonly clients: ClientParameters;
   readonly limits: StateLimits;
   readonly holdMs: number;
-  /** Milliseconds between the arrival of an event at a process and the turn that handles it, at most. */
+  /** The maximum delay between the arrival of an event at a process and the executor turn that handles it. */
   readonly turnMs: number;
-  /** Rate of each machine's clocks; the contract covers 0.99 to 1.01. */
+  /** The clock rate of each machine. The guarantees assume 0.99 to 1.01. */
   readonly rates: readonly number[];
-  /** How far each member's wall clock is off at the start, in milliseconds. */
+  /** The initial error of each member's wall clock. */
   readonly wallOffsetsMs: readonly number[];
-  /** All members start within so many true milliseconds. */
+  /** All members start within this much true time. */
   readonly startsMs: number;
-  /** The first one, which writes the record of a new history, starts behind all others: it need not ask any of them twice. */
+  /** The first member, which writes Genesis, starts after the others, so it does not have to ask any of them twice. */
   readonly firstStartsLast: boolean;
-  /** True milliseconds of the safety phase. */
+  /** The length of the safety phase in true time. */
   readonly durationMs: number;
-  /** It ends sooner after so many events, or Infinity: else the busiest tenth of all runs takes a third of the time. */
+  /**
+   * The safety phase ends early after this many events; may be Infinity. Without the limit, the busiest tenth of the
+   * runs would take a third of the time.
+   */
   readonly safetyEvents: number;
-  /** The end waits for the leases that nobody released, too. */
+  /** The final phase also waits until all unreleased leases have expired. */
   readonly toTheLastLease: boolean;
-  /** Mean true milliseconds between two faults. */
+  /** The mean true time between two faults. */
   readonly faultEveryMs: number;
-  /** How long a fault lasts at least and at most, true milliseconds. */
+  /** The duration of a fault in true time. */
   readonly faultMs: readonly [number, number];
   readonly faultWeights: readonly (readonly [FaultKind, number])[];
-  /** Faults that come once at most: in how many of 1 000 runs, and within which first part of the safety phase. */
+  /** Faults that occur at most once. `part` is the initial fraction of the safety phase in which the fault starts. */
   readonly onceFaults: readonly (readonly [kind: FaultKind, perMille: number, part: number])[];
-  /** The name of what the fault `plot` plays. */
+  /** The name of the scripted scenario that the fault kind `plot` runs. */
   readonly plot?: string;
-  /** When all else is healed: the leader hears nobody until there is another, or a follower does not hear it for a while. */
+  /**
+   * A one-way partition that is added after healing. With `leader`, the leader receives nothing until it is replaced.
+   * With `follower`, one follower does not hear the leader for a while.
+   */
   readonly deaf: 'leader' | 'follower' | 'nobody';
 }
 
@@ -116,7 +124,7 @@ const NODES = [
   [6, 1],
 ] as const;
 
-/** The parameters of a run about everything; `profiles/draw.ts` says which runs are. */
+/** Draws the parameters of a general run. `profiles/draw.ts` specialises them for some seeds. */
 export function drawParameters(seed: number): Parameters {
   const random = stream(seed, 'parameters');
   const nodes = weighted(random, NODES);
@@ -175,7 +183,7 @@ export function drawParameters(seed: number): Parameters {
   };
 }
 
-/** The rate of a machine's clocks: the corners of what the contract covers are where it breaks. */
+/** Draws a machine's clock rate. The extremes of the allowed range are favoured, because bugs show there. */
 export function drawRate(random: Random): number {
   const kind = weighted(random, [
     ['true', 1],
@@ -195,7 +203,7 @@ export function drawRate(random: Random): number {
   }
 }
 
-/** Mostly so that a cluster forms at once: what a run is about comes after that. */
+/** Most runs bootstrap at once, because they test what happens afterwards. */
 function drawStarts(
   random: Random,
   { electionMaxMs }: ReplicaParameters,
@@ -207,14 +215,14 @@ function drawStarts(
 
 function drawReplica(random: Random, scale: number): Omit<ReplicaParameters, 'watch'> {
   const electionMinMs = 500 * scale;
-  // Now and then next to no spread: votes split (E6).
+  // Some runs have a very narrow range of timeouts, which causes split votes.
   const electionMaxMs = electionMinMs * (chance(random, 100) ? 1.1 : 2);
   return {
     tickMs: 50 * scale,
     heartbeatMs: 125 * scale,
     electionMinMs,
     electionMaxMs,
-    // Out of reach here; `tight.test.ts` lowers these three.
+    // These runs never reach the next three limits; `tight.test.ts` lowers them.
     memoryQuotaBytes: 2 ** 30,
     maxPageBytes: MAX_PAGE_BYTES,
     stepBudget: STEP_BUDGET,
@@ -224,7 +232,7 @@ function drawReplica(random: Random, scale: number): Omit<ReplicaParameters, 'wa
     maxInflightBytes: skewedInt(random, 100, 1_000_000),
     maxUncommittedBytes: chance(random, 200) ? skewedInt(random, 200, 5_000) : 16 * 1024 * 1024,
     maxUnappliedEntries: chance(random, 200) ? skewedInt(random, 2, 50) : 50_000,
-    // Fewer than a new leader finds: some are called for, or end, before they are timed.
+    // A new leader inherits more leases than this, so some are used or end before their timers have started.
     timedPerTick: 1,
     cutBytes: skewedInt(random, 100, 5_000),
     cutMs: skewedInt(random, 5, 500),
@@ -286,7 +294,7 @@ function drawClients(
   };
 }
 
-/** What watchers do. */
+/** The client parameters that concern watchers. */
 type Watchers = Pick<ClientParameters, 'watchers' | 'naps' | 'window'>;
 
 function drawWatchers(random: Random): Watchers {
@@ -301,9 +309,9 @@ function drawWatchers(random: Random): Watchers {
   };
 }
 
-/** What is kept for watchers, and how much of it goes into a message: mostly next to nothing. */
+/** Draws the sizes of the watch history and of watch messages. They are usually tiny. */
 function drawWatch(random: Random): ReplicaParameters['watch'] {
-  // More than any one change of a run takes, as with the real limits; often less than an end, a grant and a queue take.
+  // As with the real limits, any single change fits in a message. Often the changes of one entry together do not.
   const messageBytes = chance(random, 600) ? nextInt(random, 190, 350) : skewedInt(random, 350, 10_000);
   return {
     ...WATCH_LIMITS,
@@ -313,7 +321,7 @@ function drawWatch(random: Random): ReplicaParameters['watch'] {
   };
 }
 
-/** What the state machine is limited by: mostly only how much it remembers, now and then everything. */
+/** Draws the limits of the state machine. Most runs lower only the number of remembered requests; some lower all. */
 function drawLimits(random: Random): StateLimits {
   const finishedRequests = chance(random, 700) ? skewedInt(random, 3, 40) : 65_536;
   if (!chance(random, 150)) return { ...STATE_LIMITS, finishedRequests };
@@ -327,12 +335,12 @@ function drawLimits(random: Random): StateLimits {
   };
 }
 
-/** In some runs an operator changes them, a few times to some ten times in each. */
+/** In some runs an operator changes the limits, from a few times to a few dozen times. */
 function drawLimitsEvery(random: Random, leastTtlMs: number): number {
   return chance(random, 120) ? skewed(random, leastTtlMs / 20, leastTtlMs / 3) : 0;
 }
 
-/** Mostly close together; now and then too far apart to form. */
+/** The wall clocks are usually close together, and sometimes too far apart for a bootstrap. */
 function drawWallOffsets(random: Random, nodes: number): number[] {
   const spreadMs = weighted(random, [
     [10, 5],

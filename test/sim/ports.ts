@@ -1,4 +1,4 @@
-/** The parts of a simulated world as they see each other. */
+/** The interfaces between the components of the simulator. */
 import type { Call, Header } from '../../src/base/api.js';
 import type { BootId, DirectoryId, NodeId } from '../../src/base/ids.js';
 import type { Random } from '../../src/base/random.js';
@@ -10,64 +10,64 @@ import type { WatchSink } from '../../src/server/watch-table.js';
 import type { Coverage } from './coverage.js';
 import type { Scheduler } from './scheduler.js';
 
-/** What every part is given. Each part gets a stream of chance of its own, so that one does not disturb the others. */
+/** The services that every component receives. Each has its own random stream, so its draws do not affect others. */
 export interface Surroundings {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly coverage: Coverage;
-  /** A line of the run's story, in the language of test/scenario; for the digest, and kept for the last events. */
+  /** Adds a line in the language of test/scenario to the run's trace and to its digest. */
   readonly trace: (line: string) => void;
 }
 
-/** What a data directory is found to be at a start. */
+/** The state of a data directory at startup. */
 export type Found =
   | { readonly type: 'empty' }
   | { readonly type: 'new'; readonly directory: DirectoryId }
   | { readonly type: 'member'; readonly directory: DirectoryId };
 
-/** What a crash leaves. */
+/** Which writes survive a crash. */
 export interface CrashHow {
-  /** `unsynced`: power loss, what was not synced may be gone though later synced writes stay. `none`: a killed process. */
+  /** `unsynced` is a power loss: unsynced writes may be lost even if later synced ones survive. `none` is a kill. */
   readonly lose: 'unsynced' | 'none';
-  /** Whether the write under way reached the disk: not at all, in part (a torn batch or file), or whole but unreported. */
+  /** The write in flight is lost, torn (part of a batch or file survives), or complete but never reported. */
   readonly underWay: 'lost' | 'torn' | 'kept';
 }
 
-/** One data directory on one disk. Outlives processes. */
+/** One data directory on one disk. It outlives the processes that use it. */
 export interface Disk {
-  /** As production looks at it. Rejects when it must refuse. */
+  /** Inspects the directory as production code does. Rejects if the node must not start on it. */
   inspect(): Promise<Found>;
   /** Gives an empty directory its identity. */
   prepare(): Promise<DirectoryId>;
-  /** Makes it a member's, in the steps of production: a crash may come between any two. */
+  /** Initialises the directory for a member, in the same steps as production code. A crash can follow any step. */
   storeGenesis(genesis: Genesis): Promise<void>;
-  /** Opens it for a process; rejects when a check of a start refuses. */
+  /** Opens the directory for a process. Rejects if a startup check fails. */
   open(): Promise<Store>;
-  /** The process that had it open is gone. Promises of that process never settle any more. */
+  /** Crashes the process that has the directory open. Its pending promises never settle. */
   crash(how: CrashHow): void;
-  /** The write or sync under way, or the next one, fails; once. */
+  /** Makes the write or sync in flight fail, or else the next one. Only one operation fails. */
   fail(code: 'EIO' | 'ENOSPC'): void;
-  /** No write ends until `resume`. */
+  /** Keeps all writes from completing until `resume` is called. */
   stall(): void;
   resume(): void;
   /**
-   * Runs `run`, in a task of its own, once the `count`th operation that writes has begun, of whatever process; takes the
-   * place of what was asked before.
+   * Calls `run` in a task of its own once `count` more write operations have begun, in any process. Replaces an earlier
+   * trigger.
    */
   atOperation(count: number, run: () => void): void;
-  /** Nothing is asked any more. */
+  /** Cancels the trigger of `atOperation`. */
   atNoOperation(): void;
-  /** What the start that has just ended should have removed and did not, in words. */
+  /** Describes any leftover data that the last startup should have removed. */
   leftOver(): string | undefined;
-  /** Everything on it, as a copy: for rolled-back and cloned directories. Only while no process has it open. */
+  /** Copies the contents, for a rolled-back or cloned directory. No process may have the directory open. */
   copy(): unknown;
-  /** Takes the place of what is on it. Only while no process has it open. */
+  /** Replaces the contents with a copy. No process may have the directory open. */
   restore(copy: unknown): void;
-  /** Empties it: the machine got a new disk. */
+  /** Erases the contents, as if the machine had a new disk. */
   wipe(): void;
   /**
-   * Changes a stored byte; only while no process has it open. False when this kind of disk has no bytes. Afterwards
-   * `open` must refuse, or give exactly what it would have given.
+   * Corrupts one stored byte. No process may have the directory open. Returns false if this kind of disk stores no
+   * bytes. Afterwards, `open` must either reject or load exactly what it would have loaded without the damage.
    */
   flip(): boolean;
 }
@@ -77,12 +77,12 @@ export interface Endpoint {
   readonly member: Member;
   readonly boot: BootId;
   readonly genesis: Genesis;
-  /** Queues an event for its executor; a process that stands still keeps it. */
+  /** Queues an event for the executor. A paused process buffers it. */
   dispatch(event: Event): void;
   openSnapshot(): SnapshotReader;
 }
 
-/** A process's peer listener while forming and after. */
+/** The peer listener that serves bootstrap requests, during and after the bootstrap. */
 export interface FormingEndpoint {
   answer(request: FormRequest, respond: (response: FormResponse) => void): void;
 }
@@ -90,11 +90,11 @@ export interface FormingEndpoint {
 /** A process's client listener. */
 export interface Server {
   readonly node: NodeId;
-  /** False while no process listens: a connect is refused. */
+  /** False while no process is listening. Connections are then refused. */
   readonly listening: boolean;
   /**
-   * Hands a call to the process; `done` is called at most once, and never when the process ends first: then `lost` is.
-   * The returned function is the client's going away.
+   * Passes a call to the process. `done` is called at most once. If the process ends first, `lost` is called instead.
+   * The returned function cancels the call, as when the client disconnects.
    */
   call(
     principal: Principal,
@@ -103,6 +103,9 @@ export interface Server {
     done: (header: Header, result: CallResult) => void,
     lost: () => void,
   ): () => void;
-  /** Hands a watch to the process; `lost` is called once when the process ends before the stream does. The returned function closes the stream. */
+  /**
+   * Passes a watch to the process. `lost` is called once if the process ends before the stream does. The returned
+   * function closes the stream.
+   */
   watch(principal: Principal, call: WatchCall, sink: WatchSink, lost: () => void): () => void;
 }

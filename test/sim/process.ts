@@ -1,4 +1,4 @@
-/** A member's process, and how it ends. */
+/** The state of a member's process, and the ways in which it can exit. */
 import type { BootId } from '../../src/base/ids.js';
 import type { Executor } from '../../src/node/executor.js';
 import type { Store } from '../../src/replica/ports.js';
@@ -10,20 +10,20 @@ import type { Process } from './observation.js';
 /** The name of every simulated cluster. */
 export const CLUSTER = 'sim';
 
-/** Why a process ended by itself. */
+/** Why a process exited by itself. */
 export type Ending =
   | { readonly type: 'stopped' }
-  /** A check of the start, or of forming, says that it may not run. */
+  /** A startup check or the bootstrap did not allow the process to run. */
   | { readonly type: 'refused'; readonly message: string; readonly where: 'directory' | 'forming' }
   | { readonly type: 'disk'; readonly error: Error }
   | { readonly type: 'assertion'; readonly error: Error };
 
-/** One process on its machine. */
+/** The state of one process, from its start to its end. */
 export interface Life {
   readonly boot: BootId;
   readonly run: number;
   paused: boolean;
-  /** What happened to it while it stood still; its timers apart from what arrived. */
+  /** The tasks that were buffered during a pause. `timer` tells timers from incoming events. */
   held: { readonly task: () => void; readonly timer: boolean }[];
   forming: SimForming | undefined;
   running:

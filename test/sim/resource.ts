@@ -1,47 +1,46 @@
-/**
- * The fenced resource: one store for each domain that remembers the greatest token it has accepted, and refuses less
- * (design 10). It outlives every cluster. What it saw is judged at the end.
- */
 import type { Coverage } from './coverage.js';
 import type { Fault } from './observation.js';
 
-/** A write as it arrives. */
+/** A write that arrives at the resource. */
 export interface Write {
   readonly domain: string;
   readonly token: number;
   readonly client: string;
   readonly incarnation: string;
-  /** `advance` opens a tenure: it raises the fence and changes nothing else. */
+  /** `advance` opens a tenure: it only raises the fence. */
   readonly kind: 'advance' | 'write';
 }
 
-/** A write with what became of it. */
+/** A write and its outcome. */
 export interface Written extends Write {
   /** True time. */
   readonly at: number;
   readonly accepted: boolean;
-  /** The fence that it met. */
+  /** The fence before this write. */
   readonly fence: number;
 }
 
-/** See the head of the file. */
+/**
+ * The fenced resource. For each domain it remembers the highest token that it has accepted, and rejects lower ones. It
+ * outlives every cluster incarnation. Its record of writes is checked at the end of the run.
+ */
 export class Resource {
   readonly written: Written[] = [];
   readonly #fences = new Map<string, number>();
   readonly #coverage: Coverage;
-  /** Told of every write, after it was decided. */
+  /** Called after each write has been accepted or rejected. */
   onWrite: (written: Written) => void = () => undefined;
 
   constructor(coverage: Coverage) {
     this.#coverage = coverage;
   }
 
-  /** The greatest token accepted; 0 before the first. */
+  /** Returns the highest accepted token, or 0 before the first write. */
   fence(domain: string): number {
     return this.#fences.get(domain) ?? 0;
   }
 
-  /** Checks, raises and writes in one step; true when the write was accepted. */
+  /** Checks the token, raises the fence and writes, atomically. Returns whether the write was accepted. */
   write(write: Write, at: number): boolean {
     const fence = this.fence(write.domain);
     const accepted = write.token >= fence;
@@ -54,7 +53,7 @@ export class Resource {
   }
 }
 
-/** STALE: the tokens that a resource accepted fell. SHARED: two clients, or two histories, used one token. */
+/** Reports STALE if an accepted token was lower than an earlier one, SHARED if two clients or incarnations used one. */
 export function judgeWrites(written: readonly Written[]): Fault[] {
   const greatest = new Map<string, number>();
   const owners = new Map<string, string>();

@@ -1,33 +1,35 @@
-/** What one run came to. */
 import type { Fault } from './observation.js';
 import type { ReplicaParameters } from './parameters.js';
 
-/** See the head of the file. */
+/** The outcome of one run. */
 export interface RunResult {
   readonly seed: number;
-  /** Undefined when everything held. `by` is `check`, `assertion` (of the product) or `relation`. */
+  /** Undefined if all checks passed. `by` names a checker, a production assertion or the refinement check. */
   readonly failure: (Fault & { readonly by: 'check' | 'assertion' | 'relation'; readonly at: number }) | undefined;
-  /** Over everything that happened: equal for two runs of one seed on one source. */
+  /** A hash of all events. It is the same for two runs of one seed on the same source code. */
   readonly digest: string;
-  /** Tasks run: deliveries, ticks, disk completions, client calls … */
+  /** The number of tasks that ran, such as deliveries, ticks, disk completions and client calls. */
   readonly events: number;
-  /** Acquires that were granted. */
+  /** The number of granted acquires. */
   readonly grants: number;
   readonly counts: Readonly<Record<string, number>>;
-  /** The last events in the language of test/scenario; empty unless the run failed or a trace was asked for. */
+  /** The last events, in the language of test/scenario. Empty unless the run failed or a trace was requested. */
   readonly trace: readonly string[];
   /** The faults that were injected, one line each, numbered as in `RunOptions.without`. */
   readonly faults: readonly string[];
 }
 
-/** How to run a seed. */
+/** The options for running one seed. */
 export interface RunOptions {
-  /** Numbers of injected faults to leave out: to reduce a failure. */
+  /** The numbers of planned faults to skip, for reducing a failure. */
   readonly without?: ReadonlySet<number>;
-  /** Replaces what the seed draws for the replicas. */
+  /** Overrides the replica parameters that the seed draws. */
   readonly replica?: Partial<ReplicaParameters>;
-  /** Keep the trace though the run is clean. */
+  /** Return the trace even if the run passes. */
   readonly trace?: boolean;
-  /** Which judges look at the run. Default: all. `checks`: not the relation; `harm`: of them only those of `harm.ts`. */
+  /**
+   * Selects the checkers that can fail the run; the default is `all`. `relation` is the refinement check alone, and
+   * `checks` is everything else. `harm` is limited to the codes in `checkers/violations.ts`.
+   */
   readonly judges?: 'all' | 'checks' | 'harm' | 'relation';
 }

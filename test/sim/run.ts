@@ -1,6 +1,7 @@
 /**
- * One run of one seed: a safety phase, in which anything may happen and nothing wrong may be done; then everything is
- * healed, and the cluster must converge and serve within a bound; then the clients stop, and nothing may be left over.
+ * Runs one seed in three phases. In the safety phase, faults are injected and no invariant may break. In the liveness
+ * phase, the faults are healed and the cluster must converge and serve within a time limit. In the final phase, the
+ * clients stop and nothing may be left behind.
  */
 import { ERRORS } from '../../src/base/errors.js';
 import { isIdle } from './checkers/safety/forgotten.js';
@@ -13,20 +14,20 @@ import { between, stream } from './random.js';
 import type { RunOptions, RunResult } from './result.js';
 import { World } from './world.js';
 
-/** Service within so many election time-outs after everything was healed, and as many TTLs. */
+/** After healing, the cluster must serve within this many election timeouts plus this many TTLs. */
 const LIVE_ELECTIONS = 40;
 const LIVE_TTLS = 3;
 
-/** A watcher, and a node, that hears nothing of the other gives it up after 15 s, by its own clock, and some. */
+/** A watcher or node gives up on a silent peer after 15 s by its own clock. This limit adds a margin. */
 const WATCH_SILENCE_MS = 20_000;
-/** A process that was started listens after this, in milliseconds, unless its disk is slow. */
+/** A process listens this long after its start, unless its disk is slow. */
 const LISTENING_MS = 10;
-/** Clients that are told to stop begin to within so many milliseconds. */
+/** Clients begin to stop within this time after they are told to. */
 const STOPPING_MS = 20;
-/** Tasks between two turns of Node's loop. */
+/** The number of tasks per iteration of Node's event loop. */
 const TURN_EVERY = 64;
 
-/** Runs `seed`. Equal seeds on equal sources give equal results. Never rejects. */
+/** Runs `seed`. The same seed gives the same result on the same source code. Never rejects. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const run = new Run(seed, options);
   const onError = (error: unknown): void => {
@@ -84,7 +85,7 @@ class Run {
       () =>
         (world.scheduler.count >= safetyEvents || world.lost !== undefined || world.played) && this.#inflictor.mayHeal,
     );
-    // An exception that nobody handled is known now.
+    // Node reports unhandled rejections before the next immediate runs.
     await new Promise((resolve) => setImmediate(resolve));
     this.#inflictor.heal();
     world.story.tell('heal');
@@ -93,23 +94,23 @@ class Run {
     const lastMs = 3 * ttl + clients.waitMs[1] + clients.coolDownMs[1] + bound;
     await this.#demandOfMajority(bound);
     await this.#demand('a leader serves', bound, () => world.leader() !== undefined);
-    // What so many clients ask for may be more than this world can do; what one asks for may not.
+    // The load of all clients may exceed the capacity of this cluster, so liveness is required for one client only.
     world.clients.stop();
     await this.#runUntil(world.scheduler.now + STOPPING_MS, () => false);
     const probe = world.clients.probe();
-    // A worker's release is repeated for as long as the lease can live.
+    // A worker retries its release for as long as the lease could be live.
     await this.#demand('every client has ended', bound + 30_000, () => world.clients.idle);
-    // A node that has not looked at its disk since it was low sends the client away for a while.
+    // A node that has not checked its free space since the disk was low makes the client wait for a retry delay.
     const awayMs = world.coverage.counts.has('disk low') ? ERRORS.DISK_FULL.retryDelayMs : 0;
     await this.#demand('a fresh client acquires, renews and releases', bound + awayMs, () => probe.done);
     await this.#demand('every call has ended', bound + 2_000, () => this.#idle());
     if (world.parameters.toTheLastLease)
       await this.#demand('every lease, wait and cool-down has ended', lastMs, () => this.#empty());
     await this.#demandStableLeader();
-    await this.#demand('every member has applied the same', bound, () => this.#converged());
-    // One whose connection was given up without a word hears nothing for as long as the client waits.
+    await this.#demand('every member has applied the same entries', bound, () => this.#converged());
+    // A watcher whose connection was dropped silently receives nothing until the client times out.
     await this.#demand(
-      'every watcher knows every change',
+      'every watcher has seen every change',
       bound + WATCH_SILENCE_MS,
       () => world.clients.watchersKnowAll,
     );
@@ -139,7 +140,10 @@ class Run {
     };
   }
 
-  /** Each task is an immediate: between two of them Node lets every promise settle that can, at less cost than an `await`. */
+  /**
+   * Runs tasks until `condition` holds, the run fails or true time reaches `end`. Each task runs in its own immediate.
+   * Node settles all ready promises between two immediates, which costs less than an `await`.
+   */
   #runUntil(end: number, condition: () => boolean): Promise<void> {
     const world = this.#world;
     return new Promise((resolve, reject) => {
@@ -160,17 +164,17 @@ class Run {
     });
   }
 
-  /** LIVE: `condition` holds within `limitMs`. */
+  /** Reports LIVE unless `condition` holds within `limitMs`. */
   async #demand(what: string, limitMs: number, condition: () => boolean): Promise<void> {
     const world = this.#world;
     if (world.failure !== undefined) return;
     await this.#runUntil(world.scheduler.now + limitMs, condition);
     if (condition()) return;
-    const text = `not within ${Math.round(limitMs)} ms after healing: ${what}`;
+    const text = `expected within ${Math.round(limitMs)} ms after healing: ${what}`;
     world.fault({ code: 'LIVE', text: `${text}\n${describeMembers(world.members)}` });
   }
 
-  /** LIVE: a majority needs no help of a leader that is lost, and is not held up by one that still speaks and hears nothing. */
+  /** LIVE: a majority must elect a new leader while the old one is down, or can send but not receive. */
   async #demandOfMajority(limitMs: number): Promise<void> {
     const world = this.#world;
     const { members, network, lost, parameters, coverage } = world;
@@ -181,11 +185,11 @@ class Run {
       coverage.count('leader deaf after healing');
       for (const other of members) if (other !== old) network.cut(other.node, old.node);
     }
-    // The end of an earlier fault may mend a link, or start it.
+    // The end of an earlier fault may restore a link or restart the old leader.
     const isBack = (): boolean =>
       old.up && members.some((other) => other !== old && !network.wire.isCut(other.node, old.node));
     await this.#demand(
-      `another leader serves in the place of ${old.node}`,
+      `a new leader replaces ${old.node}`,
       limitMs,
       () => (world.leader() !== undefined && old.replica?.context.leadership === undefined) || isBack(),
     );
@@ -194,7 +198,10 @@ class Run {
     old.start();
   }
 
-  /** LIVE: one follower that does not hear the leader cannot depose it. Only in runs without a fault, whose last step might. */
+  /**
+   * LIVE: a single follower that does not hear the leader cannot depose it. This is checked only in runs without
+   * faults, because the last step of a fault could still depose the leader.
+   */
   async #demandStableLeader(): Promise<void> {
     const world = this.#world;
     const { members, network, scheduler, parameters, coverage } = world;
@@ -206,17 +213,20 @@ class Run {
     network.cut(leader.node, follower.node);
     await this.#runUntil(scheduler.now + 2 * parameters.replica.electionMaxMs, () => world.leader() !== leader);
     if (world.leader() !== leader) {
-      world.fault({ code: 'LIVE', text: `${leader.node} is deposed, and only ${follower.node} does not hear it` });
+      world.fault({
+        code: 'LIVE',
+        text: `${leader.node} was deposed, although only ${follower.node} could not hear it`,
+      });
     }
     network.heal();
   }
 
-  /** It is a member still, and has its disk. */
+  /** Whether the machine is still a member and still has its disk. */
   #counts(member: SimMember): boolean {
     return !member.gone && isListed(this.#world.leader(), member);
   }
 
-  /** Nothing is under way between the members. */
+  /** Whether all members have applied the same complete log, with no membership change in progress. */
   #converged(): boolean {
     const leader = this.#world.leader()?.replica?.context;
     if (leader === undefined || !isSettled(leader.raft)) return false;
@@ -230,7 +240,7 @@ class Run {
     });
   }
 
-  /** BOUND: nothing waits for anything. */
+  /** BOUND: no call, ReadIndex round or snapshot transfer is pending on any member. */
   #idle(): boolean {
     return this.#world.members.every((member) => {
       const context = member.replica?.context;
@@ -249,7 +259,7 @@ class Run {
     });
   }
 
-  /** BOUND: whoever watched is forgotten. */
+  /** BOUND: no node keeps any state for a watcher. */
   #unwatched(): boolean {
     return this.#world.members.every(({ replica, watched }) => {
       if (replica === undefined) return true;
@@ -260,7 +270,7 @@ class Run {
     });
   }
 
-  /** LEAK: no lease is left, nobody waits, and every domain and slot is open. */
+  /** LEAK: no lease, waiter or cool-down is left, and every semaphore slot is free. */
   #empty(): boolean {
     return this.#world.members.every((member) => {
       if (!this.#counts(member)) return true;

@@ -1,16 +1,15 @@
-/**
- * True time of a simulated run: everything that happens is a task of it, so one seed fixes the order of all. No simulated
- * process can read it.
- */
 import { VirtualTime } from '../support/virtual-time.js';
 
-/** See the head of the file. Whoever runs the tasks lets promises settle between two of them. */
+/**
+ * The true time of a simulated run, which no simulated process can read. Everything that happens is a task of this
+ * scheduler, so the seed determines the order of all events. The caller must let promises settle between two tasks.
+ */
 export class Scheduler extends VirtualTime {
-  /** What follows from the task that runs, at once. */
+  /** Callbacks to run immediately after the current task. */
   #following: (() => void)[] = [];
   #running = false;
 
-  /** Runs `run` right behind the task under way, before any other; between tasks, as a task of its own. */
+  /** Calls `run` right after the current task, before any other. If no task is running, `run` becomes a new task. */
   soon(run: () => void): void {
     if (this.#running) this.#following.push(run);
     else this.after(0, run);
@@ -20,7 +19,7 @@ export class Scheduler extends VirtualTime {
     this.#running = true;
     const ran = super.runNext(end);
     if (this.#following.length > 0) {
-      // It grows while it is run.
+      // The callbacks may append to this array during the loop.
       for (const run of this.#following) run();
       this.#following = [];
     }

@@ -1,8 +1,8 @@
-/** The quick version of `npm run sim`: some seeds of the whole cluster, and that a seed fixes everything. */
+/** A short version of `npm run sim`. It runs a few seeds and checks that a seed is deterministic. */
 import { describe, expect, it } from 'vitest';
 import { main } from './runner/sim.js';
 
-/** Seeds of one run of the tests; `npm run sim` runs more. */
+/** `npm run sim` runs more seeds than this test. */
 const SEEDS = 40;
 const TIMEOUT_MS = 240_000;
 
@@ -26,7 +26,7 @@ describe('the simulated cluster', () => {
     TIMEOUT_MS,
   );
 
-  // 11 plays a plot. In the last three a judge once demanded more than is promised.
+  // Seed 11 runs a scripted scenario. The last three fail if a checker demands more than the product guarantees.
   it.each([1, 2, 3, 11, 6460, 8746, 23179])(
     'does the same again in seed %i',
     async (seed) => {

@@ -1,4 +1,3 @@
-/** The last events of a run, in the language of test/scenario, and a digest of all of them. */
 import type { NodeId } from '../../src/base/ids.js';
 import type { Entry, Message } from '../../src/raft/types.js';
 import type { Event } from '../../src/replica/types.js';
@@ -6,13 +5,13 @@ import { entryCodec } from '../../src/wire/record/command.js';
 import { messageText } from '../scenario/harness/text.js';
 import type { Step } from './observation.js';
 
-/** Lines that are kept. */
+/** The number of recent lines that a trace keeps at least. */
 const KEPT = 300;
 
-/** A line, or what it will be made of: most are thrown away unread. */
+/** A line, or the event behind it. Events are formatted lazily, because most lines are discarded unread. */
 type Line = string | { readonly node: NodeId; readonly event: Event };
 
-/** See the head of the file. */
+/** The most recent events of a run, in the language of test/scenario, and a digest of all its events. */
 export class Story {
   readonly #now: () => number;
   readonly #lines: { readonly at: number; readonly line: Line }[] = [];
@@ -23,13 +22,13 @@ export class Story {
     this.#now = now;
   }
 
-  /** Something was done to the world. */
+  /** Records an action of the simulator, such as a fault or a restart. The text becomes part of the digest. */
   tell(line: string): void {
     this.#mixText(line);
     this.#keep(line);
   }
 
-  /** A member took a step. */
+  /** Records one step of a member. */
   stepped({ process, at, events, effects, context }: Step): void {
     this.#mix(Math.floor(at * 1_000));
     this.#mix(process.run);
@@ -49,7 +48,7 @@ export class Story {
     }
   }
 
-  /** 16 hex digits. */
+  /** The digest of the run so far, as 16 hex digits. */
   get digest(): string {
     return [this.#hash, this.#other].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
   }
@@ -67,7 +66,7 @@ export class Story {
     if (this.#lines.length >= 2 * KEPT) this.#lines.splice(0, KEPT);
   }
 
-  /** Its kind, ids, terms, rounds and the like. */
+  /** Adds the scalar fields of an event to the digest: its type, ids, terms, rounds and so on. */
   #mixFields(of: object): void {
     for (const name in of) {
       const value = (of as Readonly<Record<string, unknown>>)[name];

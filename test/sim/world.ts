@@ -1,4 +1,3 @@
-/** A whole simulated world: machines, members, network, clients and the resource, and everybody who judges them. */
 import { AssertionFailed } from '../../src/base/assert.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { createRandom, nextUint32 } from '../../src/base/random.js';
@@ -38,12 +37,12 @@ import type { RunOptions, RunResult } from './result.js';
 import { Scheduler } from './scheduler.js';
 import { Story } from './trace.js';
 
-/** The wall clock of a machine that is right, at true time 0. */
+/** The reading of an accurate wall clock at true time 0. */
 const START_UNIX_MS = Date.UTC(2026, 11, 2, 12);
-/** A process that ended by itself is started again after this, in milliseconds at least and at most. */
+/** Minimum and maximum delay before a process that exited by itself is restarted. */
 const RESTART_MS = [20, 600] as const;
 
-/** See the head of the file. */
+/** Everything in one simulated run: machines, members, network, clients, the fenced resource and the checkers. */
 export class World {
   readonly parameters: Parameters;
   readonly scheduler = new Scheduler();
@@ -53,18 +52,21 @@ export class World {
   readonly members: readonly SimMember[];
   readonly network: SimNetwork;
   readonly clients: Clients;
-  /** For faults that wait for something rare. */
+  /** Lets a fault wait for a rare effect of a member. */
   readonly snares = new Snares();
   failure: RunResult['failure'];
-  /** A copy of a directory takes part: what its member had said is not so any more, and nothing is promised. */
+  /**
+   * A rolled-back or cloned directory has joined the cluster. Its member may break earlier promises, so no guarantee
+   * holds from here on.
+   */
   unjudged = false;
-  /** The safety phase is over: no more of the plan is carried out. A fault in several steps may still finish. */
+  /** The safety phase has ended, and no more planned faults start. A multi-step fault may still finish. */
   healed = false;
-  /** A leader that stays down after healing, until the others have another one. The safety phase ends with its loss. */
+  /** A leader that stays down after healing until the others elect a new one. Setting it ends the safety phase. */
   lost: SimMember | undefined;
-  /** The plot of the run has come to its end, and so does the safety phase. */
+  /** The scripted scenario of this run has finished, which ends the safety phase. */
   played = false;
-  /** Something that must hold does not. The first one counts. */
+  /** Reports a violation. Only the first one of a run is kept. */
   readonly fault = (fault: Fault): void => {
     this.#fail('check', fault);
   };
@@ -75,7 +77,7 @@ export class World {
   readonly #queues: Queues;
   readonly #patience = new Patience(this.fault);
   readonly #watches: Watches;
-  /** By incarnation. */
+  /** Both maps are keyed by incarnation. */
   readonly #safeties = new Map<string, Safety>();
   readonly #replays = new Map<string, Replay>();
   readonly #forming = new FormingJudge(
@@ -128,7 +130,7 @@ export class World {
         network: this.network,
         codec,
         observer: this.#observer(),
-        // The configuration of who is added names those who formed, and itself.
+        // A spare is configured with the addresses of the initial members and its own.
         addresses: addresses.filter((_, other) => other < nodes || other === at),
         nextRun: (starting) => {
           if (at < nodes) this.#forming.started(starting.node, starting.machine);
@@ -153,7 +155,7 @@ export class World {
     );
   }
 
-  /** What a part of the world is given. */
+  /** Creates the runtime of one simulator component. `part` names its random stream. */
   surroundings(part: string): Surroundings {
     return {
       scheduler: this.scheduler,
@@ -165,26 +167,26 @@ export class World {
     };
   }
 
-  /** Starts a member after some milliseconds, unless it runs then. */
+  /** Starts a member after `ms`, unless it is running by then or is gone for good. */
   startLater(member: SimMember, ms: number): void {
     this.scheduler.after(ms, () => {
       if (!member.gone) member.start();
     });
   }
 
-  /** The members are new from here: another history may begin. */
+  /** Tells the bootstrap checker that all disks are empty again, so a new incarnation may begin. */
   formingAnew(): void {
     this.#forming.anew();
   }
 
-  /** A member's disk is not what it was. */
+  /** Makes the safety checkers forget what a member had stored, because its disk was wiped or rolled back. */
   forget(member: SimMember): void {
     const process = member.member;
     if (process === undefined) return;
     for (const safety of this.#safeties.values()) safety.forget({ member: process });
   }
 
-  /** What is asked of the disk of `node` again and again, beside the run. */
+  /** Configures the recovery trials, which repeatedly test copies of the disk of `node` without affecting the run. */
   #trialsOf(node: NodeId): TrialOptions {
     return {
       random: stream(this.parameters.seed, `trials ${node}`),
@@ -204,14 +206,14 @@ export class World {
     };
   }
 
-  /** What is wrong with what a start of this member would find now. */
+  /** Returns the violation, if any, in what this member would load if it started now. */
   #startFault(member: Member, outcome: Outcome): Fault | undefined {
     const known = [...this.#safeties.values()].find((safety) => safety.knows(member));
     switch (outcome.type) {
       case 'refused':
         return { code: 'REFUSED', text: outcome.message };
       case 'nothing':
-        return known && { code: 'DUR', text: 'a start finds no member' };
+        return known && { code: 'DUR', text: 'a restart would find no member in the directory' };
       case 'found': {
         const text = known?.wouldStart(member, outcome.loaded);
         return text === undefined ? undefined : { code: 'DUR', text };
@@ -219,7 +221,7 @@ export class World {
     }
   }
 
-  /** The replica that leads in the greatest term and serves. */
+  /** Returns the serving leader with the highest term. Paused processes do not count. */
   leader(): SimMember | undefined {
     let best: { readonly member: SimMember; readonly term: number } | undefined;
     for (const member of this.members) {
@@ -230,7 +232,7 @@ export class World {
     return best?.member;
   }
 
-  /** Compares the whole states of all running members, by index. */
+  /** Compares the complete states of all running members, by applied index. */
   compareStates(): void {
     for (const member of this.members) {
       const { replica } = member;
@@ -239,21 +241,21 @@ export class World {
     }
   }
 
-  /** Nobody is asked any more. */
+  /** Runs the final checks, after the last client call has ended. */
   finish(): void {
     this.clients.finish();
     for (const replay of this.#replays.values()) replay.judge(this.clients.attempts.all, this.fault);
     for (const each of [this.#relation, this.clients.observer]) each.finished?.();
   }
 
-  /** Something was thrown that nobody handles. */
+  /** Fails the run because of an unhandled exception. */
   threw(error: unknown): void {
     const wrong = error instanceof Error ? error : new Error(String(error));
     if (wrong instanceof AssertionFailed) this.asserted(wrong);
     else this.fault({ code: 'NOCRASH', text: wrong.stack ?? wrong.message });
   }
 
-  /** The product asserted something that does not hold. */
+  /** Fails the run because an assertion in the production code failed. */
   asserted(error: Error): void {
     this.#fail('assertion', { code: 'NOCRASH', text: error.stack ?? error.message });
   }
@@ -270,7 +272,7 @@ export class World {
   }
 
   #observer(): Observer {
-    // Clients are made after the members.
+    // The list is built lazily, because the clients are created after the members.
     let observers: readonly Observer[] | undefined;
     const all = (): readonly Observer[] =>
       (observers ??= [
@@ -310,11 +312,11 @@ export class World {
     };
   }
 
-  /** A member's disk was accepted by a start. */
+  /** Checks a member's disk after a successful start. */
   #opened({ member: { node } }: Process): void {
     const member = this.members.find((each) => each.node === node);
     if (member === undefined) return;
-    // It was wiped before the record was written, which lists what came after: it is a member like any other.
+    // If the disk was wiped, that was before Genesis was written. Genesis lists the new directory, so nothing is lost.
     member.wiped = false;
     const left = member.disk.leftOver();
     if (left !== undefined) this.#fail('check', { code: 'LEAK', text: `the disk of ${node} after a start: ${left}` });
@@ -372,7 +374,7 @@ export class World {
 
   #refused(member: SimMember, ending: Extract<Ending, { type: 'refused' }>, again: number): void {
     if (ending.where === 'forming' && ending.message.includes('wall clock')) {
-      // The operator does what the message says.
+      // The operator corrects the clocks, as the error message advises.
       this.coverage.count('forming refused for its clocks');
       for (const each of this.members) each.machine.jumpWall(START_UNIX_MS + this.scheduler.now - each.machine.wallMs);
       this.#forming.clocksSet();

@@ -1,4 +1,3 @@
-/** What an operator must not do with a copy of a data directory (S7): put it back, or run it beside its member. */
 import { ByteDisk } from '../disk/byte-disk.js';
 import { ObjectDisk } from '../disk/object-disk.js';
 import type { SimMember } from '../member.js';
@@ -6,11 +5,11 @@ import type { Step } from '../observation.js';
 import { CLUSTER } from '../process.js';
 import type { World } from '../world.js';
 
-/** A member that was stopped for a copy starts again after so many milliseconds. */
+/** The delay before a member restarts after its directory was copied or rolled back. */
 const BACK_MS = 10;
 const KILLED = { lose: 'none', underWay: 'lost' } as const;
 
-/** See the head of the file. One for each run. */
+/** Injects operator mistakes with a copy of a data directory: restoring it, or running it beside the original. */
 export class Copies {
   readonly #world: World;
   readonly #copies = new Map<SimMember, unknown>();
@@ -20,7 +19,7 @@ export class Copies {
     this.#world = world;
   }
 
-  /** After the member ran on for `ms`, the copy takes the place of its directory. */
+  /** Copies the member's directory, lets the member run for `ms`, then replaces the directory with the copy. */
   rollBack(member: SimMember, ms: number): void {
     const world = this.#world;
     this.#withCopy(member, ms, (copy) => {
@@ -34,8 +33,9 @@ export class Copies {
   }
 
   /**
-   * After the member ran on for `ms`, a second process starts on the copy. While everybody refuses it, the run is judged as
-   * any other. Who does not hear the first process lets the second in: then one voter has two votes, and nothing is promised.
+   * Copies the member's directory and starts a second process on the copy after `ms`. The checks stay on while all
+   * peers reject the clone. A peer that cannot hear the original accepts the clone. One voter then has two votes, so no
+   * guarantee holds and the checks are disabled.
    */
   clone(member: SimMember, ms: number): void {
     const world = this.#world;
@@ -62,12 +62,12 @@ export class Copies {
     });
   }
 
-  /** The operator stops every second process. */
+  /** Kills all clones. */
   stopClones(): void {
     for (const clone of this.#clones.splice(0)) clone.kill(KILLED);
   }
 
-  /** No copy that was made so far is used any more. */
+  /** Kills all clones and cancels the pending uses of all copies. */
   discard(): void {
     this.#copies.clear();
     this.stopClones();

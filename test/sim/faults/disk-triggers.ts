@@ -1,7 +1,3 @@
-/**
- * Faults that wait for their moment: lost power at one certain operation of a disk, and what leads to a switch of the log
- * or the table, of which a run has few.
- */
 import { nextInt, type Random } from '../../../src/base/random.js';
 import { termAt } from '../../../src/raft/log.js';
 import type { SimMember } from '../member.js';
@@ -11,21 +7,24 @@ import { between, chance, pick, skewedInt } from '../random.js';
 import type { World } from '../world.js';
 import { LateVote } from './late-vote.js';
 
-/** Writing operations on a disk from a first start on an empty one to the first write of the member. */
+/** The number of disk writes from the first start on an empty disk to the member's first log write. */
 const FIRST_START_OPERATIONS = 20;
-/** A switch of the log and what may wait before it in the queue. */
+/** The number of disk writes for a log truncation or snapshot install, including those queued before it. */
 const SWITCH_OPERATIONS = 6;
-/** As well as what comes behind it until the disk is as if it had always been so. */
+/** The same, plus the writes that follow until the cleanup is complete. */
 const AFTER_OPERATIONS = 30;
-/** A machine that lost power at an operation is back within so many milliseconds. */
+/** The maximum delay before a machine restarts after a triggered power loss. */
 const BACK_MS = 300;
-/** A leader is left behind for so many greatest election time-outs at most. */
+/** The longest isolation of a leader that is left behind, in maximum election timeouts. */
 const BEHIND_ELECTIONS = 4;
 
-/** Kills a member's process in some way; it starts again after so many milliseconds. */
+/** Kills a member's process and restarts it after `ms`. */
 export type Kill = (member: SimMember, how: CrashHow, ms: number) => void;
 
-/** See the head of the file. */
+/**
+ * Injects faults that are timed by disk activity, such as a power loss at one particular write. It also provokes log
+ * truncations and snapshot installs, which are otherwise rare.
+ */
 export class Traps {
   readonly #world: World;
   readonly #kill: Kill;
@@ -35,12 +34,12 @@ export class Traps {
     this.#kill = kill;
   }
 
-  /** At any operation of the next ones, each as likely as the others: as many as a first start has. */
+  /** Crashes the member at one of its next disk writes, chosen uniformly from as many as a first start makes. */
   atAnOperation(member: SimMember, random: Random): void {
     this.#powerAt(member, nextInt(random, 1, FIRST_START_OPERATIONS), 850, random);
   }
 
-  /** At the next conflict cut of any member, or at the next snapshot on its way to a disk. */
+  /** Crashes the next member that truncates its log, stages a snapshot chunk or installs a snapshot. */
   atASwitch(random: Random): void {
     const kind = pick(random, ['cut', 'cut', 'install', 'install', 'stage'] as const);
     this.#world.snares.lay(kind, (effect, { process }) => {
@@ -52,8 +51,9 @@ export class Traps {
   }
 
   /**
-   * The leader is cut off, and the others go on without it until the log in which its own could still be found has gone:
-   * then it is back, with what it alone had, and is sent a snapshot that may be of before that. Power is lost at it.
+   * Isolates the leader until the others have compacted their logs past its term. It then returns with entries that no
+   * other member has, and receives a snapshot that may end before those entries. It loses power during the switch,
+   * unless the fault continues as a {@link LateVote}.
    */
   leaveBehind(random: Random): void {
     const { members, network, scheduler, snares, parameters } = this.#world;
@@ -64,7 +64,7 @@ export class Traps {
     const { term } = context.raft.hard;
     const others = members.filter((each) => each !== old).map(({ node }) => node);
     for (const node of others) network.cut(old.node, node);
-    // Until somebody campaigns it may hear the others, and what their clients ask for: then there is more that it alone has.
+    // Until the next election, the old leader may still receive forwarded calls. They add to its unreplicated entries.
     const deafen = (): void => {
       for (const node of others) network.cut(node, old.node);
     };
@@ -72,10 +72,10 @@ export class Traps {
     const late = chance(random, 500) ? new LateVote(this.#world, old, term) : undefined;
     let away = true;
     const back = (): void => {
-      // When everything is healed, all of it is over.
+      // Healing has already undone this fault.
       if (!away || this.#world.healed) return;
       away = false;
-      // Its connections end: what was sent to it before would still find its log.
+      // Drop the connections. Messages that were sent earlier would still match the old leader's log.
       network.refuse(old.node, true);
       network.refuse(old.node, false);
       for (const node of others) {
@@ -91,7 +91,7 @@ export class Traps {
       const anchored = effect.type === 'cut' && termAt(raft.log, effect.cut.keepFrom - 1) === raft.hard.term;
       if (!anchored || late?.isAsked === false) return false;
       this.#count('leader back behind a snapshot');
-      // The cut is to be on the disk by then.
+      // Wait until the snapshot is on disk.
       scheduler.after(parameters.disk.syncMs[1], back);
       if (late !== undefined) return true;
       snares.lay('back', (next, step) => {
@@ -105,8 +105,8 @@ export class Traps {
   }
 
   /**
-   * When a leader hands an entry that changes the members to its disk: it loses its power, or is heard no more by all or
-   * by some. Who has that entry then, and who hears of it, is open.
+   * Waits until a leader writes a configuration entry. The leader then loses power, or its messages stop reaching some
+   * or all members. Any subset of the members may end up with the entry.
    */
   atAChange(ms: number, random: Random): void {
     const { members, network, scheduler, snares, parameters } = this.#world;
@@ -123,7 +123,7 @@ export class Traps {
         });
         return true;
       }
-      // Before the entry leaves.
+      // Partition now, before the entry is sent.
       const deaf = members.filter((each) => each !== leader && (how === 'unheard' || chance(random, 500)));
       for (const { node } of deaf) network.cut(leader.node, node);
       scheduler.after(Math.max(ms, 2 * parameters.replica.electionMaxMs), () => {
@@ -140,7 +140,7 @@ export class Traps {
     if (member !== undefined) this.#powerAt(member, count, 650, random);
   }
 
-  /** The machine loses power, in so many of a thousand cases, or the process is killed, at the `count`th operation from now. */
+  /** Crashes the member at its `count`th disk write from now: by power loss in `perMille` cases, else by a kill. */
   #powerAt(member: SimMember, count: number, perMille: number, random: Random): void {
     const how: CrashHow = {
       lose: chance(random, perMille) ? 'unsynced' : 'none',

@@ -1,4 +1,3 @@
-/** Carries out the faults of a run's plan. What a fault meets is looked at when it comes; what it cannot meet it leaves. */
 import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
 import type { SimMember } from '../member.js';
 import { isQuiet, maySpare } from '../membership.js';
@@ -13,17 +12,20 @@ import type { PlannedFault } from './plan.js';
 import { playPlot } from './scripted/scenarios.js';
 import { inflictSequence } from './sequences.js';
 
-/** Bytes that are fewer than any limit of a run. */
+/** An amount of free disk space that is below the limit in every run. */
 const TOO_FEW_BYTES = 10;
-/** A leader is busy with so many entries that are not committed; it is waited for through so many election time-outs. */
+/** A leader is busy with this many uncommitted entries. A fault waits `BUSY_LIMIT` election timeouts for one. */
 const BUSY_ENTRIES = 2;
 const BUSY_LIMIT = 3;
-/** Before and after a disk is lost the members stay as they are for so many greatest election time-outs. */
+/** Around a disk wipe, membership changes are suspended for this many maximum election timeouts. */
 const REST_ELECTIONS = 3;
-/** A process that was told to stop and did not is killed after so many election time-outs. */
+/** A process that does not stop when told to is killed after this many election timeouts. */
 const STOP_LIMIT = 6;
 
-/** See the head of the file. One for each run. */
+/**
+ * Injects the planned faults of one run. Each fault looks at the state of the cluster when it starts, and does nothing
+ * if it finds no suitable target.
+ */
 export class Inflictor {
   readonly #world: World;
   readonly #copies: Copies;
@@ -38,7 +40,7 @@ export class Inflictor {
     });
   }
 
-  /** Does to the world what `fault` says. */
+  /** Injects one fault now. */
   inflict(fault: PlannedFault): void {
     const world = this.#world;
     const { kind, ms } = fault;
@@ -53,7 +55,7 @@ export class Inflictor {
         this.#kill(member, { lose: 'unsynced', underWay: pick(random, ['lost', 'torn', 'kept']) }, ms);
         return;
       case 'power at a write':
-        // Where in a write it strikes is a matter of the moment.
+        // A short random delay varies which part of a write the power loss interrupts.
         world.scheduler.after(between(random, 0, 5), () => {
           this.#kill(member, { lose: 'unsynced', underWay: pick(random, ['lost', 'torn', 'kept']) }, ms);
         });
@@ -178,12 +180,12 @@ export class Inflictor {
     }
   }
 
-  /** False while a fault goes on cutting links, which healing would not stop. */
+  /** False while a fault is still scheduled to break more links, which healing would not prevent. */
   get mayHeal(): boolean {
     return this.#world.scheduler.now >= this.#cutsUntil;
   }
 
-  /** No fault has an effect any more, but for disks that are lost. */
+  /** Undoes all faults, except for lost disks and `World.lostLeader`. */
   heal(): void {
     const { members, network, snares, moments } = this.#world;
     this.#world.healed = true;
@@ -248,8 +250,9 @@ export class Inflictor {
   }
 
   /**
-   * The disk is lost: its machine comes back with an empty one, and must not be taken for the same member. Not while
-   * somebody changes the members, nor just before: a leader would count on it that does not know yet.
+   * Wipes the member's disk. The machine restarts with an empty one and must not be mistaken for the old member. This
+   * does not happen during or just before a membership change, when a leader could rely on the member without knowing
+   * that its disk is lost.
    */
   #wipe(member: SimMember): void {
     const { members, network, scheduler, clients, parameters } = this.#world;
@@ -265,11 +268,11 @@ export class Inflictor {
       }
       if (!maySpare(members, member)) return;
       this.#count('disk wiped');
-      // What it acknowledged counts on: it was durable there, and its directory does not come back.
+      // The checkers keep the member's acknowledgements. They were durable, and this directory never returns.
       member.kill({ lose: 'unsynced', underWay: 'lost' });
       member.disk.wipe();
       member.wiped = true;
-      // As whoever replaces members is told: two empty ones that may form would begin a cluster of their own.
+      // Operators must drop `--form` when they replace a member. Two empty nodes with it could start their own cluster.
       if (changes) member.forms = false;
       this.#world.startLater(member, 10);
     };
@@ -277,8 +280,8 @@ export class Inflictor {
   }
 
   /**
-   * A disk is lost that has promised nothing: forming waits for the new one, unless the record was written for the old
-   * one meanwhile. Then its member is lost, so this must be a minority, too.
+   * Wipes a disk that holds no member yet. The bootstrap then waits for the new directory, unless Genesis already lists
+   * the old one. In that case the member is lost, so this fault too may affect only a minority.
    */
   #wipeNew(member: SimMember): void {
     const { members } = this.#world;
@@ -301,7 +304,7 @@ export class Inflictor {
     this.#world.startLater(member, ms);
   }
 
-  /** Every disk is lost. Whoever formed the cluster forms it again under its name; the resource keeps its fence. */
+  /** Wipes every disk. The initial members bootstrap again under the same name. The resource keeps its fence. */
   #formAgain(random: Random): void {
     const { members } = this.#world;
     if (members.some(({ gone }) => gone)) return;
@@ -309,7 +312,7 @@ export class Inflictor {
     this.#copies.discard();
     for (const member of members) member.kill({ lose: 'unsynced', underWay: 'lost' });
     this.#world.formingAnew();
-    // One after another, or all as the power comes back.
+    // The members start one after another, or all at once as after a power outage.
     const withinMs = pick(random, [300, 10, 10]);
     for (const member of members) {
       this.#world.forget(member);
@@ -321,7 +324,7 @@ export class Inflictor {
     }
   }
 
-  /** Waits for a leader with entries that others have in part only, and cuts it off until another one is elected. */
+  /** Waits for a leader with uncommitted entries, and isolates it for long enough to elect another. */
   #isolateBusy(member: SimMember, ms: number, random: Random): void {
     const { scheduler, parameters } = this.#world;
     const { electionMaxMs, tickMs } = parameters.replica;

@@ -1,6 +1,9 @@
-/** The kinds of faults, and how often each is drawn. */
+/**
+ * The kinds of faults and their weights. `ms` in these comments is the duration of the planned fault. Some names also
+ * seed a random stream, so renaming a kind can change the runs.
+ */
 
-/** What can be done to the network between the members. */
+/** Faults of the network between the members. */
 export type NetworkFaultKind =
   | 'halves'
   | 'isolate'
@@ -11,96 +14,98 @@ export type NetworkFaultKind =
   | 'random links'
   | 'swizzle'
   | 'clog'
-  /** The first member, which writes the record of a new history, hears all; the others hear that one only. */
+  /** The first member, which writes Genesis, is connected to all others. The others are connected only to it. */
   | 'star'
-  /** Alive, but connects to it are refused and its connections end. */
+  /** The member keeps running, but its connections are closed and new ones are refused. */
   | 'refuse';
 
-/** What is done in several steps, each at its moment. */
+/** Faults with several steps, each triggered by an event in the cluster. */
 export type SequenceFaultKind =
-  /** All machines lose power at once, and have it again at once. */
+  /** All machines lose power together and restart together. */
   | 'outage'
-  /** A hand-over whose target is gone when it is told to take over. */
+  /** The target of a leadership transfer is killed just as it is told to take over. */
   | 'transfer cut short'
-  /** The leader is not heard, and then, with the first one back, the one that came after it. */
+  /** The leader is isolated. Then it is reconnected and its successor is isolated. */
   | 'leaders in turn'
-  /** A follower needs a snapshot, and its disk stalls when it installs it. */
+  /** A follower needs a snapshot, and its disk stalls during the install. */
   | 'stall at an install'
-  /** A follower whose disk stalls is sent a snapshot of what waits there to be written. */
+  /** A follower with a stalled disk receives a snapshot of the entries that it is still waiting to write. */
   | 'transfer behind a stall'
-  /** The leader is heard by all, and nobody else's disk writes. */
+  /** The network works, but the disks of all followers stall. */
   | 'followers stall'
-  /** The leader is lost, and the longest log is with a voter of which another has not heard. */
+  /** The leader is lost, and the longest log is on a new voter that another voter has never heard of. */
   | 'leave to a newcomer'
-  /** The leader loses the end of its log, which a voter has that it is removing. */
+  /** The leader loses the end of its log, which survives on the voter that it is removing. */
   | 'stall within a removal'
-  /** The leader is lost; one member has the greater term, another the longer log. */
+  /** The leader is lost. One member has the higher term and another has the longer log. */
   | 'term without the log'
-  /** A hand-over shortly before the first leases end. */
+  /** A leadership transfer shortly before the first leases expire. */
   | 'transfer before the end'
-  /** A disk stalls while the switch to a snapshot waits behind another write. */
+  /** A disk stalls while a snapshot install is queued behind another write. */
   | 'stall before a switch'
-  /** As `leaders in turn`, but the second leader's no-op reaches nobody (paper, figure 8). */
+  /** Like `leaders in turn`, but the second leader's no-op reaches no member (Raft paper, figure 8). */
   | 'second leader unheard'
-  /** Where logs are mended, a follower gets a part of an append before the whole. */
+  /** During log repair, a follower receives a prefix of an append before the whole append. */
   | 'short appends'
-  /** An Expire of the term before gets into the leader's log. */
+  /** An Expire command from the previous term is planted in the leader's log. */
   | 'old expiry';
 
-/** What can be done to a world. */
+/** All kinds of faults. */
 export type FaultKind =
-  /** A process is killed, or its machine loses power; it starts again after `ms`. */
+  /** A process is killed (`kill`) or its machine loses power (`power`). It restarts after `ms`. */
   | 'kill'
   | 'power'
-  /** As `power`, but at the next moment at which a write of that member is under way. */
+  /** Like `power`, after a random delay of up to 5 ms. */
   | 'power at a write'
-  /** As `power` or `kill`, at the n-th operation from now that writes to the disk, each as likely as the others. */
+  /** Like `power` or `kill`, at a uniformly chosen one of the member's next disk writes. */
   | 'power at an operation'
-  /** As that, at an operation of the next conflict cut, or of a snapshot's way to a disk. */
+  /** Like `power at an operation`, during the next log truncation or snapshot reception. */
   | 'power at a switch'
-  /** The next leader that changes the members loses its power, or is heard by nobody or by some only. */
+  /** The next leader that changes the membership loses power, or its messages reach only some members or none. */
   | 'strike at a change'
-  /** The leader is cut off until its log ends where the others have none any more, and loses power when it is back. */
+  /** The leader is isolated until the others have compacted their logs past its term. It crashes when it returns. */
   | 'leave behind'
-  /** All members at once. */
+  /** All members crash at once. */
   | 'kill all'
-  /** Told to stop, as by SIGTERM; starts again. */
+  /** A graceful stop, as with SIGTERM, followed by a restart. */
   | 'stop'
-  /** The process stands still, what arrives waits for it (SIGSTOP). */
+  /** The process is paused, as with SIGSTOP. Incoming events are buffered. */
   | 'pause'
-  /** The machine sleeps: its monotonic clock stands. */
+  /** The machine is suspended, which also stops its monotonic clock. */
   | 'suspend'
   | 'wall jump'
-  /** No write ends for `ms`. */
+  /** No write completes for `ms`. */
   | 'disk stall'
   | 'EIO'
   | 'ENOSPC'
-  /** The disk has less room than the limit for `ms`. */
+  /** Some disks have less free space than the limit for `ms`. */
   | 'disk low'
   | NetworkFaultKind
-  /** The next leader with entries that are not committed, until another one leads. */
+  /** The next leader with uncommitted entries is isolated for long enough to elect another. */
   | 'isolate busy leader'
   | SequenceFaultKind
-  /** The one of `plots/` that the parameters name. */
+  /** The scenario of `scripted/` that the parameters name. */
   | 'plot'
-  /** An operator hands leadership over. */
+  /** An operator transfers leadership. */
   | 'transfer'
-  /** A minority of the disks may be lost for good or damaged, or come back as they once were. */
+  /** A disk is lost for good. Only a minority of the disks is ever lost or damaged. */
   | 'wipe'
-  /** A disk is lost that holds no member yet: forming may list its directory, and then it is no member. */
+  /** A disk that holds no member yet is lost. If Genesis lists the old directory, the machine cannot join. */
   | 'wipe while new'
+  /** A member's directory is replaced with an earlier copy. */
   | 'roll back'
   /** A second process runs on a copy of a member's directory. */
   | 'clone'
+  /** One byte on a disk is corrupted. */
   | 'flip'
-  /** Every disk is lost, and the cluster formed again under its name. */
+  /** Every disk is lost, and the cluster is bootstrapped again under the same name. */
   | 'form again'
   | 'client pause'
   | 'client suspend'
   | 'client wall jump'
   | 'client cut';
 
-/** How often each kind is drawn, where a run about everything has it at all. */
+/** The base weight of each kind in a general run. Each seed scales the weights and disables some of the kinds. */
 export const FAULT_WEIGHTS: readonly (readonly [FaultKind, number])[] = [
   ['kill', 6],
   ['power', 6],

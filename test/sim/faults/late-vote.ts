@@ -1,8 +1,3 @@
-/**
- * A leader's request for a vote comes late: its lane stood still, while a snapshot came over another one. By then the
- * member has heard no leader for a time-out, so it votes; and while that is written, the snapshot replaces its log, which
- * was the longer one (P10).
- */
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { isUpToDate, lastIndexOf, lastPosition, termAt } from '../../../src/raft/log.js';
@@ -11,23 +6,28 @@ import type { SnapshotMeta, Vote } from '../../../src/raft/types.js';
 import type { SimMember } from '../member.js';
 import type { World } from '../world.js';
 
-/** Entries that the member has alone, beside those of the run. */
+/** The number of extra entries that only the isolated member has. */
 const ENTRIES = 40;
-/** What does not come within so many greatest election time-outs is not waited for. */
+/** Each step waits for at most this many maximum election timeouts. */
 const PATIENCE_ELECTIONS = 3;
 
-/** See the head of the file: for a member that was cut off with entries that nobody else has. */
+/**
+ * Delivers a vote request late to a member that was isolated with unreplicated entries. The stream with the request
+ * stalls while a snapshot arrives on another stream. By then the member has heard no leader for an election timeout, so
+ * it votes. While the vote is being written, the snapshot replaces its longer log. See
+ * `test/scenario/raft/P10-install-during-write.txt`.
+ */
 export class LateVote {
   readonly #world: World;
   readonly #member: SimMember;
   #asked: Vote | undefined;
 
-  /** `term`: the one in which the member was cut off. */
+  /** `term` is the term in which the member was isolated. */
   constructor(world: World, member: SimMember, term: number) {
     this.#world = world;
     this.#member = member;
     const { node } = member;
-    // The log that it has alone is to end behind the snapshot. Nobody holds such a lease, so that nothing comes of it.
+    // The member's log must extend past the snapshot. These entries have no effect, because the lease does not exist.
     const idle = {
       type: 'forceRelease',
       domain: 'nobody' as Domain,
@@ -45,7 +45,7 @@ export class LateVote {
       if (effect.type === 'send' && effect.message.type === 'vote' && effect.message.to.node === node) {
         if (handedOver) this.#asked = effect.message;
       } else if (!handedOver && leadership?.ready !== undefined && raft.hard.term > term) {
-        // The member refuses the first leader, whose log ended in the same term as its own; it votes for the next one.
+        // The member would reject the first new leader, whose log ended in the same term. It can vote for the next.
         handedOver = true;
         const next = world.members.find((each) => each !== member && each.node !== process.member.node);
         if (next !== undefined)
@@ -55,12 +55,12 @@ export class LateVote {
     });
   }
 
-  /** The leader that the member is to hear of has been elected, or is about to be. */
+  /** Whether the vote request to be delivered late has been sent. Its sender is, or is about to be, the leader. */
   get isAsked(): boolean {
     return this.#asked !== undefined;
   }
 
-  /** The last chunk is about to be written. */
+  /** Stalls the write of the last snapshot chunk, and delivers the vote request once the member knows no leader. */
   #meet(vote: Vote): void {
     const { members, moments, network, scheduler, coverage, parameters } = this.#world;
     const { node, disk } = this.#member;
@@ -89,7 +89,7 @@ export class LateVote {
   }
 }
 
-/** Whether the snapshot replaces entries of the log, and the member would vote for who asks. */
+/** Whether the snapshot would replace entries of the member's log, and the member would grant the vote. */
 function isReplaced({ log, hard }: Raft, { index, term }: SnapshotMeta, { term: asked, last }: Vote): boolean {
   if (hard.term !== asked || hard.vote !== undefined || !isUpToDate(last, lastPosition(log))) return false;
   return index <= lastIndexOf(log) && termAt(log, index) !== term;

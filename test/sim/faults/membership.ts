@@ -1,4 +1,4 @@
-/** Faults after which one member alone can win an election, in the middle of a change of the members (S3). */
+/** Faults in the middle of a membership change, after which only one member can win an election. */
 import { sameMember } from '../../../src/raft/member.js';
 import type { Configuration } from '../../../src/raft/types.js';
 import { membershipOf } from '../../../src/raft/view.js';
@@ -6,12 +6,12 @@ import { maySpare, names } from '../membership.js';
 import type { Step } from '../observation.js';
 import type { World } from '../world.js';
 
-/** Answers to a joint entry are late by this part of a least election time-out: clients' entries get behind it. */
+/** Responses to a joint entry are delayed by this fraction of the minimum election timeout, so more entries follow. */
 const LATE_PART = 0.4;
 
 /**
- * A voter hears nothing while a newcomer is added and promoted. The end of that change reaches the newcomer alone, and the
- * leader is lost: the longest log is with a member of which the other has never heard.
+ * One voter receives nothing while a new member is added and promoted. The final configuration reaches only the new
+ * member, and then the leader is lost. The longest log is now on a member that the other voter has never heard of.
  */
 export function leaveToNewcomer(world: World): void {
   const { members, network, snares, moments, coverage, clients, parameters } = world;
@@ -35,7 +35,7 @@ export function leaveToNewcomer(world: World): void {
       () => {
         if (!maySpare(members, leader)) return;
         coverage.count('longest log with a newcomer');
-        // What waits on the cut links must not arrive when they are mended.
+        // Messages that are queued on the broken links must not arrive when the links are restored.
         network.sever(leader.node);
         leader.kill({ lose: 'unsynced', underWay: 'lost' });
         world.lost = leader;
@@ -46,8 +46,8 @@ export function leaveToNewcomer(world: World): void {
 }
 
 /**
- * The disk of a leader that removes a voter stalls behind the joint entry, and its machine loses power when it has been asked
- * for its vote: the longest log may be with the member that it had dropped already.
+ * A leader is removing a voter, and its disk stalls after the joint entry. The leader loses power after it has received
+ * a pre-vote request. The longest log may now be on the member that it had already removed.
  */
 export function stallWithinRemoval(world: World): void {
   const { members, network, snares, moments, scheduler, coverage, parameters } = world;
@@ -73,7 +73,7 @@ export function stallWithinRemoval(world: World): void {
     when(
       ({ events }) => events.some((event) => event.type === 'message' && event.message.type === 'preVote'),
       () => {
-        // Its answer is to arrive.
+        // Give the leader's response time to arrive.
         scheduler.after(heartbeatMs, () => {
           if (world.healed) return;
           coverage.count('power lost within a removal');
@@ -87,7 +87,7 @@ export function stallWithinRemoval(world: World): void {
   });
 }
 
-/** The configuration that a leader hands to its disk. */
+/** Returns the configuration that a leader writes to its log with this effect, if any. */
 function changeIn(effect: Step['effects'][number], { context }: Step): Configuration | undefined {
   if (effect.type !== 'persist' || context.raft.role.type !== 'leader') return undefined;
   return effect.write.entries.findLast(({ kind }) => kind === 'configuration')?.configuration;

@@ -1,17 +1,20 @@
 /**
- * An Expire that was decided on old knowledge gets into a leader's log (L1). No path of the product leads there: a leader's own
- * commands are never forwarded, and it answers no renewal while one is open. It is planted, so that the second defence, the
- * term and the version that apply compares, is tried too.
+ * Plants an outdated Expire command in a leader's log. The production code cannot produce one: a leader's own commands
+ * are never forwarded, and it acknowledges no renewal while an Expire is in flight. The planted command tests the
+ * second line of defence, which compares the term and the lease version when the entry is applied.
  */
 import type { Command } from '../../../src/lease/commands.js';
 import type { Lease } from '../../../src/lease/types.js';
 import { step } from '../../../src/raft/raft.js';
 import type { SimMember } from '../member.js';
 
-/** No wall clock of a run reads this. */
+/** Marks a planted command. No wall clock in a run shows this time. */
 const PLANTED_UNIX_MS = 1;
 
-/** Appends an Expire of `seen` to the log of `leader`. Only where `turnMs` is 0: nothing may come between the entry and its write. */
+/**
+ * Appends an Expire for the leases in `seen` to the leader's log. Use it only if `turnMs` is 0, because nothing may
+ * happen between the append and its write.
+ */
 export function plantExpiry(leader: SimMember, seen: readonly Lease[], of: 'this term' | 'the term before'): void {
   if (leader.replica === undefined) return;
   const { raft, codec } = leader.replica.context;
@@ -24,7 +27,7 @@ export function plantExpiry(leader: SimMember, seen: readonly Lease[], of: 'this
   leader.dispatch({ type: 'diskFree', bytes: leader.freeBytes });
 }
 
-/** Whether it is such a command, and so no decision of the leader in whose log it stands. */
+/** Whether the command was planted, and so is not a decision of the leader. */
 export function isPlanted(command: Command): boolean {
   return command.type === 'expire' && command.atUnixMs === PLANTED_UNIX_MS;
 }

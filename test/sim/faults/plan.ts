@@ -1,24 +1,23 @@
 /**
- * What is done to a run, and when: a list that is drawn before the run begins, so that a failure can be reduced by
- * leaving some of it out while everything else stays as it was. What a fault meets (who leads, what is under way) is
- * looked at when it comes.
+ * Draws the list of faults before the run begins. A failure can then be reduced by skipping some faults without
+ * changing the others. A fault chooses targets such as the current leader only when it starts.
  */
 import { nextInt, nextUint32 } from '../../../src/base/random.js';
 import type { Parameters } from '../parameters.js';
 import { between, chance, skewed, stream, weighted } from '../random.js';
 import type { FaultKind } from './kinds.js';
 
-/** One fault. `chance` are raw draws, for whatever it needs to choose. */
+/** One planned fault. `draws` holds raw random numbers that seed the fault's own choices. */
 export interface PlannedFault {
   readonly number: number;
   readonly at: number;
   readonly kind: FaultKind;
-  /** How long it lasts, in true milliseconds. */
+  /** The duration in true time. */
   readonly ms: number;
   readonly chance: readonly number[];
 }
 
-/** The faults of a run. */
+/** Returns the repeated faults of a run, followed by those that occur at most once. */
 export function planFaults(parameters: Parameters): readonly PlannedFault[] {
   const { seed, durationMs, onceFaults, replica } = parameters;
   const plan = planRepeated(parameters);

@@ -1,4 +1,4 @@
-/** Faults of several steps, each of which waits for the moment at which it does the most harm. */
+/** Multi-step faults. Each step waits for the moment at which it is most dangerous. */
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Random } from '../../../src/base/random.js';
 import { lastIndexOf } from '../../../src/raft/log.js';
@@ -11,16 +11,16 @@ import type { SequenceFaultKind } from './kinds.js';
 import { leaveToNewcomer, stallWithinRemoval } from './membership.js';
 import { plantExpiry } from './old-expiry.js';
 
-/** The disk of a member that installs a snapshot stalls for so many greatest election time-outs. */
+/** The length of a disk stall during a snapshot install, in maximum election timeouts. */
 const STALL_ELECTIONS = [0.5, 2] as const;
-/** The disks of followers stall for this part of a TTL: a lease that nobody renews gets its Checkpoint, and is over. */
+/** The length of the followers' disk stall, in TTLs. An unrenewed lease is checkpointed and expires in that time. */
 const STALL_TTLS = [0.9, 1.3] as const;
-/** A leader that nobody hears hears the others for this part of a least election time-out. */
+/** A leader that cannot send still receives for this fraction of the minimum election timeout. */
 const DEAF_PART = 0.8;
-/** What waits for an election is over after so many of them, whether or not there was one. */
+/** A step waits for at most this many maximum election timeouts. */
 const PATIENCE_ELECTIONS = 4;
 
-/** Does to the world what `kind` says; `member` is the one that was drawn. */
+/** Starts a multi-step fault. `member` is a randomly drawn target, which some kinds use. */
 export function inflictSequence(
   world: World,
   kind: SequenceFaultKind,
@@ -79,7 +79,7 @@ function expireLate(world: World): void {
   plantExpiry(leader, [...leader.replica.context.lease.leases.values()], 'the term before');
 }
 
-/** Every machine loses its power at once, and gets it back at once: all clocks of all processes start together. */
+/** All machines lose power together and restart together, so the timers of all processes start at the same time. */
 function outage({ members, scheduler, coverage }: World, ms: number): void {
   coverage.count('outage');
   for (const each of members) each.kill({ lose: 'unsynced', underWay: 'lost' });
@@ -88,7 +88,10 @@ function outage({ members, scheduler, coverage }: World, ms: number): void {
   });
 }
 
-/** A leader tells a member to take over, and its process is gone before it hears. Nobody else sees a reason to campaign (E9). */
+/**
+ * The target of a leadership transfer is killed before it receives TimeoutNow. No other member has a reason to
+ * campaign, so the leader itself must abandon the transfer.
+ */
 function cutTransferShort(world: World, random: Random): void {
   const { members, moments, clients, coverage, parameters } = world;
   const leader = world.leader();
@@ -112,8 +115,8 @@ function cutTransferShort(world: World, random: Random): void {
 }
 
 /**
- * Nobody hears the leader, which still takes what others pass on; as soon as another serves, that one is isolated, and
- * the first is heard again: its log may be the longer one, of an older term (R5).
+ * The leader cannot send, but still accepts forwarded calls. As soon as a new leader serves, that one is isolated and
+ * the first is reconnected. The first leader's log may then be the longer one, although it ends in an older term.
  */
 function isolateInTurn(world: World): void {
   const { moments, scheduler, coverage, parameters } = world;
@@ -125,7 +128,7 @@ function isolateInTurn(world: World): void {
   let mend: (() => void) | undefined = () => {
     for (const each of mends) each();
   };
-  // Before anybody campaigns: whoever wins does not cut its log.
+  // Isolate the leader fully before the election starts, so that the winner does not truncate its log.
   scheduler.after(DEAF_PART * electionMinMs, () => {
     if (mend !== undefined) mends.push(cutLinks(world, first.node, 'both'));
   });
@@ -151,8 +154,8 @@ function isolateInTurn(world: World): void {
 }
 
 /**
- * A follower is away until it needs a snapshot; its disk stalls when it installs that, and its connections end before
- * the leader hears of it, which begins another transfer (P10).
+ * A follower stays down until it needs a snapshot, and its disk stalls during the install. Its connections close before
+ * the leader learns the outcome, so the leader starts a second transfer.
  */
 function stallAtInstall(world: World, member: SimMember, random: Random): void {
   const { moments, coverage, network, parameters } = world;
@@ -174,9 +177,9 @@ function stallAtInstall(world: World, member: SimMember, random: Random): void {
 }
 
 /**
- * A follower holds entries in memory that its stalled disk does not have, and is not told that they are committed; when
- * the log behind its last acknowledgement is compacted, its connections are reset, so that it is sent a snapshot of what
- * it has already, and goes on (S1 of the catalogue).
+ * A follower with a stalled disk holds entries in memory and is not told that they are committed. The leader compacts
+ * its log past the follower's last acknowledgement. The connections are then reset, so the follower receives a snapshot
+ * of entries that it already has, and its disk resumes.
  */
 function transferBehindStall(world: World, member: SimMember): void {
   const { moments, scheduler, coverage, network } = world;
@@ -221,8 +224,8 @@ function transferBehindStall(world: World, member: SimMember): void {
 }
 
 /**
- * The disks of all that follow stall. The leader hears them and leads on, but nothing is committed: what it decides about a
- * lease meanwhile waits behind what it has decided before (F5).
+ * The disks of all followers stall. The leader still hears them and stays leader, but commits nothing. Its decisions
+ * about a lease queue up behind its earlier, uncommitted ones.
  */
 function stallFollowers(world: World, random: Random): void {
   const { members, coverage, parameters } = world;
@@ -234,8 +237,9 @@ function stallFollowers(world: World, random: Random): void {
 }
 
 /**
- * A member is told to take over and is cut off before it can ask; the leader goes on without it, and is lost. Only a refused
- * pre-vote tells the member with the longer log of that term (E3).
+ * The target of a leadership transfer is isolated after it raises its term, before it can request votes. The leader
+ * continues without it and is then lost. The member with the longer log can learn of the higher term only from a
+ * rejected pre-vote.
  */
 function splitTermAndLog(world: World, target: SimMember): void {
   const { members, moments, network, clients, coverage } = world;
@@ -263,7 +267,7 @@ function splitTermAndLog(world: World, target: SimMember): void {
   clients.transferLeadership(target.node);
 }
 
-/** Leases that were granted from now on have used nearly all their time when the next leader begins. */
+/** Transfers leadership when the leases that are granted from now on have nearly expired. */
 function transferBeforeEnd(world: World): void {
   const { members, scheduler, clients, coverage, parameters } = world;
   scheduler.after(parameters.clients.ttlMs[0], () => {
@@ -274,7 +278,7 @@ function transferBeforeEnd(world: World): void {
   });
 }
 
-/** As {@link stallAtInstall}, a moment earlier: the next transfer's chunks would reach the disk before the switch does. */
+/** Like {@link stallAtInstall}, but earlier. The next transfer's chunks could reach the disk before the install. */
 function stallBeforeSwitch(world: World): void {
   const { members, moments, network, coverage, parameters } = world;
   for (const member of members) {
@@ -290,7 +294,10 @@ function stallBeforeSwitch(world: World): void {
   }
 }
 
-/** The first leader comes back with entries of its old term, against which the log of the second would still win (R4). */
+/**
+ * The first leader returns with entries from its old term. The second leader's log could still win an election against
+ * them, so replicating them to a majority must not commit them (Raft paper, figure 8).
+ */
 function silenceSecondLeader(world: World): void {
   const { members, snares, scheduler, coverage } = world;
   const first = world.leader();
@@ -308,8 +315,9 @@ function silenceSecondLeader(world: World): void {
 }
 
 /**
- * A leader may send fewer entries than it has. Ours sends so that its first append to fit also ends every conflict, which would
- * hide what a follower makes of one that does not (R1, R2): so the entries of earlier terms, or none, arrive on their own first.
+ * Delivers a shortened copy of an append first, with only its entries from earlier terms (possibly none). Raft allows a
+ * leader to send fewer entries than it has. The production leader's first matching append always resolves every
+ * conflict, which would hide how a follower handles an append that does not.
  */
 export function shortenAppends({ members, network, snares, scheduler, coverage }: World): void {
   snares.lay('short appends', (effect) => {
@@ -319,7 +327,7 @@ export function shortenAppends({ members, network, snares, scheduler, coverage }
     const entries = message.entries.filter((entry) => entry.term < term);
     if (prev.term === term || entries.length === message.entries.length) return false;
     if (network.wire.isCut(from.node, to.node)) {
-      // Else the whole would wait on that link, and come first.
+      // Otherwise the complete append would be queued on that link and arrive first.
       scheduler.soon(() => {
         network.sever(to.node);
       });
@@ -332,7 +340,7 @@ export function shortenAppends({ members, network, snares, scheduler, coverage }
   });
 }
 
-/** Stalls a disk for `ms`, or until what is returned is called. */
+/** Stalls a disk for `ms`, or until the returned function is called. */
 function stall({ scheduler }: World, { disk }: SimMember, ms: number): () => void {
   disk.stall();
   const resume = (): void => {
@@ -342,7 +350,10 @@ function stall({ scheduler }: World, { disk }: SimMember, ms: number): () => voi
   return resume;
 }
 
-/** Cuts the links from `node`, or both ways, to all or to one other, that are whole; returns what mends them. */
+/**
+ * Breaks the working links from `node`, or in both directions, to the member `to` or else to all members. Returns a
+ * function that restores those links.
+ */
 function cutLinks({ members, network }: World, node: NodeId, ways: 'from' | 'both', to?: NodeId): () => void {
   const cut = members
     .filter((other) => other.node !== node && (to === undefined || other.node === to))
@@ -354,7 +365,7 @@ function cutLinks({ members, network }: World, node: NodeId, ways: 'from' | 'bot
   };
 }
 
-/** True milliseconds after which nothing is waited for any more. */
+/** The true time for which a step waits at most. */
 function patienceOf({ parameters }: World): number {
   return PATIENCE_ELECTIONS * parameters.replica.electionMaxMs;
 }

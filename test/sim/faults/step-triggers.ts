@@ -1,28 +1,27 @@
-/** Waits for members to do what is rare: a fault that would hardly ever meet it comes then. */
 import type { Observer, Step } from '../observation.js';
 
 /**
- * Looks at something that a member is about to carry out, and at the step from which it follows; true when it is what the
- * snare was laid for. It acts then.
+ * Inspects an effect that a member is about to perform, and the step that produced it. If it is the awaited effect, the
+ * trigger injects its fault and returns true.
  */
 export type Snare = (effect: Step['effects'][number], step: Step) => boolean;
 
-/** See the head of the file. */
+/** Lets a fault wait for a rare effect, which it would hardly ever coincide with if it started at a random time. */
 export class Snares implements Observer {
   readonly #laid = new Map<string, Snare>();
 
-  /** Shows `snare` every effect until it returns true. It takes the place of the one of that name. */
+  /** Calls `trigger` for every effect until it returns true. Replaces any trigger with the same name. */
   lay(name: string, snare: Snare): void {
     this.#laid.set(name, snare);
   }
 
-  /** Nothing is waited for any more. */
+  /** Removes all triggers. */
   clear(): void {
     this.#laid.clear();
   }
 
   started(): void {
-    // A start hands nothing to anybody.
+    // A start has no effects.
   }
 
   stepped(step: Step): void {
@@ -32,6 +31,6 @@ export class Snares implements Observer {
   }
 
   ended(): void {
-    // The next process is as good.
+    // The triggers stay in place for the next process.
   }
 }

@@ -1,4 +1,3 @@
-/** Waits for a moment of a run: faults that must meet what is rare come when it happens, not by the clock. */
 import type { Step } from '../observation.js';
 import type { Scheduler } from '../scheduler.js';
 
@@ -8,7 +7,7 @@ interface Awaited {
   readonly act: () => void;
 }
 
-/** See the head of the file. One for each run. */
+/** Lets a fault wait for a particular step of a member instead of starting at a fixed time. Each run has one. */
 export class Moments {
   readonly #scheduler: Scheduler;
   readonly #awaited = new Set<Awaited>();
@@ -18,19 +17,19 @@ export class Moments {
   }
 
   /**
-   * Calls `act` once, right behind the first step within `ms` that passes `test`: when its effects are under way. Never
-   * when there is none.
+   * Calls `act` once, right after the first step that passes `test`, while that step's effects are in flight. Does
+   * nothing if no such step occurs within `ms`.
    */
   when(ms: number, test: (step: Step) => boolean, act: () => void): void {
     this.#awaited.add({ until: this.#scheduler.now + ms, test, act });
   }
 
-  /** Nobody waits any more. */
+  /** Removes all triggers. */
   clear(): void {
     this.#awaited.clear();
   }
 
-  /** A member has made a step. */
+  /** Tests all triggers against a member's step. */
   stepped(step: Step): void {
     for (const awaited of this.#awaited) {
       if (step.at > awaited.until) this.#awaited.delete(awaited);

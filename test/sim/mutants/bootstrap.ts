@@ -1,7 +1,6 @@
-/** Switches of forming, of tokens, and of the steps in which a directory becomes a member's. */
 import type { Switch } from './mutant.js';
 
-/** See the head of the file. */
+/** Mutants of the bootstrap, of token assignment and of the initialisation of a data directory. */
 export const FORMING_SWITCHES: readonly Switch[] = [
   {
     name: 'everybody-writes-genesis',
@@ -9,8 +8,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     file: 'src/bootstrap/machine.ts',
     text: 'if (!options.form || !smallest ||',
     replacement: 'if (!options.form || (!smallest && !options.form) ||',
-    rule: 'Only the member with the smallest id writes the Genesis record.',
-    source: 'F3; design 3',
+    rule: 'Only the member with the lowest node id writes the Genesis record.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'formed-without-all',
@@ -18,8 +17,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     file: 'src/bootstrap/machine.ts',
     text: 'answers.length === peers.length && answers.every(',
     replacement: 'answers.every(',
-    rule: 'A history begins when all initial members are there.',
-    source: 'F3; design 3',
+    rule: 'A cluster bootstraps only when all initial members have responded.',
+    source: 'docs/internals/leases.md',
     quick: true,
   },
   {
@@ -28,8 +27,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     file: 'src/bootstrap/machine.ts',
     text: "  if (machine.state.type === 'seeking') {\n    if (genesis",
     replacement: "  if (machine.state.type !== 'storing') {\n    if (genesis",
-    rule: 'A member accepts one Genesis record in its life.',
-    source: 'F3; safety-review 18 "second Genesis wins"',
+    rule: 'A member accepts only one Genesis record in its lifetime.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'base-from-one-clock',
@@ -37,8 +36,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     file: 'src/bootstrap/machine.ts',
     text: 'const clock = Math.max(...clocks);',
     replacement: 'const clock = clocks[0] ?? 0;',
-    rule: 'The base is the greatest clock among the members.',
-    source: 'F1; contract 1',
+    rule: 'The token base is the highest wall clock among the initial members.',
+    source: 'docs/guarantees.md; docs/internals/leases.md',
   },
   {
     name: 'base-not-from-the-clock',
@@ -46,8 +45,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     file: 'src/bootstrap/machine.ts',
     text: 'const base = Math.max(clock, options.floor ?? 0) as Revision;',
     replacement: 'const base = Math.max(1_000, options.floor ?? 0) as Revision;',
-    rule: 'A history that begins again begins above what the one before it issued.',
-    source: 'F1, F2; research 3.5 "generation not bumped"; safety-review 18 "backup+1 decides"',
+    rule: 'A new incarnation issues higher tokens than the previous one did.',
+    source: 'scenario L10; docs/guarantees.md',
   },
   {
     name: 'clocks-apart-accepted',
@@ -55,8 +54,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     file: 'src/bootstrap/machine.ts',
     text: "apartMs > MAX_FORMING_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs) : clockFault(clock, options.floor);",
     replacement: "apartMs < 0 ? clocksApart('two members', apartMs) : clockFault(clock, options.floor);",
-    rule: 'No history begins while the clocks of two members are too far apart.',
-    source: 'F1',
+    rule: 'A bootstrap fails if the wall clocks of two members are too far apart.',
+    source: 'docs/internals/leases.md',
     code: 'FORM',
   },
   {
@@ -65,8 +64,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     file: 'src/storage/initialize.ts',
     text: '  await files.remove(database);\n',
     replacement: '',
-    rule: 'What a crash left half made in a new directory is thrown away.',
-    source: 'S2.3',
+    rule: 'A database that a crash left partly initialised is deleted.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'identity-before-the-database-is-durable',
@@ -74,8 +73,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     file: 'src/storage/initialize.ts',
     text: '  await files.syncDirectory(database);\n  await files.syncDirectory(path);\n',
     replacement: '',
-    rule: "A directory is a member's when everything in it is durable.",
-    source: 'S2.3; P14',
+    rule: "A directory is marked as a member's only after all of its contents are durable.",
+    source: 'scenario P14; docs/internals/storage.md',
   },
   {
     name: 'identity-before-the-mark',
@@ -84,8 +83,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     text: '  const anchor = anchorOf(genesis);\n  await createMark(',
     replacement:
       "  await replaceFile(\n    files,\n    path,\n    IDENTITY_FILE,\n    encodeIdentity({ type: 'member', cluster, node, directory, incarnation }),\n  );\n  const anchor = anchorOf(genesis);\n  await createMark(",
-    rule: 'The identity comes last: until then the directory has promised nothing.',
-    source: 'S2.3',
+    rule: 'The IDENTITY file is updated last, so a partly initialised directory still counts as new.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'first-state-not-synced',
@@ -93,8 +92,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     file: 'src/storage/initialize.ts',
     text: 'await database.batch(operations, { sync: true });',
     replacement: 'await database.batch(operations, { sync: false });',
-    rule: 'Genesis is durable before the directory says that it holds it.',
-    source: 'F3; S2.3',
+    rule: 'The Genesis record is durable before the IDENTITY file says that the directory holds it.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'token-of-the-entry-before',
@@ -103,6 +102,6 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     text: 'token: state.revision,',
     replacement: 'token: (state.revision - (state.revision % 2)) as Lease["token"],',
     rule: 'A token is the revision of the entry that granted it.',
-    source: 'design 3; L11',
+    source: 'scenario L11; docs/internals/leases.md',
   },
 ];

@@ -1,7 +1,6 @@
-/** Switches of the client: deadlines, clocks, handles, attempts to own. */
 import type { Switch } from './mutant.js';
 
-/** See the head of the file. */
+/** Mutants of the client: deadlines, clocks, lease handles and acquire attempts. */
 export const CLIENT_SWITCHES: readonly Switch[] = [
   {
     name: 'deadline-from-receipt',
@@ -9,8 +8,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     file: 'src/client/rpc/retry.ts',
     text: '      done(reply, sentAt);\n',
     replacement: '      done(reply, sentAt.monotonicMs < 0 ? sentAt : this.#ports.timeline.now());\n',
-    rule: 'The safe deadline counts from before the send of the answered call.',
-    source: 'research 5.2 rule 7; research 5.7 "client clock started at receipt"',
+    rule: 'The safe deadline counts from when the successful call was sent, not from when its response arrived.',
+    source: 'docs/client.md',
     quick: true,
   },
   {
@@ -20,8 +19,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     text: "      state: { type: 'held', sentAt },\n",
     replacement:
       "      state: { type: 'held', sentAt: sentAt.monotonicMs < 0 ? sentAt : this.#ports.timeline.now() },\n",
-    rule: 'The deadline of a grant counts from before its call was sent, not from when it is handed out.',
-    source: 'F8; research 5.2 rule 9',
+    rule: 'The deadline of a grant counts from when its call was sent, not from when the handle is returned.',
+    source: 'docs/client.md',
   },
   {
     name: 'renewal-counts-from-answer',
@@ -29,8 +28,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     file: 'src/client/lease/renewer.ts',
     text: "this.#input(kept, { type: 'renewed', sentAt: reply.sentAt, now }, now);",
     replacement: "this.#input(kept, { type: 'renewed', sentAt: now, now }, now);",
-    rule: 'The deadline of a renewal counts from before its call was sent.',
-    source: 'research 5.2 rule 7',
+    rule: 'The deadline of a renewal counts from when its call was sent.',
+    source: 'docs/client.md',
   },
   {
     name: 'deadline-not-looked-at',
@@ -38,8 +37,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     file: 'src/client/lease/state.ts',
     text: "if (leftMs(state.sentAt, ttlMs, now) <= 0) return { type: 'lost', cause: { type: 'deadline' } };",
     replacement: "if (leftMs(state.sentAt, ttlMs, now) <= -1e9) return { type: 'lost', cause: { type: 'deadline' } };",
-    rule: 'Past the safe deadline a lease is lost.',
-    source: 'contract 3; design 9',
+    rule: 'A lease is lost once its safe deadline has passed.',
+    source: 'docs/guarantees.md; docs/client.md',
     quick: true,
   },
   {
@@ -48,8 +47,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     file: 'src/client/clock.ts',
     text: 'return Math.max(monotonic, uptimeMs, to.wallMs - from.wallMs);',
     replacement: 'return Math.max(monotonic, Math.min(monotonic, uptimeMs));',
-    rule: 'The time that has passed is the greatest of what three clocks say.',
-    source: 'S11; research 5.3',
+    rule: 'Elapsed time is the largest of the monotonic, uptime and wall clock differences.',
+    source: 'docs/client.md',
   },
   {
     name: 'uptime-not-read',
@@ -57,8 +56,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     file: 'src/client/clock.ts',
     text: 'return Math.max(monotonic, uptimeMs, to.wallMs - from.wallMs);',
     replacement: 'return Math.max(monotonic, Math.min(monotonic, uptimeMs), to.wallMs - from.wallMs);',
-    rule: 'A suspend shows in the uptime, also where the wall clock went back meanwhile.',
-    source: 'S11; research 5.3',
+    rule: 'The client detects a suspend from the uptime, even if the wall clock was set back meanwhile.',
+    source: 'docs/client.md',
   },
   {
     name: 'no-margins',
@@ -73,8 +72,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
         replacement: 'return ttlMs + (ttlMs < 0 ? CLOCK_DRIFT + EXPIRY_MARGIN_MS : 0);',
       },
     ],
-    rule: 'The client stops early and the leader ends late, by more than their clocks may differ.',
-    source: 'research 5.2 rule 7; F11',
+    rule: 'The client stops early and the leader expires late, by more than their clocks can drift apart.',
+    source: 'docs/guarantees.md; docs/internals/leases.md',
   },
   {
     name: 'seen-revision-not-sent',
@@ -82,8 +81,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     file: 'src/client/lease/acquire.ts',
     text: 'seenRevision: seen > seenRevision ? seen : seenRevision,',
     replacement: 'seenRevision: seen < 0 ? seenRevision : ZERO_REVISION,',
-    rule: 'A request says which revision its client had seen when its id was made.',
-    source: 'F6; contract 5',
+    rule: 'A request carries the highest revision that its client had seen when it created the request id.',
+    source: 'docs/guarantees.md',
   },
   {
     name: 'unknown-acquire-not-withdrawn',
@@ -91,8 +90,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     file: 'src/client/lease/acquire.ts',
     text: "if (known || error.outcome === 'unknown') giveBack();",
     replacement: 'if (known) giveBack();',
-    rule: 'An attempt whose outcome is unknown is withdrawn.',
-    source: 'design 9',
+    rule: 'The client withdraws an acquire whose outcome is unknown.',
+    source: 'docs/client.md',
     code: 'ORPHAN',
   },
   {
@@ -101,8 +100,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     file: 'src/client/lease/renewer.ts',
     text: "      case 'released':\n        this.#forget(kept);\n        return;",
     replacement: "      case 'released':\n        return;",
-    rule: 'A lease that was given back is not renewed again.',
-    source: 'design 9',
+    rule: 'The client stops renewing a lease that it has released.',
+    source: 'docs/client.md',
   },
   {
     name: 'lost-lease-comes-back',
@@ -111,7 +110,7 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     text: "if (state.type === 'lost' || state.type === 'released') return state;\n  switch",
     replacement:
       "if (state.type === 'lost' && input.type === 'renewed') return { type: 'held', sentAt: input.sentAt };\n  if (state.type === 'lost' || state.type === 'released') return state;\n  switch",
-    rule: 'A lost lease stays lost.',
-    source: 'design 9; research 5.2 rule 8',
+    rule: 'A late renewal response does not revive a lost lease.',
+    source: 'docs/client.md',
   },
 ];

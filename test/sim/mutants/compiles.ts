@@ -1,16 +1,16 @@
-/** Whether patched sources still are programs: a switch that does not compile would prove nothing. */
+/** Type-checks patched sources. A mutant that does not compile would prove nothing. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
 import { root } from '../runner/bundle.js';
 import { applyPatch, type Patch, PatchMisfit } from '../runner/patch.js';
 
-/** What is left unused by the removal of its only use is no fault. */
+/** Diagnostics about unused code are ignored, because a mutant may remove the only use of a name. */
 const UNUSED = new Set([6133, 6192, 6196, 6198, 2578]);
 
 /**
- * The faults of the production code with these sets of patches, one line each. Checks many sets at once, those together
- * that do not touch each other: one program costs half a second. Throws when a patch does not fit the source as it is.
+ * Returns the compile errors of the production code under each set of patches. Building one program takes half a
+ * second, so sets that do not overlap are checked together. Throws if a patch does not match the unpatched source.
  */
 export function compileFaults(sets: readonly (readonly Patch[])[]): readonly string[] {
   const found: string[] = [];
@@ -34,7 +34,7 @@ export function compileFaults(sets: readonly (readonly Patch[])[]): readonly str
   return found;
 }
 
-/** The files that `set` changes, by path, with it applied on top of `before`. */
+/** Applies `set` on top of `before`, and returns the contents of the changed files by path. */
 function withPatches(before: ReadonlyMap<string, string>, set: readonly Patch[]): Map<string, string> {
   const after = new Map<string, string>();
   for (const patch of set) {
@@ -44,7 +44,7 @@ function withPatches(before: ReadonlyMap<string, string>, set: readonly Patch[])
   return after;
 }
 
-/** `parsed` keeps what is the same for every program. */
+/** Type-checks the patched files. `parsed` caches the unpatched source files across programs. */
 function faultsOf(
   patched: ReadonlyMap<string, string>,
   parsed: Map<string, ts.SourceFile | undefined>,

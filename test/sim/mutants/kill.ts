@@ -1,4 +1,4 @@
-/** What counts as having noticed that a rule is gone. */
+/** Decides whether a failed run kills a mutant. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RunResult } from '../result.js';
@@ -7,22 +7,23 @@ import { patchedFunction } from '../runner/patch.js';
 import type { Judges } from '../runner/worker.js';
 import { patchesOf, type Switch } from './mutant.js';
 
-/** Failures of a run itself, not of a rule: they are no catch. */
+/** These codes mean that the run itself failed, not that it found a violation. They kill no mutant. */
 const NO_CATCH = ['HUNG', 'DIED', 'BROKEN'];
 
-/** The frames of `src/base/assert.ts`, by name: a mutant's bundle has no source map. */
+/** The stack frames of `src/base/assert.ts`. They are matched by name, because a mutant's bundle has no source map. */
 const ASSERTING = ['assert', 'unreachable', 'AssertionFailed'];
 
-/** Names of the functions that a switch changes, as stack traces show them. */
+/** Returns the names of the functions that a mutant changes, as stack traces show them. */
 export function patchedFunctions(each: Switch): ReadonlySet<string> {
   const names = patchesOf(each).map((patch) => patchedFunction(readFileSync(join(root, patch.file), 'utf8'), patch));
   return new Set(names.filter((name) => name !== undefined));
 }
 
 /**
- * What caught the switch, for the table; undefined when `result` is no catch. Any of the `judges` that
- * the run had is one. An assertion of the product is one only in another function than the changed one: what a patch breaks
- * beside itself would not be there in a real mistake. Any other exception is none, for a judge may have thrown it.
+ * Returns a label for the check that killed the mutant, or undefined if `result` is not a kill. A violation from any
+ * enabled checker is a kill. A production assertion is a kill only outside the patched functions, because a real
+ * mistake would not have a contradicting assertion right beside it. Other exceptions do not count, because a checker
+ * may have thrown them.
  */
 export function catchOf(result: RunResult, patched: ReadonlySet<string>, judges: Judges): string | undefined {
   const { failure } = result;
@@ -34,13 +35,13 @@ export function catchOf(result: RunResult, patched: ReadonlySet<string>, judges:
   return where === undefined || patched.has(where) ? undefined : `assertion in ${where}`;
 }
 
-/** The function in which an error with this stack was thrown; undefined when the text has no stack. */
+/** Returns the function that threw the error with this stack trace, or undefined if the text has no stack frames. */
 export function thrownIn(stack: string): string | undefined {
   for (const [, name, place] of stack.matchAll(/^\s+at (?:async )?(?:new )?([\w.#$<>]+)(?: \[as \w+\])? \((.*)\)$/gm)) {
     if (name === undefined || place === undefined) continue;
-    // The bundler numbers names that two files share; methods are shown behind their class.
+    // The bundler appends a number to names that two files share. A method has its class name as a prefix.
     const bare = name.slice(name.lastIndexOf('.') + 1).replace(/\$\d+$/, '');
-    // A callback, and the built-in function that calls it, count as the function around them.
+    // An anonymous callback, and the built-in function that calls it, count as the enclosing function.
     if (!ASSERTING.includes(bare) && bare !== '<anonymous>' && place !== '<anonymous>') return bare;
   }
   return undefined;

@@ -1,6 +1,6 @@
 /**
- * For each switch the seed that caught it when the gate last searched. Only a hint where to look first: the seed is run and
- * judged like any other, and where it no longer catches, the search begins at seed 1.
+ * Stores the seed that last killed each mutant. A stored seed is only a hint: it is run and checked like any other. If
+ * it no longer kills the mutant, the search starts again at seed 1.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,12 +9,12 @@ import { SWITCHES } from './mutants.js';
 
 const FILE = join(root, 'test/sim/mutants/killing-seeds.json');
 
-/** Seeds by the name of the switch. */
+/** Returns the killing seeds by mutant name. */
 export function readWitnesses(): ReadonlyMap<string, number> {
   return new Map(Object.entries(JSON.parse(readFileSync(FILE, 'utf8')) as Record<string, number>));
 }
 
-/** Keeps `seed` for the switch `name`, and forgets those of switches that there are no more. */
+/** Stores `seed` for the mutant `name`, and drops the seeds of mutants that no longer exist. */
 export function recordWitness(name: string, seed: number): void {
   const seeds = new Map(readWitnesses()).set(name, seed);
   const ordered = Object.fromEntries(SWITCHES.map((each) => [each.name, seeds.get(each.name)]));

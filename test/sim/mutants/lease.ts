@@ -1,17 +1,16 @@
-/** Switches of the lease state machine, the leader's clock and the calls that a leader serves. */
 import type { Switch } from './mutant.js';
 
-/** See the head of the file. */
+/** Mutants of the lease state machine, the leader's lease clock and the calls that a leader serves. */
 export const LEASE_SWITCHES: readonly Switch[] = [
-  // Calls of other nodes.
+  // Forwarded calls and commands from another term.
   {
     name: 'call-for-another-leadership-served',
     area: 'lease',
     file: 'src/replica/replica.ts',
     text: 'if (context.leadership?.term !== term) complete(',
     replacement: 'if (context.leadership === undefined) complete(',
-    rule: 'A copy of a call that was passed to the leader of one term is not served in another.',
-    source: 'S5; a call that was answered elsewhere would have its effect after its answer',
+    rule: 'A call forwarded in one term is not served in another, where it could take effect after its response.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'expire-of-another-term',
@@ -19,8 +18,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/lease/release.ts',
     text: "CommandOf<'expire'>, term: number, doing: Doing): void {\n  if (command.term !== term) return;",
     replacement: "CommandOf<'expire'>, term: number, doing: Doing): void {\n  if (term < 0) return;",
-    rule: 'An Expire that reaches the log of another leader than its proposer does nothing.',
-    source: 'L1; research 3.5 "Expire forwarded"',
+    rule: 'An Expire has no effect if it is logged in a different term than it was proposed in.',
+    source: 'scenario L1',
   },
   // Renewals.
   {
@@ -29,8 +28,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/expiry/renewal.ts',
     text: 'afterRound(context, leadership, settled);',
     replacement: 'settled();',
-    rule: 'A renewal is answered after a confirmation round.',
-    source: 'research 5.4; RN; research 3.5 "renewal without quorum round"',
+    rule: 'A renewal is acknowledged only after a ReadIndex round.',
+    source: 'scenario RD2; docs/internals/leases.md',
   },
   {
     name: 'round-under-way-joined',
@@ -39,8 +38,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     text: "emit(raft, { type: 'pendingRound', round: role.rounds.issued + 1 });",
     replacement:
       "emit(raft, { type: 'pendingRound', round: Math.max(role.rounds.issued, role.rounds.confirmed + 1) });",
-    rule: 'The round that confirms a request was sent after it arrived.',
-    source: 'RD2, RD3; research 5.7 "round number taken before arrival"',
+    rule: 'The ReadIndex round that confirms a request starts after the request arrived.',
+    source: 'scenario RD2; scenario RD3',
   },
   {
     name: 'round-taken-as-confirmed',
@@ -48,8 +47,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/raft/read-index.ts',
     text: 'voter === raft.key ? rounds.issued : (leading.peers.get(voter)?.round ?? 0),',
     replacement: 'leading.peers.has(voter) || voter === raft.key ? rounds.issued : 0,',
-    rule: 'A round is confirmed by a quorum of answers.',
-    source: 'research 5.4; research 5.7 "answer sent without round"',
+    rule: 'A ReadIndex round needs responses from a quorum.',
+    source: 'Raft thesis §6.4',
   },
   {
     name: 'renewal-does-not-move-the-clock',
@@ -57,8 +56,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/expiry/renewal.ts',
     text: '  renewTimed(timed, arrivedAt);\n',
     replacement: '  if (arrivedAt < 0) renewTimed(timed, arrivedAt);\n',
-    rule: 'A renewal moves the expiry from its arrival.',
-    source: 'research 5.4 step 1',
+    rule: 'A renewal restarts the TTL from the time of its arrival.',
+    source: 'docs/internals/leases.md',
     quick: true,
   },
   {
@@ -76,8 +75,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     unlessExpiring(leadership, [lease], resume);
   }
 }`,
-    rule: 'A repeated Acquire is a renewal in every rule.',
-    source: 'F8 schedule A',
+    rule: 'A repeated Acquire follows all the rules of a renewal.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'repeated-grant-without-void',
@@ -92,8 +91,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     unlessExpiring(leadership, [lease], resume);
   }
 }`,
-    rule: 'A repeated Acquire of a flagged lease is answered after its Void.',
-    source: 'F8; F5',
+    rule: 'A repeated Acquire of a checkpointed lease is acknowledged only after its ClearCheckpoint.',
+    source: 'scenario L6; docs/internals/leases.md',
   },
   {
     name: 'recorded-grant-answered',
@@ -108,8 +107,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
         replacement: "answerAcquire(context, served, { type: 'granted', lease: leaseView(now ?? lease) });",
       },
     ],
-    rule: 'A grant is answered from the state as it is when the answer leaves.',
-    source: 'F8 schedule B',
+    rule: 'A grant response reflects the state at the time that it is sent.',
+    source: 'docs/internals/leases.md',
   },
   // Expire.
   {
@@ -118,18 +117,18 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/leadership.ts',
     text: 'else timed.expiring = [];',
     replacement: 'else enqueue(clock, timed, context.time.nowMs + RETRY_MS);',
-    rule: 'While an Expire of a lease is open, nothing is answered for it.',
-    source: 'L2; research 5.7 "expiring state removed"',
+    rule: 'While an Expire is in flight, calls for that lease wait for its outcome.',
+    source: 'scenario L2',
   },
   {
     name: 'expire-of-another-token',
     area: 'lease',
     file: 'src/lease/release.ts',
-    // The version alone would tell most successors apart, so it goes too.
+    // The version check alone would protect most successors, so this mutant removes it too.
     text: 'const lease = liveLease(state, key);\n    if (lease?.version !== key.version) continue;',
     replacement: 'const lease = state.leases.get(key.domain);\n    if (lease === undefined) continue;',
-    rule: 'An Expire ends the lease that it names, not its successor.',
-    source: 'design 7; L1',
+    rule: 'An Expire ends only the lease that it names, never a later lease of the domain.',
+    source: 'scenario L1; docs/internals/leases.md',
   },
   {
     name: 'expire-of-another-version',
@@ -137,8 +136,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/lease/release.ts',
     text: 'if (lease?.version !== key.version) continue;',
     replacement: 'if (lease === undefined) continue;',
-    rule: 'An Expire is ignored where a Checkpoint or Void of the lease was applied since.',
-    source: 'F5; research 5.2 rule 3',
+    rule: 'An Expire is ignored if a Checkpoint or ClearCheckpoint of the lease was applied after it was decided.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'waiters-of-an-ended-lease-dropped',
@@ -146,18 +145,18 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/expiry/clock.ts',
     text: '  const { expiring = [], voidWanted } = timed;',
     replacement: '  const { voidWanted } = timed;\n  const expiring: (() => void)[] = [];',
-    rule: 'What waited for the outcome of an Expire is answered with it.',
-    source: 'L2',
+    rule: 'Calls that wait for the outcome of an Expire get a response when the lease ends.',
+    source: 'scenario L2',
   },
-  // Checkpoint and Void.
+  // Checkpoint and ClearCheckpoint.
   {
     name: 'flag-set-at-apply',
     area: 'lease',
     file: 'src/replica/expiry/renewal.ts',
     text: '  if (timed.checkpointIndex > context.applied) return true;\n',
     replacement: '',
-    rule: 'A lease is flagged from the moment its Checkpoint is decided.',
-    source: 'F5 schedule A',
+    rule: 'A lease counts as checkpointed as soon as its Checkpoint is proposed.',
+    source: 'scenario L6; docs/internals/leases.md',
   },
   {
     name: 'checkpoint-not-voided',
@@ -165,8 +164,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/expiry/renewal.ts',
     text: 'return lease?.token === timed.token && lease.checkpointLeftMs !== undefined;',
     replacement: 'return lease?.token === timed.token && lease.token === 0;',
-    rule: 'A renewal of a lease with a Checkpoint is answered after a Void.',
-    source: 'F5; L6',
+    rule: 'A renewal of a checkpointed lease is acknowledged only after a ClearCheckpoint.',
+    source: 'scenario L6; docs/internals/leases.md',
   },
   {
     name: 'only-the-writer-voids',
@@ -174,8 +173,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/expiry/renewal.ts',
     text: 'lease.checkpointLeftMs !== undefined;',
     replacement: 'lease.checkpointLeftMs !== undefined && timed.checkpointIndex > 0;',
-    rule: 'A Checkpoint is voided whoever wrote it.',
-    source: 'F5 schedule C',
+    rule: 'A renewal also clears a Checkpoint that an earlier leader wrote.',
+    source: 'scenario L6; docs/internals/leases.md',
   },
   {
     name: 'answered-when-void-is-appended',
@@ -183,8 +182,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/expiry/renewal.ts',
     text: "{ type: 'void', leases }, { resume });",
     replacement: "{ type: 'void', leases });\n    if (index !== undefined) resume();",
-    rule: 'A renewal of a flagged lease is answered when its Void is applied, not when it is appended.',
-    source: 'F5 schedule B',
+    rule: 'A renewal of a checkpointed lease waits until its ClearCheckpoint is applied, not just appended.',
+    source: 'scenario L6; docs/internals/leases.md',
   },
   {
     name: 'checkpoint-not-read',
@@ -192,18 +191,18 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/expiry/clock.ts',
     text: 'function leftWhenFound({ ttlMs, checkpointLeftMs }: Lease): number {\n  return checkpointLeftMs ?? leaderTtl(ttlMs);',
     replacement: 'function leftWhenFound({ ttlMs }: Lease): number {\n  return leaderTtl(ttlMs);',
-    rule: 'A new leader gives a lease no more than its Checkpoint left, so that a dead holder does not last for ever.',
-    source: 'L5; contract 6',
+    rule: 'A new leader gives a lease only its checkpointed TTL, so leader changes cannot keep it alive forever.',
+    source: 'scenario L5; docs/guarantees.md',
   },
-  // The clock of a leadership.
+  // The leader's lease clock.
   {
     name: 'served-before-the-noop',
     area: 'lease',
     file: 'src/replica/requests/dispatch.ts',
     text: 'if (leadership.ready === undefined) leadership.waiting.push(served);\n  else start(context, leadership, served);',
     replacement: 'start(context, leadership, served);',
-    rule: 'Nothing is served before the own no-op is applied.',
-    source: 'RD1; research 5.2 rule 5',
+    rule: 'A leader serves no call before its own no-op is applied.',
+    source: 'scenario RD1',
   },
   {
     name: 'clock-before-the-noop',
@@ -218,10 +217,11 @@ export const LEASE_SWITCHES: readonly Switch[] = [
         replacement: '  else if (entry.term < 0) {\n',
       },
     ],
-    rule: 'A new leader times leases, and serves, only when its no-op is applied.',
-    source: 'research 5.2 rule 5; research 5.7 "promotion without no-op"',
+    rule: 'A new leader starts its lease timers and serves calls only after its no-op is applied.',
+    source: 'scenario RD1; docs/internals/leases.md',
   },
   {
+    // See also etcd#12291.
     name: 'wall-clock-deadline',
     area: 'lease',
     file: 'src/replica/leadership.ts',
@@ -236,8 +236,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
           'const { unixMs } = clock as { unixMs?: number };\n    const leftMs = lease.grantedAtUnixMs + leaderTtl(lease.ttlMs) - (unixMs ?? 0);\n    return startTiming(clock, lease, found.from, lease.checkpointLeftMs ?? Math.max(0, leftMs));',
       },
     ],
-    rule: 'A new leader gives each lease its full time: no wall clock decides.',
-    source: 'L7; etcd#12291',
+    rule: 'A new leader never uses the wall clock to shorten a lease.',
+    source: 'scenario L7',
   },
   {
     name: 'lease-clock-kept-across-terms',
@@ -259,8 +259,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
           '  for (const [domain, { token }] of leadership.clock.timed) {\n    if (leaseOf(context.lease, domain)?.token !== token) leadership.clock.timed.delete(domain);\n  }\n  takeOver(leadership.clock, liveLeases(context.lease), nowMs);\n',
       },
     ],
-    rule: 'The lease clock is thrown away with the leadership.',
-    source: 'S9.1; L1',
+    rule: 'A leader discards its lease timers when it steps down.',
+    source: 'scenario L1; docs/internals/leases.md',
   },
   {
     name: 'granted-lease-not-timed',
@@ -269,8 +269,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     text: 'for (const lease of applied.granted) startTiming(leadership.clock, lease, from, leaderTtl(lease.ttlMs));',
     replacement:
       'for (const lease of applied.granted) startTiming(leadership.clock, lease, from, leaderTtl(lease.ttlMs) * 1e6);',
-    rule: 'A lease that is not renewed ends in time.',
-    source: 'contract 6',
+    rule: 'A lease that is not renewed expires within the takeover bound.',
+    source: 'docs/guarantees.md',
   },
   // Calls.
   {
@@ -281,8 +281,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
         answerRead(context, served, () => domainAnswer(context, call.domain));
       });`,
     replacement: '      answerRead(context, served, () => domainAnswer(context, call.domain));',
-    rule: 'A linearizable read waits for a confirmation round.',
-    source: 'RD2; RD at a deposed leader',
+    rule: 'A linearizable read waits for a ReadIndex round.',
+    source: 'Raft thesis §6.4; scenario RD2',
   },
   {
     name: 'handed-back-as-not-done',
@@ -290,8 +290,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/requests/dispatch.ts',
     text: "result: { type: 'notLeader', outcome: served.proposed ? 'unknown' : 'not-done' },",
     replacement: "result: { type: 'notLeader', outcome: 'not-done' },",
-    rule: 'A call whose entry may be in a log is handed back as unknown.',
-    source: 'S5',
+    rule: 'A deposed leader reports an unknown outcome for a call whose entry may be in a log.',
+    source: 'docs/internals/raft.md',
   },
   {
     name: 'earlier-attempt-forgotten',
@@ -299,8 +299,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/requests/route.ts',
     text: "if (outcome === 'unknown') entry.attempted = true;",
     replacement: 'if (outcome === undefined) entry.attempted = true;',
-    rule: 'A call that was attempted before ends as unknown, however its last attempt was refused.',
-    source: 'S5; design 8',
+    rule: 'If an earlier attempt had an unknown outcome, so does the call, even if its last attempt was rejected.',
+    source: 'docs/errors.md',
   },
   {
     name: 'call-lost-with-the-leadership',
@@ -308,8 +308,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/leadership.ts',
     text: '    handBack(context, leadership);\n',
     replacement: '    if (term < 0) handBack(context, leadership);\n',
-    rule: 'A node that stops leading hands its open calls back.',
-    source: 'S5; E9',
+    rule: 'A leader that steps down returns its open calls to the nodes that received them.',
+    source: 'scenario E9; docs/internals/raft.md',
   },
   // Requests and their ids.
   {
@@ -318,8 +318,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/lease/acquire.ts',
     text: 'if (found !== undefined) return repeated(state, command, found, doing);',
     replacement: "if (found?.type === 'waiting') return repeated(state, command, found, doing);",
-    rule: 'An id that is known is answered, not executed again.',
-    source: 'contract 5; F8',
+    rule: 'A request with a known id gets a response from the state and is not executed again.',
+    source: 'docs/guarantees.md',
     quick: true,
   },
   {
@@ -328,8 +328,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/lease/acquire.ts',
     text: 'if (command.seenRevision < forgotten) return',
     replacement: 'if (command.seenRevision < 0) return',
-    rule: 'A request that may be a copy of a forgotten one is refused as too old.',
-    source: 'F6',
+    rule: 'A request that may be a copy of an evicted one is rejected as too old.',
+    source: 'docs/guarantees.md; docs/internals/leases.md',
   },
   {
     name: 'lease-drops-its-id',
@@ -337,8 +337,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/lease/mutate.ts',
     text: '  hold(state.requests, requestId, domain);\n',
     replacement: '  if (token < 0) hold(state.requests, requestId, domain);\n',
-    rule: 'A live lease keeps the id of its request.',
-    source: 'F6',
+    rule: 'The request id of a live lease is remembered.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'early-withdrawal-forgotten',
@@ -346,8 +346,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/lease/release.ts',
     text: "    finishUngranted(state, command, undefined, 'withdrawn');\n",
     replacement: "    if (requestId.length === 0) finishUngranted(state, command, undefined, 'withdrawn');\n",
-    rule: 'An id that was withdrawn before its Acquire came is over.',
-    source: 'F6 schedule C',
+    rule: 'A request id that was withdrawn before its Acquire arrived is never granted.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'release-of-another-token',
@@ -355,8 +355,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/lease/release.ts',
     text: 'const lease = liveLease(state, command);\n  if (lease !== undefined) {\n    if (isForeign',
     replacement: 'const lease = state.leases.get(command.domain);\n  if (lease !== undefined) {\n    if (isForeign',
-    rule: 'A Release ends the lease that it names: a late copy harms nobody.',
-    source: 'S12; design 7',
+    rule: 'A Release ends only the lease that it names, so a late copy is harmless.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'held-domain-granted',
@@ -365,7 +365,7 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     text: 'return state.leases.has(name) || state.coolDowns.has(name) ? undefined : name;',
     replacement: 'return state.coolDowns.has(name) ? undefined : name;',
     rule: 'A domain has at most one live lease.',
-    source: 'contract 2; L4',
+    source: 'scenario L4; docs/guarantees.md',
   },
   {
     name: 'hold-off',
@@ -373,8 +373,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/lease/acquire.ts',
     text: 'if (place === undefined || state.holding) return',
     replacement: 'if (place === undefined) return',
-    rule: 'While a history holds grants back, nothing is granted.',
-    source: 'F14',
+    rule: 'Nothing is granted during the grant freeze of a new incarnation.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'hold-ends-at-once',
@@ -382,7 +382,7 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/leadership.ts',
     text: 'nowMs - ready.since >= context.genesis.holdMs) {',
     replacement: 'nowMs - ready.since >= 0) {',
-    rule: 'The hold lasts as long as Genesis says, by the clock of one leader.',
-    source: 'F14',
+    rule: 'The grant freeze lasts for the time given in Genesis, measured on the clock of a single leader.',
+    source: 'docs/internals/leases.md',
   },
 ];

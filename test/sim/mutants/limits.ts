@@ -1,9 +1,8 @@
-/** Switches of the limits that an operator changes: what their entry does, to whom, and where it is kept. */
 import type { Switch } from './mutant.js';
 
-const SOURCE = 'design 7 and 8, limits';
+const SOURCE = 'docs/limits.md';
 
-/** See the head of the file. */
+/** Mutants of the replicated limits: how a change is applied, which requests it affects and how it is stored. */
 export const LIMITS_SWITCHES: readonly Switch[] = [
   {
     name: 'limits-entry-ignored',
@@ -11,7 +10,7 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     file: 'src/lease/limits.ts',
     text: '  setLimits(state, after);\n',
     replacement: '  if (change.queue === -1) setLimits(state, after);\n',
-    rule: 'The entry sets the limits at its revision, on every member.',
+    rule: 'A limits entry takes effect at its revision on every member.',
     source: SOURCE,
     code: 'REPLAY',
   },
@@ -21,7 +20,7 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     file: 'src/replica/requests/dispatch.ts',
     text: 'change: stateChange(call.change), by',
     replacement: 'change: { ...context.lease.limits, ...stateChange(call.change) }, by',
-    rule: 'A change is of what is in force when its entry is applied, not of what its proposer saw.',
+    rule: 'A change applies to the limits at the time of its entry, not to those that its proposer saw.',
     source: SOURCE,
     code: 'REPLAY',
   },
@@ -31,7 +30,7 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     file: 'src/lease/grant-next.ts',
     text: 'if (queue === undefined || state.holding) return;',
     replacement: 'if (queue === undefined || state.holding || queue.length > state.limits.queue) return;',
-    rule: 'Whoever waits is granted in its turn, however far a limit was lowered meanwhile.',
+    rule: 'A waiter is granted in its turn, even if a limit was lowered after it was queued.',
     source: SOURCE,
     code: 'REPLAY',
   },
@@ -41,7 +40,7 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     file: 'src/lease/limits.ts',
     text: 'const after = { ...before, ...change };',
     replacement: 'const after = { ...before, ...change, waitersPerPrincipal: before.waitersPerPrincipal };',
-    rule: 'Every limit that the entry names is in force from its revision on.',
+    rule: 'Every limit that the entry names takes effect at its revision.',
     source: SOURCE,
     code: 'REPLAY',
   },
@@ -51,8 +50,8 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     file: 'src/replica/snapshot/transfer.ts',
     text: 'loadInSteps(incoming.summary, genesis.history,',
     replacement: 'loadInSteps({ ...incoming.summary, limits: genesis.limits }, genesis.history,',
-    rule: 'A snapshot brings the limits in force.',
-    source: 'design 8, limits; design 6, snapshots',
+    rule: 'An installed snapshot includes the current limits.',
+    source: 'docs/limits.md; docs/internals/storage.md',
   },
   {
     name: 'limits-of-genesis-after-a-start',
@@ -60,8 +59,8 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     file: 'src/replica/replica.ts',
     text: 'createState(loaded.summary, genesis.history,',
     replacement: 'createState({ ...loaded.summary, limits: genesis.limits }, genesis.history,',
-    rule: 'A start finds the limits in force in the table.',
-    source: 'design 8, limits; design 6, state table',
+    rule: 'A restarted node loads the current limits from its state table.',
+    source: 'docs/limits.md; docs/internals/storage.md',
   },
   {
     name: 'new-prefix-counted-from-nothing',
@@ -69,7 +68,7 @@ export const LIMITS_SWITCHES: readonly Switch[] = [
     file: 'src/lease/quotas.ts',
     text: 'counts.prefixes.get(prefix) ?? below(state, prefix)',
     replacement: 'counts.prefixes.get(prefix) ?? { leases: 0, waiters: 0 * below(state, prefix).waiters }',
-    rule: 'What lies below a prefix counts against its quota, also when it was there before the quota.',
+    rule: 'A new prefix quota also counts the leases and waiters that already exist under the prefix.',
     source: SOURCE,
     code: 'REPLAY',
   },

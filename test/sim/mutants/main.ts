@@ -1,4 +1,4 @@
-/** `npm run sim:gate`: takes each protective rule out in turn and demands that the simulator notices. */
+/** `npm run sim:gate`: mutation testing. Removes each safety rule in turn and requires the simulator to detect it. */
 import { bundle, removeBundles } from '../runner/bundle.js';
 import { gateOptions, type GateOptions, UsageError } from '../runner/options.js';
 import { inParallel, numbers, Worker } from '../runner/pool.js';
@@ -8,25 +8,25 @@ import { readWitnesses, recordWitness } from './killing-seeds.js';
 import { isOwnPromise, patchesOf, type Switch } from './mutant.js';
 import { SWITCHES } from './mutants.js';
 
-/** The relation alone has to reject runs of so many switches. */
+/** With `--judges relation`, the refinement check alone must kill at least this many mutants. */
 const RELATION_CATCHES = 15;
-/** A switch that was caught within so many seeds is run from two more seeds on, for the median of three. */
+/** A mutant that is killed within this many seeds is run with two more series of seeds, to get a median of three. */
 const REPEAT_WITHIN = 40;
 /** The first seeds of the three series, far apart. */
 const SERIES = [1, 1_000_001, 2_000_001] as const;
 
-/** What became of one switch. */
+/** The outcome for one mutant. */
 export interface Verdict {
   readonly switch: Switch;
-  /** Undefined when nothing caught it. */
+  /** The check that killed the mutant, or undefined if it survived. */
   readonly by: string | undefined;
-  /** How many seeds it took in each series that was run. */
+  /** The number of seeds up to the kill, for each series that killed the mutant. */
   readonly seeds: readonly number[];
-  /** Failures that were no catch, or why there is no run. */
+  /** The failures that did not count as a kill, as a count for each code. */
   readonly beside: readonly string[];
 }
 
-/** Does what the arguments say and returns the exit code: 0 when all switches were caught. */
+/** Runs the command and returns its exit code, which is 0 if all mutants were killed. */
 export async function main(args: readonly string[], say: (line: string) => void): Promise<number> {
   const options = gateOptions(args);
   const chosen = SWITCHES.filter(
@@ -34,13 +34,13 @@ export async function main(args: readonly string[], say: (line: string) => void)
   );
   if (chosen.length === 0) {
     throw new UsageError(
-      `no switch is named ${options.only ?? ''}; there are ${SWITCHES.map(({ name }) => name).join(', ')}`,
+      `unknown mutant ${options.only ?? ''}; the mutants are ${SWITCHES.map(({ name }) => name).join(', ')}`,
     );
   }
   try {
     const dirty = await findDirty(numbers(1, options.cleanSeeds), options.jobs);
     if (dirty !== undefined) {
-      say(`dirty: ${dirty}. Nothing can be said about switches while a clean run fails: npm run sim`);
+      say(`error: ${dirty}. Mutation testing needs the unchanged code to pass; investigate with npm run sim.`);
       return 1;
     }
     const verdicts: Verdict[] = [];
@@ -57,14 +57,14 @@ export async function main(args: readonly string[], say: (line: string) => void)
     const unchecked = [...killing].filter((seed) => seed > options.cleanSeeds);
     const falseKill = await findDirty(unchecked, options.jobs);
     if (falseKill === undefined) return report(verdicts, options, say);
-    say(`dirty: ${falseKill}. The mutants that this seed killed may be alive.`);
+    say(`error: ${falseKill}. The mutants that this seed killed may be alive.`);
     return 1;
   } finally {
     removeBundles();
   }
 }
 
-/** The first failure of the code as it is; undefined when there is none. */
+/** Runs the seeds on the unchanged code and describes the first failure, if any. */
 async function findDirty(seeds: Iterable<number>, jobs: number): Promise<string | undefined> {
   const module = await bundle(ENTRY);
   const workers = Array.from({ length: jobs }, () => new Worker(module));
@@ -72,7 +72,7 @@ async function findDirty(seeds: Iterable<number>, jobs: number): Promise<string 
   try {
     await inParallel(seeds, jobs, async (seed, job) => {
       const failure = (await workers[job]?.run(seed))?.failure;
-      if (failure !== undefined) found ??= `seed ${seed} fails without any switch (${failure.code}: ${failure.text})`;
+      if (failure !== undefined) found ??= `seed ${seed} fails without any mutant (${failure.code}: ${failure.text})`;
       return found === undefined;
     });
     return found;
@@ -81,7 +81,7 @@ async function findDirty(seeds: Iterable<number>, jobs: number): Promise<string 
   }
 }
 
-/** Runs seeds with the rule taken out until one notices. */
+/** Runs seeds on the mutated code until one of them kills the mutant or `maxSeeds` is reached. */
 export async function judge(
   each: Switch,
   options: Pick<GateOptions, 'judges' | 'maxSeeds' | 'quick' | 'witnesses'>,
@@ -118,15 +118,15 @@ export async function judge(
 }
 
 function line({ switch: { name, area, rule }, by, seeds, beside }: Verdict): string {
-  const besides = beside.length === 0 ? '' : ` (beside: ${beside.join(', ')})`;
-  const outcome = by === undefined ? `NOT CAUGHT: ${rule}` : `${by} after ${median(seeds)}`;
+  const besides = beside.length === 0 ? '' : ` (other failures: ${beside.join(', ')})`;
+  const outcome = by === undefined ? `SURVIVED: ${rule}` : `${by} after ${median(seeds)}`;
   return `${area.padEnd(7)} ${name.padEnd(38)} ${outcome}${besides}`;
 }
 
 function report(verdicts: readonly Verdict[], { judges, witnesses }: GateOptions, say: (line: string) => void): number {
   say('');
   say(
-    `area    switch                                 caught by, after ${witnesses ? 'which seed' : 'the median of how many seeds'}`,
+    `area    mutant                                 killed by, after ${witnesses ? 'which seed' : 'how many seeds (median)'}`,
   );
   const order = SWITCHES.map(({ name }) => name);
   const sorted = [...verdicts].sort((a, b) => order.indexOf(a.switch.name) - order.indexOf(b.switch.name));
@@ -136,11 +136,11 @@ function report(verdicts: readonly Verdict[], { judges, witnesses }: GateOptions
     const own = caught.filter((verdict) => isOwnPromise(verdict.switch)).length;
     const asserted = caught.filter(({ by }) => by?.startsWith('assertion')).length;
     say(
-      `${caught.length - asserted - own} by the harm done, ${asserted} by an assertion, ${own} by the check of their own promise`,
+      `${caught.length - asserted - own} killed by a real violation, ${asserted} by an assertion, ${own} by a feature's own checker`,
     );
   }
-  say(`median of that column: ${median(caught.map(({ seeds }) => median(seeds)))}`);
-  say(`${caught.length} of ${verdicts.length} switches caught`);
+  say(`median of the last column: ${median(caught.map(({ seeds }) => median(seeds)))}`);
+  say(`${caught.length} of ${verdicts.length} mutants killed`);
   if (judges === 'relation') return caught.length >= RELATION_CATCHES ? 0 : 1;
   return caught.length === verdicts.length ? 0 : 1;
 }

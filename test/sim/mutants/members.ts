@@ -1,7 +1,6 @@
-/** Switches of changes of the members: who counts, from when on, and until when. */
 import type { Switch } from './mutant.js';
 
-/** See the head of the file. */
+/** Mutants of membership changes: which members count towards a quorum, and when. */
 export const MEMBERS_SWITCHES: readonly Switch[] = [
   {
     name: 'members-counted-by-node',
@@ -9,8 +8,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/raft/member.ts',
     text: 'return `${member.node}/${member.directory}` as MemberKey;',
     replacement: 'return `${member.node}/` as MemberKey;',
-    rule: 'A node with another data directory is another member.',
-    source: 'F10',
+    rule: 'The same node with a different data directory is a different member.',
+    source: 'scenario M15; docs/internals/raft.md',
   },
   {
     name: 'follower-refuses-unlisted',
@@ -18,8 +17,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/raft/election.ts',
     text: "  if (raft.role.type !== 'leader') return false;\n  if (openConfigurations",
     replacement: '  if (openConfigurations',
-    rule: 'Only a leader says who is no member: a follower may not know the newest members yet.',
-    source: 'S3',
+    rule: 'Only a leader tells a node that it is not a member, because a follower may not know the newest members.',
+    source: 'docs/internals/raft.md',
     code: 'LIVE',
   },
   {
@@ -28,8 +27,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/raft/election.ts',
     text: 'if (openConfigurations(raft.configurations, raft.commit).some((each) => isListed(each, keyOf(from)))) return false;',
     replacement: 'if (isListed(inForce(raft.configurations), keyOf(from))) return false;',
-    rule: 'Who is removed is told when that is committed: until then nobody else may be able to win.',
-    source: 'S3; thesis 4.2.2',
+    rule: 'A node is told of its removal only after the commit. Until then it may be the only electable member.',
+    source: 'Raft thesis §4.2.2; docs/internals/raft.md',
     code: 'LIVE',
   },
   {
@@ -39,8 +38,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     text: 'quorumValue(inForce(raft.configurations).halves,',
     replacement:
       'quorumValue((raft.configurations.findLast(({ index: at }) => at <= raft.commit) ?? inForce(raft.configurations)).halves,',
-    rule: 'A configuration counts from its append on, not from its commit.',
-    source: 'M2; paper 6',
+    rule: 'A configuration takes effect when it is appended, not when it is committed.',
+    source: 'Raft paper §6; scenario M2',
   },
   {
     name: 'one-majority-of-both-halves',
@@ -48,8 +47,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/raft/quorum.ts',
     text: 'const keys = halves.map((half) => half.map(keyOf));',
     replacement: 'const keys = [[...new Set(halves.flat().map(keyOf))]];',
-    rule: 'While the configuration is joint a majority of each half counts, not one of all.',
-    source: 'M3; paper 6',
+    rule: 'A joint configuration needs separate majorities of the incoming and the outgoing voters.',
+    source: 'Raft paper §6; scenario M3',
   },
   {
     name: 'joint-left-before-committed',
@@ -57,8 +56,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/raft/membership.ts',
     text: 'if (current.index > raft.commit || raft.commit',
     replacement: 'if (raft.commit',
-    rule: 'A joint configuration is left once it is committed.',
-    source: 'M4; paper 6',
+    rule: 'A leader leaves a joint configuration only after it is committed.',
+    source: 'Raft paper §6; scenario M4',
   },
   {
     name: 'leader-outside-counts-itself',
@@ -67,8 +66,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     text: 'quorumValue(inForce(raft.configurations).halves,',
     replacement:
       'quorumValue(inForce(raft.configurations).halves.map((half) => (half.includes(raft.key) ? half : [...half, raft.key])),',
-    rule: 'A leader that is on its way out does not count itself.',
-    source: 'M5; thesis 4.2.2',
+    rule: 'A leader that is not in the configuration does not count itself towards a quorum.',
+    source: 'Raft thesis §4.2.2; scenario M5',
   },
   {
     name: 'learners-counted',
@@ -76,8 +75,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/raft/quorum.ts',
     text: 'const halves = [configuration.voters, configuration.outgoing]',
     replacement: 'const halves = [[...configuration.voters, ...configuration.learners], configuration.outgoing]',
-    rule: 'Learners are in no quorum.',
-    source: 'M11; thesis 4.2.1',
+    rule: 'Learners do not count towards any quorum.',
+    source: 'Raft thesis §4.2.1; scenario M11',
   },
   {
     name: 'leaver-leads-on',
@@ -85,8 +84,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/raft/membership.ts',
     text: '  } else if (!isVoter(current, raft.key)) startHandover(raft, undefined);',
     replacement: '  }',
-    rule: 'A leader that does not count any more hands over.',
-    source: 'M7; thesis 4.2.2',
+    rule: 'A leader that is no longer a voter transfers leadership.',
+    source: 'Raft thesis §4.2.2; scenario M7',
   },
   {
     name: 'snapshot-without-outgoing-half',
@@ -95,8 +94,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     text: 'term: context.appliedTerm, configuration, configurationIndex: index }',
     replacement:
       'term: context.appliedTerm, configuration: { ...configuration, outgoing: [] }, configurationIndex: index }',
-    rule: 'A snapshot holds both halves of a joint configuration.',
-    source: 'M8',
+    rule: 'A snapshot of a joint configuration includes the outgoing voters.',
+    source: 'scenario M8',
   },
   {
     name: 'members-not-taken-back',
@@ -106,8 +105,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
   assert(inForce(configurations).index < from, () => \`no configuration is left before \${from}\`);
 `,
     replacement: '',
-    rule: 'When the entry of a configuration is cut, the one before it counts again.',
-    source: 'M13; paper 6',
+    rule: 'When a configuration entry is truncated, the previous configuration takes effect again.',
+    source: 'Raft paper §6; scenario M13',
   },
   {
     name: 'removed-member-campaigns',
@@ -115,8 +114,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/raft/election.ts',
     text: '  raft.expelled = true;\n',
     replacement: '',
-    rule: 'Who was told that it is no member campaigns no more.',
-    source: 'M16; S3',
+    rule: 'A node that was told of its removal stops campaigning.',
+    source: 'scenario M16; docs/internals/raft.md',
     code: 'MEMBER',
   },
   {
@@ -125,8 +124,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/replica/membership/plan.ts',
     text: 'if (follower.match >= since && lag <= CAUGHT_UP_ENTRIES) return undefined;',
     replacement: 'if (lag <= CAUGHT_UP_ENTRIES) return undefined;',
-    rule: 'A learner votes once it has what the leader has.',
-    source: 'thesis 4.2.1; issue 6',
+    rule: 'A learner is promoted only after it has caught up with the leader.',
+    source: 'Raft thesis §4.2.1; docs/operations/membership.md',
     code: 'MEMBER',
   },
   {
@@ -135,8 +134,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/replica/membership/plan.ts',
     text: 'if (force || 2 * silent.length < voters.length) return undefined;',
     replacement: 'if (force || silent.length < voters.length) return undefined;',
-    rule: 'Unless it is forced, no change leaves voters of whom the leader hears no majority.',
-    source: 'issue 6; operations 1.6',
+    rule: 'Unless it is forced, a change is rejected if the leader would not hear a majority of the new voters.',
+    source: 'docs/operations/membership.md',
   },
   {
     name: 'address-of-the-outgoing-half-lost',
@@ -145,8 +144,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     text: 'learners: without(learners, node), addresses };\n  if (to.voters',
     replacement:
       'learners: without(learners, node), addresses: addresses.filter((each) => each.node !== node) };\n  if (to.voters',
-    rule: 'Who is removed can be found until the change has ended: its vote may be needed.',
-    source: 'M3; found by the simulator',
+    rule: 'The address of a removed voter is kept until the change is complete, because its vote may be needed.',
+    source: 'scenario M3',
   },
   {
     name: 'unlisted-directory-joins',
@@ -154,7 +153,7 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     file: 'src/bootstrap/machine.ts',
     text: 'return listedDirectory === self.directory;',
     replacement: "return listedDirectory !== '' || self.node !== '';",
-    rule: 'A directory that was not there at the beginning takes the record once a configuration lists it.',
-    source: 'F10; design 5',
+    rule: 'A directory that Genesis does not list accepts the record only once a configuration lists it.',
+    source: 'scenario M15; docs/internals/raft.md',
   },
 ];

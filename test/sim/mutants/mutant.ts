@@ -1,21 +1,23 @@
-/** One protective rule that can be taken out of the production code, to see whether the simulator notices. */
 import { HARM } from '../checkers/violations.js';
 import type { Patch } from '../runner/patch.js';
 
-/** Removes one condition or one effect; what is left compiles. */
+/**
+ * A patch that removes one safety rule from the production code, to test whether the simulator detects that. It removes
+ * one condition or one effect, and the patched code must compile.
+ */
 export interface Switch extends Patch {
-  /** Short, in words with hyphens. */
+  /** A short, unique name with hyphens between the words. It is the key in killing-seeds.json. */
   readonly name: string;
   readonly area: 'raft' | 'lease' | 'client' | 'storage' | 'forming';
-  /** The rule that is gone, as a sentence. */
+  /** The rule that the mutant removes, as a sentence. */
   readonly rule: string;
-  /** Where the rule comes from: a scenario of the catalogue, a paper's section, a design mark (F, S). */
+  /** Where the rule is described: the Raft paper or thesis, an id in test/scenario/catalogue.md, or a page of docs/. */
   readonly source: string;
-  /** The same effect is ensured at a second place too, which has to go with it. */
+  /** Further patches, for example when a second place enforces the same rule and must be removed as well. */
   readonly also?: readonly Patch[];
   /**
-   * The one check that counts for it, in the place of all of `harm.ts`: where its source names one, or where the rule is a
-   * promise of its own, like the order of a queue, of which those checks know nothing.
+   * The only violation code that kills this mutant, instead of any code in `checkers/violations.ts`. Set it if the
+   * source names a specific failure, or if the rule is a feature that those codes do not cover, such as queue order.
    */
   readonly code?:
     'LIVE' | 'FAIR' | 'FREE' | 'WAIT' | 'COOL' | 'REPLAY' | 'ORPHAN' | 'MEMBER' | 'FORM' | `WATCH_${string}`;
@@ -23,12 +25,12 @@ export interface Switch extends Patch {
   readonly quick?: true;
 }
 
-/** Whether it is caught by a check that is none of `harm.ts`. */
+/** Whether the mutant must be killed by a feature's own checker, whose code is not in `checkers/violations.ts`. */
 export function isOwnPromise({ code }: Switch): boolean {
   return code !== undefined && !HARM.has(code);
 }
 
-/** Everything that a switch changes. */
+/** Returns all patches of a mutant. */
 export function patchesOf(each: Switch): readonly Patch[] {
   return [{ file: each.file, text: each.text, replacement: each.replacement }, ...(each.also ?? [])];
 }

@@ -5,12 +5,12 @@ import { catchOf, patchedFunctions, thrownIn } from './kill.js';
 import { isOwnPromise, patchesOf } from './mutant.js';
 import { SWITCHES } from './mutants.js';
 
-describe('the switches', () => {
-  it('have names of their own', () => {
+describe('the mutants', () => {
+  it('have unique names', () => {
     expect(new Set(SWITCHES.map(({ name }) => name)).size).toBe(SWITCHES.length);
   });
 
-  it('are as many of each area as the issue asks for, without those that need do no harm', () => {
+  it("cover each area, not counting those that only a feature's own checker kills", () => {
     const harmful = SWITCHES.filter((each) => !isOwnPromise(each));
     const of = (...areas: string[]): number => harmful.filter(({ area }) => areas.includes(area)).length;
     expect(harmful.length).toBeGreaterThanOrEqual(55);
@@ -19,11 +19,11 @@ describe('the switches', () => {
     expect(of('forming')).toBeGreaterThanOrEqual(5);
   });
 
-  it('fit the sources, each exactly once, and leave code that compiles', () => {
+  it('match the sources exactly once each, and compile', () => {
     expect(compileFaults(SWITCHES.map(patchesOf))).toEqual([]);
   }, 120_000);
 
-  it('stand in functions that a stack trace can name', () => {
+  it('lie in functions that a stack trace can name', () => {
     const nowhere = SWITCHES.filter((each) => patchedFunctions(each).size === 0).map(({ name }) => name);
     expect(nowhere).toEqual([]);
   });
@@ -47,7 +47,7 @@ function failed(by: 'check' | 'assertion' | 'relation', code: string, text: stri
   };
 }
 
-describe('a catch', () => {
+describe('a kill', () => {
   it('is named by the function that threw', () => {
     expect(thrownIn(STACK)).toBe('cutEntries');
     expect(thrownIn(STACK.replace('at assert', 'at new AssertionFailed'))).toBe('cutEntries');
@@ -57,7 +57,7 @@ describe('a catch', () => {
     expect(thrownIn('no stack')).toBeUndefined();
   });
 
-  it('is a check, the relation, or an assertion elsewhere; nothing else', () => {
+  it('comes only from a checker, the refinement check or an assertion in an unpatched function', () => {
     const patched = new Set(['cutLog']);
     expect(catchOf(failed('check', 'ES', ''), patched, 'all')).toBe('ES');
     expect(catchOf(failed('relation', 'append', ''), patched, 'all')).toBe('relation append');
@@ -69,7 +69,7 @@ describe('a catch', () => {
     expect(catchOf({ ...failed('check', 'ES', ''), failure: undefined }, patched, 'all')).toBeUndefined();
   });
 
-  it('by the relation alone is of the relation alone', () => {
+  it('comes only from the refinement check when that is the only checker selected', () => {
     expect(catchOf(failed('check', 'ES', ''), new Set(), 'relation')).toBeUndefined();
     expect(catchOf(failed('relation', 'append', ''), new Set(), 'relation')).toBe('relation append');
   });

@@ -1,4 +1,3 @@
-/** All switches of the detection gate. */
 import { FORMING_SWITCHES } from './bootstrap.js';
 import { CLIENT_SWITCHES } from './client.js';
 import { LEASE_SWITCHES } from './lease.js';
@@ -10,7 +9,7 @@ import { STORAGE_SWITCHES } from './storage.js';
 import { WAITING_SWITCHES } from './waiting.js';
 import { WATCHING_SWITCHES } from './watching.js';
 
-/** See the head of the file. */
+/** All mutants that `npm run sim:gate` tests. */
 export const SWITCHES: readonly Switch[] = [
   ...RAFT_SWITCHES,
   ...MEMBERS_SWITCHES,

@@ -1,4 +1,4 @@
-/** The quick version of `npm run sim:gate`: some switches, each with the seed that caught it last. */
+/** A short version of `npm run sim:gate`. It tests a few mutants, starting with their recorded killing seeds. */
 import { afterEach, expect, it } from 'vitest';
 import { removeBundles } from '../runner/bundle.js';
 import { judge, main } from './main.js';
@@ -9,11 +9,11 @@ afterEach(removeBundles);
 
 function named(name: string): Switch {
   const found = SWITCHES.find((each) => each.name === name);
-  if (found === undefined) throw new Error(`no switch is named ${name}`);
+  if (found === undefined) throw new Error(`unknown mutant ${name}`);
   return found;
 }
 
-it('the quick switches are caught', async () => {
+it('the quick mutants are killed', async () => {
   const lines: string[] = [];
   const code = await main(
     ['--quick', '--witnesses', '--clean-seeds', '20', '--max-seeds', '2000', '--jobs', '2'],
@@ -24,10 +24,10 @@ it('the quick switches are caught', async () => {
   const text = lines.join('\n');
   expect(code, text).toBe(0);
   expect(text).not.toContain('relation');
-  expect(text).toMatch(/(\d+) of \1 switches caught/);
+  expect(text).toMatch(/(\d+) of \1 mutants killed/);
 }, 240_000);
 
-it('a check that restates the rule is no catch: a wrong deadline counts once there are two holders', async () => {
+it('a check that restates the rule is not a kill: a wrong deadline counts once there are two holders', async () => {
   const wrong = named('deadline-from-receipt');
   const options = { maxSeeds: 2_000, quick: true, witnesses: true };
   expect(await judge(wrong, { ...options, judges: 'checks' })).toMatchObject({ by: 'DEADLINE' });
@@ -51,7 +51,7 @@ it.each([
   'release-of-another-token',
   'last-come-first-served',
 ])(
-  'the relation alone rejects a run of %s',
+  'the refinement check alone kills %s',
   async (name) => {
     const verdict = await judge(named(name), { judges: 'relation', maxSeeds: 40, quick: true, witnesses: false });
     expect(verdict.by).toBe('relation REL');

@@ -1,7 +1,6 @@
-/** Switches of the consensus core. */
 import type { Switch } from './mutant.js';
 
-/** See the head of the file. */
+/** Mutants of the Raft core. */
 export const RAFT_SWITCHES: readonly Switch[] = [
   // Elections and votes.
   {
@@ -11,7 +10,7 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     text: 'return vote === undefined || sameMember(vote, candidate);',
     replacement: 'return vote === undefined || candidate !== undefined;',
     rule: 'A member votes at most once in a term.',
-    source: 'paper 5.2; P1',
+    source: 'Raft paper §5.2; scenario P1',
   },
   {
     name: 'vote-before-durable',
@@ -19,8 +18,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/election.ts',
     text: 'sendWhenDurable(raft, { ...reply, granted: true });',
     replacement: 'send(raft, { ...reply, granted: true });',
-    rule: 'A vote leaves when it is durable.',
-    source: 'P3',
+    rule: 'A vote is sent only after it is durable.',
+    source: 'scenario P3',
   },
   {
     name: 'campaign-before-durable',
@@ -34,8 +33,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
   const last = lastPosition(raft.log);
   for (const { member } of otherVoters(raft)) {
     send(raft, {`,
-    rule: 'A candidate asks, and counts its own vote, when that vote is durable.',
-    source: 'P3',
+    rule: 'A candidate requests votes and counts its own only after its own vote is durable.',
+    source: 'scenario P3',
   },
   {
     name: 'vote-reset-on-step-down',
@@ -47,8 +46,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     raft.hard = { term: raft.hard.term, vote: undefined };
     raft.persistence.hardChanged = true;
     raft.timer.heardAt = undefined;`,
-    rule: 'A vote stands for as long as its term, whatever becomes of the role.',
-    source: 'P1; research 3.5',
+    rule: 'A vote holds for the whole term, even if the member changes its role.',
+    source: 'scenario P1',
   },
   {
     name: 'log-compared-by-term-alone',
@@ -56,8 +55,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/log.ts',
     text: '(other.term === own.term && other.index >= own.index)',
     replacement: 'other.term === own.term',
-    rule: 'Of two logs that end in one term, only the longer one or an equal one gets the vote.',
-    source: 'paper 5.4.1; R5',
+    rule: 'If two logs end in the same term, the candidate needs a log that is at least as long.',
+    source: 'Raft paper §5.4.1; scenario R5',
   },
   {
     name: 'log-compared-by-index-alone',
@@ -65,8 +64,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/log.ts',
     text: 'return other.term > own.term || (other.term === own.term && other.index >= own.index);',
     replacement: 'return other.index >= own.index;',
-    rule: 'The term of the last entry counts before its index.',
-    source: 'paper 5.4.1; R5',
+    rule: 'Logs are compared by the term of the last entry first, and only then by length.',
+    source: 'Raft paper §5.4.1; scenario R5',
   },
   {
     name: 'half-is-a-majority',
@@ -74,8 +73,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/quorum.ts',
     text: 'values[Math.floor(values.length / 2)]',
     replacement: 'values[Math.floor((values.length - 1) / 2)]',
-    rule: 'Half of an even number of voters is no majority.',
-    source: 'R6',
+    rule: 'Half of an even number of voters is not a majority.',
+    source: 'scenario R6',
   },
   {
     name: 'one-timeout-for-all',
@@ -83,8 +82,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/role.ts',
     text: 'return nextInt(random, options.electionMinTicks, options.electionMaxTicks);',
     replacement: 'return nextInt(random, options.electionMinTicks, options.electionMinTicks);',
-    rule: 'Election time-outs are drawn at random, anew for each attempt.',
-    source: 'E6',
+    rule: 'The election timeout is drawn at random for each attempt.',
+    source: 'scenario E6',
   },
   {
     name: 'refusal-moves-nobody',
@@ -92,8 +91,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/election.ts',
     text: 'if (!message.granted && message.term > raft.hard.term) {',
     replacement: 'if (!message.granted && message.term < 0) {',
-    rule: 'A pre-vote refused with a higher term moves the asker to that term.',
-    source: 'E3',
+    rule: 'A pre-candidate adopts the higher term of a pre-vote rejection.',
+    source: 'scenario E3',
   },
   {
     name: 'no-check-quorum',
@@ -101,8 +100,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/leader.ts',
     text: 'if (raft.ticks - heard >= electionMinTicks) {',
     replacement: 'if (raft.ticks - heard < 0) {',
-    rule: 'A leader that has not heard a quorum for an election time-out steps down.',
-    source: 'E8',
+    rule: 'A leader that has not heard from a quorum for an election timeout steps down.',
+    source: 'scenario E8',
   },
   {
     name: 'no-stickiness',
@@ -110,8 +109,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/role.ts',
     text: 'return heardAt !== undefined && raft.ticks - heardAt < raft.options.electionMinTicks;',
     replacement: 'return heardAt !== undefined && raft.ticks - heardAt < 0;',
-    rule: 'A member that hears a leader gives no vote against it.',
-    source: 'paper 4.2.3 (thesis); E1',
+    rule: 'A member that has recently heard from a leader does not vote for another candidate.',
+    source: 'Raft thesis §4.2.3; scenario E1',
   },
   // Terms.
   {
@@ -120,8 +119,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/receive.ts',
     text: 'if (message.term < raft.hard.term) {\n        answerPast',
     replacement: 'if (message.term < 0) {\n        answerPast',
-    rule: 'What a leader of an older term says is refused.',
-    source: 'paper 5.1',
+    rule: 'A message from the leader of an older term is rejected.',
+    source: 'Raft paper §5.1',
   },
   {
     name: 'reply-of-the-past-counted',
@@ -129,8 +128,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/receive.ts',
     text: 'if (message.term < raft.hard.term) return;',
     replacement: '',
-    rule: 'A reply of an older term says nothing about this one.',
-    source: 'R8; research 3.5 "count acks without term check"',
+    rule: 'A response from an older term is ignored.',
+    source: 'scenario R8',
   },
   {
     name: 'reply-of-a-higher-term-ignored',
@@ -138,8 +137,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/receive.ts',
     text: 'if (message.term > raft.hard.term) becomeFollower(raft, message.term, undefined);\n  const { role }',
     replacement: 'const { role }',
-    rule: 'A reply with a higher term ends the role.',
-    source: 'paper 5.1; E1',
+    rule: 'A response with a higher term makes the member a follower.',
+    source: 'Raft paper §5.1; scenario E1',
   },
   {
     name: 'no-noop',
@@ -147,8 +146,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/leader.ts',
     text: "  appendOwn(raft, leading, { kind: 'noop', payload: EMPTY });\n",
     replacement: "  if (EMPTY.length > 0) appendOwn(raft, leading, { kind: 'noop', payload: EMPTY });\n",
-    rule: 'A leader opens its term with a no-op.',
-    source: 'paper 8; research 5.7 "promotion without no-op"',
+    rule: 'A leader starts its term with a no-op entry.',
+    source: 'Raft paper §8',
   },
   // Replication.
   {
@@ -157,8 +156,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/follower.ts',
     text: 'termAt(log, prev.index) === prev.term) return undefined;',
     replacement: 'termAt(log, prev.index) !== undefined) return undefined;',
-    rule: 'Entries are taken only behind the same previous entry.',
-    source: 'paper 5.3',
+    rule: 'A follower accepts entries only if the previous entry matches in index and term.',
+    source: 'Raft paper §5.3',
   },
   {
     name: 'cut-on-every-append',
@@ -166,8 +165,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/follower.ts',
     text: 'const first = firstUnknown(raft.log, prev, entries);',
     replacement: 'const first = firstUnknown(raft.log, prev, []);',
-    rule: 'Only a real conflict cuts the log.',
-    source: 'R1; research 3.5 "cut on append"',
+    rule: 'A follower truncates its log only if an entry conflicts.',
+    source: 'scenario R1',
     quick: true,
   },
   {
@@ -176,8 +175,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/follower.ts',
     text: 'raiseCommit(raft, Math.min(message.commit, proved));',
     replacement: 'raiseCommit(raft, Math.min(message.commit, lastIndexOf(raft.log)));',
-    rule: 'A follower commits no further than what the message proved.',
-    source: 'R2',
+    rule: 'A follower commits only up to the last index that the append showed to match.',
+    source: 'scenario R2',
   },
   {
     name: 'heartbeat-commits-beyond-match',
@@ -185,8 +184,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/read-index.ts',
     text: 'const commit = Math.min(match, raft.commit);',
     replacement: 'const commit = Math.max(Math.min(match, 0), raft.commit);',
-    rule: 'A heartbeat carries no commit index beyond what the follower is known to hold.',
-    source: 'research 1.3; R2',
+    rule: 'The commit index in a heartbeat never exceeds the match index of the follower.',
+    source: 'scenario R2',
   },
   {
     name: 'proof-is-the-end-of-the-log',
@@ -194,17 +193,18 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/follower.ts',
     text: "{ type: 'proved', index: proved }",
     replacement: "{ type: 'proved', index: lastIndexOf(raft.log) }",
-    rule: 'A reply names the last index that the message proved, not the end of the log.',
-    source: 'R1, R2; research 1.3',
+    rule: 'An append response reports the last index that the append showed to match, not the end of the log.',
+    source: 'scenario R1; scenario R2',
   },
   {
+    // See also CCF#5325.
     name: 'hint-is-a-match',
     area: 'raft',
     file: 'src/raft/replication.ts',
     text: 'const lower = Math.max(peer.match + 1,',
     replacement: 'raiseMatch(peer, agreed);\n  const lower = Math.max(peer.match + 1,',
-    rule: 'The hint of a conflict is never a match.',
-    source: 'R8; CCF#5325; research 3.5 "rejection hint as match"',
+    rule: 'The conflict hint in a rejection never raises the match index.',
+    source: 'scenario R8',
   },
   {
     name: 'match-may-fall',
@@ -212,8 +212,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/progress.ts',
     text: 'peer.match = Math.max(peer.match, index);',
     replacement: 'peer.match = index;',
-    rule: 'The match of a follower never falls within a term.',
-    source: 'R8',
+    rule: 'The match index of a follower never decreases within a term.',
+    source: 'scenario R8',
   },
   {
     name: 'old-term-committed-by-counting',
@@ -221,8 +221,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/commit.ts',
     text: 'if (index > raft.commit && termAt(raft.log, index) === raft.hard.term) raiseCommit',
     replacement: 'if (index > raft.commit && termAt(raft.log, index) !== undefined) raiseCommit',
-    rule: 'Only an entry of the own term commits by counting.',
-    source: 'paper 5.4.2; R4',
+    rule: 'A leader commits only entries of its own term by counting replicas.',
+    source: 'Raft paper §5.4.2; scenario R4',
   },
   {
     name: 'lost-append-not-repeated',
@@ -230,8 +230,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/replication.ts',
     text: 'if (raft.ticks - flow.sentAt >= heartbeatTicks) peer.flow',
     replacement: 'if (raft.ticks - flow.sentAt < 0) peer.flow',
-    rule: 'An append that was lost is repeated after a sign of life.',
-    source: 'research 1.3; R16',
+    rule: 'A lost append is sent again once the follower responds.',
+    source: 'scenario R16',
   },
   {
     name: 'bytes-not-charged',
@@ -239,8 +239,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/leader.ts',
     text: '  leading.uncommittedBytes += entry.payload.length;\n',
     replacement: '',
-    rule: 'What is released at commit was charged at append.',
-    source: 'R14',
+    rule: 'An append adds to the count of uncommitted bytes the same amount that its commit subtracts.',
+    source: 'scenario R14',
   },
   {
     name: 'handover-never-given-up',
@@ -248,10 +248,10 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/transfer.ts',
     text: 'if (leading.handover === undefined || raft.ticks < leading.handover.deadline) return;',
     replacement: 'if (leading.handover === undefined || raft.ticks >= 0) return;',
-    rule: 'A hand-over that nobody took ends after an election time-out: the leader serves again.',
-    source: 'E9',
+    rule: 'A leader abandons an unfinished leadership transfer after an election timeout and serves again.',
+    source: 'scenario E9',
   },
-  // Persist, then speak.
+  // Writes that must be durable before a message is sent.
   {
     name: 'append-answered-before-durable',
     area: 'raft',
@@ -259,8 +259,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     text: "sendWhenDurable(raft, appendReply(raft, message, { type: 'proved', index: proved }));",
     replacement:
       "emit(raft, { type: 'send', message: appendReply(raft, message, { type: 'proved', index: proved }) });",
-    rule: 'An append is answered when its entries are durable.',
-    source: 'P6; research 3.5 "skip fsync wait"',
+    rule: 'An append is acknowledged only after its entries are durable.',
+    source: 'scenario P6',
     quick: true,
   },
   {
@@ -269,8 +269,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/commit.ts',
     text: 'voter === raft.key ? raft.persistence.stable :',
     replacement: 'voter === raft.key ? lastIndexOf(raft.log) :',
-    rule: 'A leader counts itself with what its own disk has completed.',
-    source: 'P7',
+    rule: 'A leader counts itself towards a quorum only for entries that are durable on its own disk.',
+    source: 'scenario P7',
   },
   {
     name: 'reply-leaves-with-the-write-before',
@@ -278,8 +278,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/persist.ts',
     text: 'const needs = isGathered(raft) ? persistence.seq + 1 : persistence.underWay?.seq;',
     replacement: 'const needs = persistence.underWay?.seq ?? (isGathered(raft) ? persistence.seq + 1 : undefined);',
-    rule: 'A reply waits for the write that holds what it says, not for the one before.',
-    source: 'P6, P9',
+    rule: 'A response waits for the write that contains its data, not for an earlier write.',
+    source: 'scenario P6; scenario P9',
   },
   {
     name: 'stable-survives-cut',
@@ -287,8 +287,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/persist.ts',
     text: '  persistence.stable = Math.min(persistence.stable, from - 1);\n',
     replacement: '',
-    rule: 'What was durable at and above a cut no longer counts.',
-    source: 'P8',
+    rule: 'Truncating the log lowers the durable index to below the truncation point.',
+    source: 'scenario P8',
   },
   {
     name: 'write-under-way-survives-cut',
@@ -296,8 +296,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/persist.ts',
     text: '  if (persistence.underWay !== undefined) persistence.underWay.end = Math.min(persistence.underWay.end, from - 1);\n',
     replacement: '',
-    rule: 'The write under way proves nothing at and above a cut that was made meanwhile.',
-    source: 'P9',
+    rule: 'A write in flight does not make indexes durable that were truncated in the meantime.',
+    source: 'scenario P9',
   },
   {
     name: 'write-under-way-survives-install',
@@ -305,8 +305,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/persist.ts',
     text: '  if (persistence.underWay !== undefined) persistence.underWay.end = Math.min(persistence.underWay.end, before);\n',
     replacement: '',
-    rule: 'The write under way proves nothing about the log that a snapshot has replaced.',
-    source: 'P10',
+    rule: 'A write in flight does not make indexes durable that a snapshot replaced in the meantime.',
+    source: 'scenario P10',
   },
   {
     name: 'held-replies-of-older-terms',
@@ -314,8 +314,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/persist.ts',
     text: 'released.filter((each) => each.term === raft.hard.term).map(',
     replacement: 'released.map(',
-    rule: 'A reply that waited for the disk is dropped when the term has changed meanwhile.',
-    source: 'P9, P11',
+    rule: 'A response that waited for the disk is dropped if the term has changed in the meantime.',
+    source: 'scenario P9; scenario P11',
   },
   // Snapshots.
   {
@@ -324,8 +324,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/follower.ts',
     text: 'if (meta.index <= raft.commit || termAt(raft.log, meta.index) === meta.term) {',
     replacement: 'if (meta.index <= raft.commit) {',
-    rule: 'A snapshot that the log covers does not cut it.',
-    source: 'S1 of the catalogue',
+    rule: 'A snapshot does not replace a log that already contains its last entry.',
+    source: 'scenario S1',
   },
   {
     name: 'old-snapshot-installed',
@@ -333,8 +333,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/follower.ts',
     text: 'if (meta.index <= raft.commit || termAt(raft.log, meta.index) === meta.term) {',
     replacement: 'if (termAt(raft.log, meta.index) === meta.term) {',
-    rule: 'A snapshot behind the commit index is not installed.',
-    source: 'S1 of the catalogue',
+    rule: 'A snapshot at or below the commit index is not installed.',
+    source: 'scenario S1',
   },
   {
     name: 'snapshot-during-install',
@@ -342,7 +342,7 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/follower.ts',
     text: 'if (meta.index > raft.commit && isInstalling(raft)) {',
     replacement: 'if (meta.index < 0 && isInstalling(raft)) {',
-    // The replica takes no chunk meanwhile, so that none can be complete: either line alone keeps the rule.
+    // The replica also rejects chunks during an install, so no transfer can complete. Either check enforces the rule.
     also: [
       {
         file: 'src/replica/snapshot/transfer.ts',
@@ -350,8 +350,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
         replacement: '  if (term < 0 && isInstalling(context.raft)) {\n',
       },
     ],
-    rule: 'No snapshot is taken or installed while another one is being installed.',
-    source: 'P10',
+    rule: 'A follower accepts no snapshot while it is installing another one.',
+    source: 'scenario P10',
   },
   {
     name: 'failed-snapshot-not-repeated',
@@ -359,7 +359,7 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     file: 'src/raft/replication.ts',
     text: '  else becomeProbe(peer, peer.match + 1, raft.ticks, true);\n}',
     replacement: '}',
-    rule: 'A snapshot whose transfer failed is sent again.',
-    source: 'S10 of the catalogue',
+    rule: 'A snapshot is sent again if its transfer failed.',
+    source: 'scenario S10',
   },
 ];

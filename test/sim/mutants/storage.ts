@@ -1,17 +1,16 @@
-/** Switches of the data directory, of cuts and of snapshots. */
 import type { Switch } from './mutant.js';
 
-/** See the head of the file. */
+/** Mutants of the data directory and of saving and transferring snapshots. */
 export const STORAGE_SWITCHES: readonly Switch[] = [
-  // What is durable.
+  // Durability.
   {
     name: 'batch-not-synced',
     area: 'storage',
     file: 'src/storage/disk-state.ts',
     text: '{ sync: true }',
     replacement: '{ sync: false }',
-    rule: 'Every batch that is reported is synced.',
-    source: 'P6; research 3.5 "skip fsync wait"',
+    rule: 'Every batch is synced before it is reported as written.',
+    source: 'scenario P6',
     quick: true,
   },
   {
@@ -28,8 +27,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
         replacement: 'export interface MergedWrite {\n  readonly seqs: number[];',
       },
     ],
-    rule: 'A write is reported when it is durable.',
-    source: 'P6',
+    rule: 'A write is reported only after it is durable.',
+    source: 'scenario P6',
   },
   {
     name: 'hard-state-not-written',
@@ -37,8 +36,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/write-log.ts',
     text: 'await commit(disk, operations, write.hard);',
     replacement: 'await commit(disk, operations);',
-    rule: 'Term and vote are part of each write of the log.',
-    source: 'P1, P2',
+    rule: 'The term and the vote are stored in the same batch as the log entries.',
+    source: 'scenario P1; scenario P2',
     quick: true,
   },
   {
@@ -47,8 +46,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/write-table.ts',
     text: '  await commit(disk, operations);\n}',
     replacement: '  await disk.database.batch(operations, { sync: false });\n}',
-    rule: 'A cut is synced like a write of the log.',
-    source: 'F4; safety-review 18 "cut unsynced"',
+    rule: 'A snapshot is synced like a log write.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'staged-chunk-not-synced',
@@ -56,8 +55,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/write-table.ts',
     text: '  await commit(disk, operations);\n  return begins',
     replacement: '  await disk.database.batch(operations, { sync: false });\n  return begins',
-    rule: 'A staged chunk is synced before its sender goes on.',
-    source: 'F4',
+    rule: 'A staged snapshot chunk is synced before the sender continues.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'failed-write-swallowed',
@@ -65,8 +64,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/queue.ts',
     text: '        this.fail(error);\n',
     replacement: '        if (error === undefined) this.fail(error);\n',
-    rule: 'A write that failed ends the process; nothing is written after it.',
-    source: 'research 1.3; Rebello and others 2020',
+    rule: 'A failed write ends the process, and nothing is written after it.',
+    source: 'scenario P13; docs/internals/storage.md',
   },
   {
     name: 'failed-write-reported-as-written',
@@ -74,18 +73,18 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/disk-state.ts',
     text: '  await disk.database.batch([...operations, record], { sync: true });\n',
     replacement: '  await disk.database.batch([...operations, record], { sync: true }).catch(() => undefined);\n',
-    rule: 'What the disk refused is not reported as written.',
-    source: 'research 1.3; Rebello and others 2020',
+    rule: 'A failed write is never reported as written.',
+    source: 'scenario P13; docs/internals/storage.md',
   },
-  // MARK.
+  // The MARK file, which holds the log's high-water mark.
   {
     name: 'mark-not-lowered-before-cut',
     area: 'storage',
     file: 'src/storage/write-log.ts',
     text: '    await disk.mark.lower(markAt(disk, stays));\n    operations.push',
     replacement: '    operations.push',
-    rule: 'The mark is lowered, durably, before a write that cuts the log.',
-    source: 'S2.1; safety-review 18 "mark not lowered"',
+    rule: 'The mark is lowered and synced before a write that truncates the log.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'mark-not-lowered-before-install',
@@ -93,8 +92,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/write-log.ts',
     text: '  await disk.mark.lower(markAt(disk, stays));\n  const { incarnation',
     replacement: '  const { incarnation',
-    rule: 'The mark is lowered, durably, before a snapshot replaces the log.',
-    source: 'S2.1',
+    rule: 'The mark is lowered and synced before a snapshot replaces the log.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'mark-not-written',
@@ -102,8 +101,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/disk-state.ts',
     text: '  await disk.mark.write(markAt(disk, disk.log.last));\n',
     replacement: '  if (write < 0) await disk.mark.write(markAt(disk, disk.log.last));\n',
-    rule: 'The mark follows every synced write, so that a missing tail shows.',
-    source: 'F9',
+    rule: 'The mark is updated after every synced write, so that a missing log tail is detected.',
+    source: 'scenario P17; docs/internals/storage.md',
   },
   {
     name: 'mark-written-before-the-batch',
@@ -112,8 +111,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     text: '  await disk.database.batch([...operations, record], { sync: true });\n',
     replacement:
       '  await disk.mark.lower({ ...markAt(disk, disk.log.last), write });\n  await disk.database.batch([...operations, record], { sync: true });\n',
-    rule: 'The mark follows the write that it tells of.',
-    source: 'F9; S2.1',
+    rule: 'The mark is raised only after the write that it records.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'mark-compares-index-only',
@@ -121,8 +120,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/open.ts',
     text: 'if (found.term !== mark.indexTerm || found.chain !== mark.chain) {',
     replacement: 'if (found.term < 0 || found.chain < 0) {',
-    rule: 'The log must contain the entry that was durable, not merely reach as far.',
-    source: 'F9.1; safety-review 18 "mark compares index only"',
+    rule: 'At startup, the log must contain the exact entry that the mark names, not just reach its index.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'hard-state-not-numbered',
@@ -130,8 +129,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/open.ts',
     text: 'if (hard.write < mark.write)',
     replacement: 'if (hard.write < 0)',
-    rule: 'A hard state older than the mark is not believed.',
-    source: 'F9.2; safety-review 18 "hard state not numbered"',
+    rule: 'At startup, a hard state that is older than the mark is rejected.',
+    source: 'docs/internals/storage.md',
   },
   // The log on disk.
   {
@@ -140,8 +139,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/load-log.ts',
     text: '    entries.length = first - anchor.index - 1;\n',
     replacement: '',
-    rule: 'What a later block supersedes exists for no reader.',
-    source: 'F9; safety-review 18 "configuration scan reads dead tails"',
+    rule: 'Entries that a later block supersedes are ignored when the log is loaded.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'cut-leaves-later-blocks',
@@ -149,8 +148,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/write-log.ts',
     text: '    operations.push(...disk.log.cut(from).map(deleteBlock));\n',
     replacement: '    disk.log.cut(from);\n',
-    rule: 'A cut removes the blocks above it, in the same batch.',
-    source: 'P8; research 1.3',
+    rule: 'A truncation deletes the later blocks in the same batch.',
+    source: 'scenario P8; docs/internals/storage.md',
   },
   {
     name: 'chain-not-checked',
@@ -158,8 +157,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/load-log.ts',
     text: 'if (previous.chain !== before)',
     replacement: 'if (previous.chain < 0)',
-    rule: 'A block is believed only behind the entry that it was written behind.',
-    source: 'F9',
+    rule: 'A block is accepted only if it follows the same entry as when it was written.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'block-checksum-off',
@@ -167,18 +166,18 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/storage/format/log-block.ts',
     text: 'if (at !== end || view.getUint32(end) !== crc32c(bytes.subarray(0, HEADER_BYTES), chain)) {',
     replacement: 'if (at !== end || view.getUint32(end) < 0) {',
-    rule: 'A block whose checksum is wrong is refused.',
-    source: 'F9; decision 7 of the research',
+    rule: 'A block with a wrong checksum is rejected.',
+    source: 'docs/internals/storage.md',
   },
-  // The table.
+  // The state table.
   {
     name: 'table-sum-off',
     area: 'storage',
     file: 'src/storage/load-table.ts',
     text: 'if (sum.count !== meta.count || !sameDigest(sum.sum, meta.sum)) {',
     replacement: 'if (sum.count < 0 || !sameDigest(meta.sum, meta.sum)) {',
-    rule: 'A table is believed only with the count and sum of its last cut.',
-    source: 'F4; safety-review 18 "count-and-sum off"',
+    rule: 'A state table is accepted only if its record count and checksum match those of the last snapshot.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'cut-in-two-batches',
@@ -187,8 +186,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     text: '  const { incarnation, history } = disk.genesis;\n  const { anchor } = disk.log;\n',
     replacement:
       '  await disk.database.batch(operations.splice(0), { sync: true });\n  const { incarnation, history } = disk.genesis;\n  const { anchor } = disk.log;\n',
-    rule: 'The log is compacted in the batch of the cut that makes it needless, not before.',
-    source: 'F4; safety-review 18 "compaction before the cut completed"',
+    rule: 'The log is compacted in the same batch as the snapshot that covers it, never earlier.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'cut-ahead-of-the-log',
@@ -196,8 +195,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/snapshot/save.ts',
     text: ' || applied > handedIndex(context.raft)) return;',
     replacement: ' || handedIndex(context.raft) < 0) return;',
-    rule: 'A cut never overtakes the writes of the log.',
-    source: 'S2.4',
+    rule: 'A snapshot is queued only after the log entries that it covers.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'removed-lease-stays-in-the-table',
@@ -205,19 +204,19 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/lease/records.ts',
     text: "else if (stored) remove.push({ type: 'domain', domain });",
     replacement: "else if (stored && domain.length === 0) remove.push({ type: 'domain', domain });",
-    rule: 'A cut removes the record of a domain that is free again.',
-    source: 'F4; S4',
+    rule: 'A snapshot deletes the record of a domain that has become free.',
+    source: 'docs/internals/storage.md',
   },
   {
-    // The store writes in the order in which it is handed things, so that no cut of before comes behind the switch: what
-    // is left of the rule is the replica's.
+    // The store writes in submission order, so an older snapshot cannot land after the install. Only the replica's part
+    // of the rule can be removed.
     name: 'cut-of-before-an-install',
     area: 'storage',
     file: 'src/replica/apply.ts',
     text: '  resetCuts(context, meta);\n',
     replacement: '',
-    rule: 'What was cut, or due to be, before a snapshot replaced the state says nothing about the new one.',
-    source: 'S4.2; safety-review 18 "stale-prefix cut"',
+    rule: 'Installing a snapshot resets the bookkeeping of local snapshots, which refers to the replaced state.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'rubbish-not-removed',
@@ -226,8 +225,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     text: '    await refusing(location, () => removeRubbish(database, found));\n',
     replacement:
       '    await refusing(location, () => (found.hard.write < 0 ? removeRubbish(database, found) : Promise.resolve()));\n',
-    rule: 'What a crash left of another table is removed before its prefix is used again.',
-    source: 'S2.2',
+    rule: 'The remains of another state table that a crash left are deleted before their key prefix is reused.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'staged-during-install',
@@ -235,8 +234,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/snapshot/transfer.ts',
     text: '  if (isInstalling(context.raft)) {\n',
     replacement: '  if (term < 0 && isInstalling(context.raft)) {\n',
-    rule: 'Nothing is staged while the switch to a staged snapshot waits for the disk.',
-    source: 'P10; S4.2',
+    rule: 'No chunk is staged while the install of a staged snapshot waits for the disk.',
+    source: 'scenario P10; docs/internals/storage.md',
   },
   {
     name: 'chunk-out-of-order-taken',
@@ -244,8 +243,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/replica/snapshot/transfer.ts',
     text: '    incoming.next !== sequence ||\n',
     replacement: '',
-    rule: 'A chunk that is not the next one ends the transfer.',
-    source: 'S5 of the catalogue',
+    rule: 'A snapshot chunk that arrives out of order aborts the transfer.',
+    source: 'scenario S5',
   },
   {
     name: 'summary-not-in-the-snapshot',
@@ -253,7 +252,7 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     file: 'src/lease/load.ts',
     text: 'requests: createRequests(forgotten),',
     replacement: 'requests: createRequests(0 as Revision),',
-    rule: 'How far back the memory of request ids reaches is part of a snapshot.',
-    source: 'F6; S6 of the catalogue',
+    rule: 'A snapshot includes the revision up to which request ids have been evicted.',
+    source: 'scenario S6; docs/internals/leases.md',
   },
 ];

@@ -1,17 +1,16 @@
-/** Switches of queues, hand-over, waits, cool-downs, counting names and quotas. */
 import type { Switch } from './mutant.js';
 
-/** See the head of the file. */
+/** Mutants of queues, lease handoff, waits, cool-downs, semaphores and quotas. */
 export const WAITING_SWITCHES: readonly Switch[] = [
-  // Hand-over.
+  // Handoff to the next waiter.
   {
     name: 'detached-not-passed-over',
     area: 'lease',
     file: 'src/replica/waiters/skip.ts',
     text: 'if (isDetached(context, attachment)) detached.push(requestId);',
     replacement: 'if (isDetached(context, attachment) && left < 0) detached.push(requestId);',
-    rule: 'Those in front of the first waiter who is not detached are passed over.',
-    source: 'design 7, Hand-over',
+    rule: 'A handoff skips the disconnected waiters ahead of the first connected one.',
+    source: 'docs/internals/leases.md',
     code: 'FAIR',
   },
   {
@@ -23,8 +22,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     grantWaiter(state, place, waiter, atUnixMs, doing);
     if (skipped.length > 0) queue.push(...queue.splice(0, skipped.length));
   }`,
-    rule: 'Whoever is passed over keeps the place.',
-    source: 'design 7, Hand-over',
+    rule: 'A skipped waiter keeps its queue position.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'released-domain-not-handed-over',
@@ -33,8 +32,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     text: `    handOver(state, nameOf(lease.domain), new Set(command.detached), command.atUnixMs, doing);
     return { type: 'released', released: true, ended: undefined };`,
     replacement: "    return { type: 'released', released: true, ended: undefined };",
-    rule: 'The entry that frees a domain hands it over.',
-    source: 'design 7, Hand-over',
+    rule: 'The entry that frees a domain also grants it to the next waiter.',
+    source: 'docs/internals/leases.md',
     code: 'REPLAY',
     quick: true,
   },
@@ -44,8 +43,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/lease/queue.ts',
     text: 'return queue.find(({ requestId }) => !passed.has(requestId));',
     replacement: 'return queue.toReversed().find(({ requestId }) => !passed.has(requestId));',
-    rule: 'First come first served.',
-    source: 'design 7',
+    rule: 'Waiters are granted in the order in which they were queued.',
+    source: 'docs/internals/leases.md',
     code: 'FAIR',
   },
   {
@@ -58,8 +57,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: `  for (const { requestId } of [...queue].reverse()) {
     const attachment = attachments.get(requestId);
     if (attachment === undefined || attachment.ending`,
-    rule: 'A leader proposes the calls that it holds for a free domain in queue order.',
-    source: 'design 7, Hand-over',
+    rule: 'A leader proposes the long polls for a free domain in queue order.',
+    source: 'docs/internals/leases.md',
     code: 'FAIR',
   },
   {
@@ -68,8 +67,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/queue.ts',
     text: '  lookAgain(context, leadership, attachment);\n  offer(context, leadership, waiter.domain);\n',
     replacement: '  lookAgain(context, leadership, attachment);\n',
-    rule: 'A call for a waiter that finds its domain free is proposed.',
-    source: 'design 7, Hand-over',
+    rule: 'If a waiter calls while its domain is free, the leader proposes that call.',
+    source: 'docs/internals/leases.md',
     code: 'FREE',
   },
   {
@@ -78,8 +77,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/queue.ts',
     text: '  for (const { lease } of applied.ended) offer(context, leadership, nameOf(lease.domain));\n',
     replacement: '',
-    rule: 'A leader that applies an entry which leaves a domain free proposes the calls that it holds for it.',
-    source: 'design 7, Hand-over',
+    rule: 'When an entry leaves a domain free, the leader proposes the open long polls for it.',
+    source: 'docs/internals/leases.md',
     code: 'FREE',
   },
   // Waits.
@@ -90,8 +89,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     text: "    if (found?.type !== 'live') continue;\n    endLease(state, found.lease, 'left_queue', doing);",
     replacement:
       "    if (found?.type !== 'live' || found.lease.ttlMs > 0) continue;\n    endLease(state, found.lease, 'left_queue', doing);",
-    rule: 'A grant made between an EndWait and its apply is released.',
-    source: 'F7',
+    rule: 'An EndWait releases a lease that was granted between its proposal and its application.',
+    source: 'docs/internals/leases.md',
     code: 'REPLAY',
   },
   {
@@ -100,8 +99,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/queue.ts',
     text: '  if (attachment.ending !== undefined) return;\n',
     replacement: '',
-    rule: 'Nothing is answered for a request whose EndWait is open.',
-    source: 'F7',
+    rule: 'While an EndWait is in flight, calls for that request wait for its outcome.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'end-wait-although-called-for',
@@ -109,8 +108,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/timeouts.ts',
     text: 'if (calls.size === 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     replacement: 'if (time.nowMs - silentSince >= options.waiterGraceMs) return true;',
-    rule: 'A request for which a call is held does not leave its queue before its wait is over.',
-    source: 'design 8',
+    rule: 'A waiter with an open long poll stays in the queue until its wait times out.',
+    source: 'docs/internals/leases.md',
     code: 'WAIT',
   },
   {
@@ -119,8 +118,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/timeouts.ts',
     text: 'if (calls.size === 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     replacement: 'if (calls.size < 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;',
-    rule: 'A waiter for whom nobody has called during the grace leaves its queue.',
-    source: 'design 8',
+    rule: 'A waiter that has made no call for the grace period leaves the queue.',
+    source: 'docs/internals/leases.md',
     code: 'WAIT',
   },
   {
@@ -129,8 +128,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/timeouts.ts',
     text: 'return time.nowMs >= waitUntil && (calls.size > 0 || seen);',
     replacement: 'return time.nowMs >= 2 * waitUntil && (calls.size > 0 || seen);',
-    rule: 'When wait_ms is over comes EndWait.',
-    source: 'design 8',
+    rule: 'The leader proposes an EndWait when wait_ms has elapsed.',
+    source: 'docs/internals/leases.md',
     code: 'WAIT',
   },
   {
@@ -139,8 +138,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/tracker.ts',
     text: 'waitUntil: from + waitMs,',
     replacement: 'waitUntil: from + waitMs / 2,',
-    rule: 'A wait lasts for wait_ms, counted from the queueing entry, by a new leader from its no-op.',
-    source: 'design 8',
+    rule: 'A wait lasts for wait_ms from the entry that queued it, or from the no-op of a new leader.',
+    source: 'docs/internals/leases.md',
     code: 'WAIT',
   },
   {
@@ -149,8 +148,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/tracker.ts',
     text: 'return calls.size === 0 && (seen || time.nowMs - silentSince >= options.waiterGraceMs);',
     replacement: 'return calls.size === 0 && (seen || time.nowMs >= silentSince);',
-    rule: 'A waiter of whom a new leader has seen no call counts as attached until the grace is over.',
-    source: 'design 7, Hand-over',
+    rule: 'A new leader treats a waiter that has not called yet as connected until the grace period ends.',
+    source: 'docs/internals/leases.md',
     code: 'FAIR',
   },
   {
@@ -159,8 +158,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/tracker.ts',
     text: 'return begin(context, leadership, waiter, false, found.from);',
     replacement: 'return begin(context, leadership, waiter, true, found.from);',
-    rule: 'A waiter of whom a new leader has seen no call gets no EndWait until the grace is over.',
-    source: 'design 7, Hand-over',
+    rule: 'A new leader proposes no EndWait for a waiter that has not called yet until the grace period ends.',
+    source: 'docs/internals/leases.md',
     code: 'FAIR',
   },
   {
@@ -169,8 +168,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/timeouts.ts',
     text: 'if (served === offered || context.time.nowMs < served.holdUntil) continue;',
     replacement: 'if (served === offered || context.time.nowMs < 2 * served.holdUntil) continue;',
-    rule: 'A call is held for a bounded time, then answered that its request is queued.',
-    source: 'design 8',
+    rule: 'A long poll returns "queued" after a bounded time.',
+    source: 'docs/internals/leases.md',
     code: 'WAIT',
   },
   {
@@ -179,8 +178,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/waiters/queue.ts',
     text: 'if (index > served.arrivedBehind) answer();',
     replacement: 'if (index > 0) answer();',
-    rule: "A waiter's call that came after the freeing entry was appended needs a round.",
-    source: 'design 8',
+    rule: "A waiter's call that arrived after the freeing entry was appended needs a ReadIndex round.",
+    source: 'docs/internals/leases.md',
   },
   // Cool-downs.
   {
@@ -189,8 +188,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/lease/release.ts',
     text: 'if (lease.coolDownMs > 0) {',
     replacement: 'if (lease.coolDownMs > lease.ttlMs * 1_000) {',
-    rule: 'After an expiry a domain stays closed for as long as its lease asked for.',
-    source: 'design 7, Cool-down',
+    rule: 'After an expiry, the domain stays closed for the cool-down that the lease requested.',
+    source: 'docs/internals/leases.md',
     code: 'COOL',
   },
   {
@@ -201,8 +200,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     replacement: `    endLease(state, lease, 'released', doing);
     if (lease.coolDownMs > 0) close(state, { domain: lease.domain, since: state.revision, ms: lease.coolDownMs });
 `,
-    rule: 'A domain cools down after an expiry, not after a release.',
-    source: 'design 7, Cool-down',
+    rule: 'A cool-down follows an expiry, but not a release.',
+    source: 'docs/internals/leases.md',
     code: 'COOL',
   },
   {
@@ -211,8 +210,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/expiry/cool-down.ts',
     text: 'until: from + ms,',
     replacement: 'until: from + ms / 2,',
-    rule: 'The leader measures the whole cool-down.',
-    source: 'design 7, Cool-down',
+    rule: 'The leader waits for the full cool-down.',
+    source: 'docs/internals/leases.md',
     code: 'COOL',
   },
   {
@@ -221,8 +220,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/leadership.ts',
     text: '  takeOverCoolDowns(context, leadership);\n',
     replacement: '  if (nowMs < 0) takeOverCoolDowns(context, leadership);\n',
-    rule: 'A new leader measures every cool-down anew.',
-    source: 'design 7, Cool-down',
+    rule: 'A new leader restarts the timer of every cool-down.',
+    source: 'docs/internals/leases.md',
     code: 'COOL',
   },
   {
@@ -231,18 +230,18 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/lease/slots.ts',
     text: 'return state.leases.has(name) || state.coolDowns.has(name) ? undefined : name;',
     replacement: 'return state.leases.has(name) ? undefined : name;',
-    rule: 'A domain is not granted while it cools down.',
-    source: 'design 7, Cool-down',
+    rule: 'A domain is not granted during its cool-down.',
+    source: 'docs/internals/leases.md',
   },
-  // Counting names and quotas.
+  // Semaphores and quotas.
   {
     name: 'highest-slot-first',
     area: 'lease',
     file: 'src/lease/slots.ts',
     text: 'return slotDomain(name, slots.taken.indexOf(false));',
     replacement: 'return slotDomain(name, slots.taken.lastIndexOf(false));',
-    rule: 'Of several free slots the lowest is granted.',
-    source: 'F12; design 7, Slots',
+    rule: 'A semaphore grants its lowest free slot.',
+    source: 'docs/internals/leases.md',
     code: 'REPLAY',
   },
   {
@@ -251,8 +250,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/lease/mutate.ts',
     text: "  setTaken(state, domain, true);\n  count(state, 'leases', lease, 1);",
     replacement: "  count(state, 'leases', lease, 1);",
-    rule: 'A slot that is held is not free.',
-    source: 'F12; contract 2',
+    rule: 'A semaphore slot has at most one live lease.',
+    source: 'docs/guarantees.md',
   },
   {
     name: 'number-of-slots-changes',
@@ -260,8 +259,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/lease/slots.ts',
     text: 'if (counting !== undefined) return counting.counting.slots !== slots;',
     replacement: 'if (counting !== undefined) return slots === 1;',
-    rule: 'The number of slots is fixed by the first acquire for good.',
-    source: 'F12',
+    rule: 'The first acquire fixes the number of slots of a semaphore permanently.',
+    source: 'docs/internals/leases.md',
     code: 'REPLAY',
   },
   {
@@ -270,18 +269,18 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/lease/mutate.ts',
     text: "  count(state, 'leases', lease, -1);\n",
     replacement: '',
-    rule: 'A lease that is over counts against no quota.',
-    source: 'design 8, limits',
+    rule: 'A lease that has ended no longer counts against any quota.',
+    source: 'docs/limits.md',
   },
-  // Tables.
+  // Snapshots.
   {
     name: 'waiters-not-in-a-cut',
     area: 'storage',
     file: 'src/lease/records.ts',
     text: "if (state.requests.known.get(waiter.requestId) === waiter) put.push({ type: 'waiter', queuedAt, waiter });",
     replacement: 'if (state.requests.known.get(waiter.requestId) === waiter) continue;',
-    rule: 'A cut is the whole state: those who wait are in it.',
-    source: 'design 6, state table',
+    rule: 'A snapshot includes the waiters.',
+    source: 'docs/internals/storage.md',
   },
   {
     name: 'order-of-waiters-lost',
@@ -289,7 +288,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     file: 'src/lease/load.ts',
     text: 'waiters.sort(([left], [right]) => left - right);',
     replacement: 'waiters.sort(([left], [right]) => right - left);',
-    rule: 'The order of a queue is a field of its records.',
-    source: 'S4',
+    rule: 'The order of a queue is restored from the position stored in each waiter record.',
+    source: 'docs/internals/storage.md',
   },
 ];

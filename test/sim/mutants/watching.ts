@@ -1,7 +1,6 @@
-/** Switches of watches: what a watcher is told, how far that is complete, and when its stream ends. */
 import type { Switch } from './mutant.js';
 
-/** See the head of the file. */
+/** Mutants of watches: which events a watcher receives, up to which revision they are complete, and when they end. */
 export const WATCHING_SWITCHES: readonly Switch[] = [
   {
     name: 'watch-resumed-behind-its-start',
@@ -9,8 +8,8 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/watch/subscriptions.ts',
     text: 'const from = startRevision === ZERO_REVISION ? next(applied) : startRevision;',
     replacement: 'const from = startRevision === ZERO_REVISION ? next(applied) : next(startRevision);',
-    rule: 'A watch begins with the revision that was asked for.',
-    source: 'design 8, Watch',
+    rule: 'A watch starts at the requested revision.',
+    source: 'docs/client.md',
     code: 'WATCH_GAP',
   },
   {
@@ -19,8 +18,8 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/watch/delivery.ts',
     text: 'if (watcher.from < ring.oldest) {',
     replacement: 'if (watcher.from < ring.oldest && watcher.from < 0) {',
-    rule: 'What the ring no longer has is never passed over in silence.',
-    source: 'design 8, Watch',
+    rule: 'A watcher is told if events that it needs are no longer in the watch history.',
+    source: 'docs/client.md',
     code: 'WATCH_GAP',
   },
   {
@@ -29,8 +28,8 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/watch/delivery.ts',
     text: 'const complete = watcher.behind ? ((watcher.from - 1) as Revision) : appliedRevision(context);',
     replacement: 'const complete = appliedRevision(context);',
-    rule: 'The header of a message says up to where everything was sent.',
-    source: 'design 8, Watch',
+    rule: 'The header of a watch message gives the revision up to which all events have been sent.',
+    source: 'docs/client.md',
     code: 'WATCH_GAP',
   },
   {
@@ -39,8 +38,8 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/watch/subscriptions.ts',
     text: 'endWatchers(context, noLeader(context));',
     replacement: 'noLeader(context);',
-    rule: 'A watch ends when its node has known no leader for an election time-out.',
-    source: 'design 8, Watch',
+    rule: 'A watch ends when its node has had no leader for an election timeout.',
+    source: 'docs/client.md',
     code: 'WATCH_LEADERLESS',
   },
   {
@@ -49,8 +48,8 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/watch/delivery.ts',
     text: 'number >= skip && domain.startsWith(prefix)',
     replacement: 'number >= skip && (prefix.length > 1 || domain.startsWith(prefix))',
-    rule: 'A watcher is told of the domains below its prefix only.',
-    source: 'design 8, Watch',
+    rule: 'A watcher receives only the events of domains under its prefix.',
+    source: 'docs/client.md',
     code: 'WATCH_EXTRA',
   },
   {
@@ -59,8 +58,8 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/watch/subscriptions.ts',
     text: 'if (watcher !== undefined) dropWatcher(watching, watcher);',
     replacement: 'if (watcher?.ready === true) dropWatcher(watching, watcher);',
-    rule: 'A node keeps nothing of a watcher whose stream is closed, whatever was under way to it.',
-    source: 'design 8, Watch; research/peers 3F',
+    rule: 'A node drops a watcher when its stream closes, even if messages to it are in flight.',
+    source: 'docs/client.md',
     code: 'WATCH_KEPT',
   },
   {
@@ -69,8 +68,8 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     file: 'src/replica/watch/subscriptions.ts',
     text: '  watching.streams.delete(id);\n',
     replacement: '  if (watcher !== undefined) watching.streams.delete(id);\n',
-    rule: 'A stream counts against its quotas until it is closed, and no longer.',
-    source: 'design 8, Watch',
+    rule: 'A watch stream counts against its quotas only until it is closed.',
+    source: 'docs/limits.md',
   },
   {
     name: 'watch-left-open-by-its-observer',
@@ -78,7 +77,7 @@ export const WATCHING_SWITCHES: readonly Switch[] = [
     file: 'src/client/watch/observe.ts',
     text: '    reader.close();\n',
     replacement: '    if (worked) reader.close();\n',
-    rule: 'An observer closes each stream that it has opened.',
-    source: 'design 9, observe',
+    rule: 'An observer closes every stream that it opens.',
+    source: 'docs/client.md',
   },
 ];

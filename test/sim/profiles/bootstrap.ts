@@ -1,7 +1,3 @@
-/**
- * Forming, several times in one run: power is lost at every step of it, disks are new again, clocks are as far apart as
- * they may just be, or further.
- */
 import type { Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
@@ -20,7 +16,10 @@ const FAULTS: readonly (readonly [FaultKind, number])[] = [
   ['wall jump', 0.3],
 ];
 
-/** `drawn` as such a run. */
+/**
+ * Profile: the cluster bootstraps several times in one run. Power is lost at any step, disks are wiped, and the clocks
+ * differ by nearly the allowed spread or by more.
+ */
 export function forming(random: Random, drawn: Parameters): Parameters {
   const { electionMinMs } = drawn.replica;
   const apart = chance(random, 400);
@@ -28,10 +27,10 @@ export function forming(random: Random, drawn: Parameters): Parameters {
     ...drawn,
     codecs: chance(random, 900),
     wallOffsetsMs: apart ? aroundTheFirst(random, drawn.nodes) : drawn.wallOffsetsMs,
-    // One after another, or all as the power comes back.
+    // The members start one after another, or all at once as after a power outage.
     startsMs: chance(random, 600) ? 10 : 2 * drawn.replica.electionMaxMs,
     firstStartsLast: false,
-    // Long ways: what one is told of another may be over by then.
+    // High latency lets a peer's reported state become outdated before it arrives.
     network: { ...drawn.network, latencyMs: [electionMinMs / 100, electionMinMs / 12] },
     durationMs: between(random, 1_400, 3_500) + drawn.replica.electionMaxMs,
     faultEveryMs: between(random, 80, 300),
@@ -40,7 +39,7 @@ export function forming(random: Random, drawn: Parameters): Parameters {
   };
 }
 
-/** Nobody is too far from the first one, who writes the record; the others may be from each other. */
+/** Every clock is close enough to that of the first member, which writes Genesis. Two others may be too far apart. */
 function aroundTheFirst(random: Random, nodes: number): readonly number[] {
   return Array.from({ length: nodes }, (_, at) =>
     at === 0 ? 8_000 : chance(random, 500) ? between(random, 0, 3_500) : between(random, 10_500, 16_000),

@@ -1,6 +1,6 @@
 /**
- * Runs that are about one thing: swarm testing once more, for rules that matter for a few milliseconds only. A profile
- * changes what `drawParameters` drew; what it leaves alone is as in any other run.
+ * Chooses the profile of a seed. A profile focuses a run on one area, to reach rules that matter for only a few
+ * milliseconds. It overrides some of the values from `drawParameters` and keeps the rest.
  */
 import { PLOTS } from '../faults/scripted/scenarios.js';
 import { drawParameters, type Parameters } from '../parameters.js';
@@ -15,7 +15,7 @@ import { snapshots } from './snapshots.js';
 import { takeover } from './takeover.js';
 import { transfer } from './transfer.js';
 
-/** In 16 seeds; the rest are runs about everything. */
+/** The weights of the profiles, out of 16. `everything` keeps the drawn parameters. */
 const PROFILES = [
   ['everything', 6],
   ['forming', 2],
@@ -26,14 +26,17 @@ const PROFILES = [
   ['snapshots', 1],
 ] as const;
 
-/** In 1 000 seeds: in how many the members change. Drawn apart from the profiles above. */
+/** Seeds per thousand that change the membership. This is drawn independently of the profiles above. */
 const MEMBERS = 90;
-/** Likewise: in how many leases are long. */
+/** Seeds per thousand that use long leases. */
 const TAKEOVER = 4;
-/** Of the others, the multiples of this play the plots, in turn: drawn, one of them might not come in a thousand seeds. */
+/**
+ * Of the remaining seeds, the multiples of this number run the scripted scenarios in turn. A random choice could miss a
+ * scenario for a thousand seeds.
+ */
 const PLOT_EVERY = 11;
 
-/** The parameters of `seed`: those drawn, or what the profile of the seed makes of them. */
+/** Returns the parameters of `seed`, with its profile applied. */
 export function parametersOf(seed: number): Parameters {
   const drawn = drawParameters(seed);
   const own = stream(seed, 'members');

@@ -1,4 +1,3 @@
-/** Clocks, latencies and disks that are the same everywhere: only what is drawn by the members tells them apart (E6). */
 import type { Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
@@ -7,7 +6,10 @@ import { sameMachines } from './alike.js';
 
 const FAULTS = ['outage', 'transfer cut short', 'leaders in turn'] as const satisfies readonly FaultKind[];
 
-/** `drawn` as such a run. */
+/**
+ * Profile: all machines have identical clocks, latencies and disks. Only the members' own random election timeouts can
+ * break the symmetry.
+ */
 export function elections(random: Random, drawn: Parameters): Parameters {
   const { replica, clients } = drawn;
   const latencyMs = skewed(random, 0.5, replica.tickMs / 4);
@@ -32,7 +34,7 @@ export function elections(random: Random, drawn: Parameters): Parameters {
     durationMs,
     toTheLastLease: false,
     faultEveryMs: durationMs / 4,
-    // One kind for each run: a leader change heals what a lost hand-over leaves.
+    // Each run has one kind of fault. Otherwise a leader change could hide a leadership transfer that is stuck.
     faultWeights: [[pick(random, FAULTS), 1]],
   };
 }

@@ -1,9 +1,8 @@
-/** How leases end: many of them, each left alone until then, within a short time. */
 import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Parameters } from '../parameters.js';
 import { between, skewedInt } from '../random.js';
 
-/** `drawn` as such a run. */
+/** Profile: many leases are left to expire within a short time. */
 export function endings(random: Random, drawn: Parameters): Parameters {
   const { clients } = drawn;
   return {

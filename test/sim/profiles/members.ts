@@ -1,7 +1,3 @@
-/**
- * Members change all the time: machines are added, promoted, removed and moved, disks are lost and replaced, and whoever
- * leads, votes or learns meanwhile is killed or cut off at any step of it.
- */
 import { nextInt, type Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import { drawRate, type Parameters } from '../parameters.js';
@@ -17,7 +13,7 @@ const NODES = [
   [7, 0.2],
 ] as const;
 
-/** The most machines that there are. */
+/** The maximum number of initial members and spares together. */
 const MOST_MACHINES = 7;
 
 const FAULTS: readonly (readonly [FaultKind, number])[] = [
@@ -38,7 +34,10 @@ const FAULTS: readonly (readonly [FaultKind, number])[] = [
   ['power at a switch', 2],
 ];
 
-/** `drawn` as such a run. */
+/**
+ * Profile: the membership changes constantly. Machines are added, promoted, removed and moved, and lost disks are
+ * replaced. Leaders, voters and learners are killed or partitioned at any step of a change.
+ */
 export function members(random: Random, drawn: Parameters): Parameters {
   const { replica, clients, network } = drawn;
   const { electionMaxMs } = replica;
@@ -57,12 +56,12 @@ export function members(random: Random, drawn: Parameters): Parameters {
       ...replica,
       maxUncommittedBytes: 16 * 1024 * 1024,
       maxUnappliedEntries: 50_000,
-      // Mostly who is added gets a snapshot, with a configuration that no log holds any more.
+      // A new member then usually needs a snapshot, whose configuration is no longer in any log.
       cutBytes: short ? skewedInt(random, 50, 500) : replica.cutBytes,
       cutMs: short ? skewedInt(random, 2, 40) : replica.cutMs,
       logKeepBytes: short ? skewedInt(random, 1, 100) : replica.logKeepBytes,
     },
-    // Nothing of long ago comes again: that a lost disk is silent is known soon.
+    // Old messages are not replayed, so the leader soon notices that a member with a lost disk is silent.
     network: { ...network, latencyMs: [0.05, skewed(random, 0.2, replica.electionMinMs / 20)], replay: 0 },
     clients: {
       ...clients,
@@ -75,7 +74,7 @@ export function members(random: Random, drawn: Parameters): Parameters {
     startsMs: 20,
     firstStartsLast: true,
     durationMs: between(random, 8, 20) * electionMaxMs,
-    // A change has many steps, each with messages to everybody.
+    // A membership change takes many steps, and each sends messages to all members.
     safetyEvents: (nodes > 5 ? 4 : 2) * drawn.safetyEvents,
     toTheLastLease: false,
     faultEveryMs: between(random, 0.5, 3) * electionMaxMs,
@@ -85,7 +84,7 @@ export function members(random: Random, drawn: Parameters): Parameters {
       ['leave to a newcomer', 500, 0.05],
       ['stall within a removal', 500, 0.05],
     ],
-    // A deaf leader might begin a change that needs its own vote.
+    // A leader that receives nothing might start a change that needs its own vote.
     deaf: 'nobody',
   };
 }

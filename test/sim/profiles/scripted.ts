@@ -1,4 +1,3 @@
-/** One of `plots/` is played among the usual clients: with the product's time-outs, on a fast network, mostly as the only fault. */
 import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Random } from '../../../src/base/random.js';
 import { DOMAIN, type Plot, QUEUE, TTL_MS } from '../faults/scripted/stage.js';
@@ -6,7 +5,10 @@ import type { Parameters } from '../parameters.js';
 import { between, chance } from '../random.js';
 import { sameMachines } from './alike.js';
 
-/** `drawn` as such a run. */
+/**
+ * Profile: one scenario of `faults/scripted/` runs alongside the usual clients, with the production timeouts and a fast
+ * network. It is usually the only fault.
+ */
 export function plotted(random: Random, drawn: Parameters, plot: Plot): Parameters {
   const { replica, network, disk, clients } = drawn;
   const latencyMs = [0.05, between(random, 0.2, 3)] as const;

@@ -1,4 +1,3 @@
-/** Next to no log is kept behind a cut: whoever falls behind needs a snapshot. */
 import type { Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
@@ -13,7 +12,7 @@ const FAULTS = [
   ['kill', 1],
 ] as const satisfies readonly (readonly [FaultKind, number])[];
 
-/** `drawn` as such a run. */
+/** Profile: almost no log is kept after a snapshot, so any follower that falls behind needs a snapshot transfer. */
 export function snapshots(random: Random, drawn: Parameters): Parameters {
   const { replica, clients } = drawn;
   const durationMs = between(random, 1.5, 2.6) * clients.ttlMs[0];

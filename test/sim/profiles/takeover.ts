@@ -1,13 +1,13 @@
-/**
- * Long leases that nobody renews, under leaders that change before each would end them (L5). With the short leases of other
- * runs, the second that contract 6 allows for a change of the leader is more than a whole TTL.
- */
 import type { Parameters } from '../parameters.js';
 import { sameMachines } from './alike.js';
 
 const TTL_MS = 12_000;
 
-/** `drawn` as such a run. */
+/**
+ * Profile: long leases are never renewed, and the leader changes before it would expire them. The takeover bound
+ * (docs/guarantees.md) allows an extra second for each leader change. That is more than a whole TTL in other runs, so
+ * only long leases can show that a new leader extends a lease too far.
+ */
 export function takeover(drawn: Parameters): Parameters {
   const { replica, clients, network } = drawn;
   return {

@@ -1,4 +1,3 @@
-/** Members that fall behind, conflict and get snapshots, and lose power in the midst of a switch. */
 import { nextInt, type Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
@@ -18,7 +17,10 @@ const FAULTS: readonly (readonly [FaultKind, number])[] = [
   ['disk stall', 2],
 ];
 
-/** `drawn` as such a run. */
+/**
+ * Profile: members fall behind, have conflicting entries and receive snapshots. They lose power while they truncate
+ * their log or install a snapshot.
+ */
 export function transfer(random: Random, drawn: Parameters): Parameters {
   const { electionMaxMs } = drawn.replica;
   return {

@@ -1,20 +1,20 @@
-/** Makes one file of the simulator and the production code that it runs, with source patches applied on the way. */
+/** Bundles the simulator and the production code into one file, and applies source patches while doing so. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'vite';
 import { applyPatch, type Patch } from './patch.js';
 
-/** The root of the repository: scripts and tests are run there. */
+/** The root of the repository, which is the working directory of scripts and tests. */
 export const root = process.cwd();
 
-/** Under `node_modules`, so that packages which are not bundled are found from there; one folder for each process. */
+/** Each process has its own folder. It lies under `node_modules`, so that unbundled packages resolve from it. */
 const folder = join(root, 'node_modules', '.cache', `fencepost-sim-${process.pid}`);
 let files = 0;
 
 /**
- * Bundles `entry` (relative to the root) with its imports into one ES module and returns the module's path. Packages stay
- * outside. Throws when a patch does not fit, and when the patched code does not parse.
+ * Bundles `entry` (relative to the root) and its imports into one ES module, and returns the module's path. Packages
+ * stay external. Throws if a patch does not match or if the patched code does not parse.
  */
 export async function bundle(entry: string, patches: readonly Patch[] = []): Promise<string> {
   const missed = new Set(patches);
@@ -28,7 +28,7 @@ export async function bundle(entry: string, patches: readonly Patch[] = []): Pro
       write: false,
       minify: false,
       target: 'node20',
-      // A mutant runs for about a second, and making and loading a source map would take half as long again.
+      // A mutant runs for about a second. Building and loading a source map would add half of that.
       sourcemap: patches.length === 0 && 'inline',
       rolldownOptions: { output: { format: 'es', codeSplitting: false, topLevelVar: false } },
     },
@@ -42,7 +42,7 @@ export async function bundle(entry: string, patches: readonly Patch[] = []): Pro
   return path;
 }
 
-/** Removes what this process has bundled. */
+/** Deletes the bundles of this process. */
 export function removeBundles(): void {
   rmSync(folder, { recursive: true, force: true });
 }
@@ -52,7 +52,7 @@ function patching(patches: readonly Patch[], missed: Set<Patch>): Plugin {
     name: 'fencepost-patches',
     enforce: 'pre',
     transform(code, id) {
-      // A module that looks for files beside itself must go on finding them.
+      // A module that resolves files relative to its own location must still find them from the bundle.
       let patched = code.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(id).href));
       for (const patch of patches) {
         if (id !== join(root, patch.file)) continue;

@@ -1,15 +1,15 @@
-/** Shows a failed run so that somebody can act on it: the command that replays it, its faults made few, its last events. */
+/** Reduces the faults of a failed run and describes the failure: last events, required faults and replay command. */
 import type { RunResult } from '../result.js';
 import { reduce } from './reduce.js';
 import type { Judges } from './worker.js';
 
-/** Re-runs, and milliseconds, that the reduction of a fault list may cost. */
+/** The budget for reducing a fault list, in reruns and in milliseconds. */
 const REDUCE_RUNS = 200;
 const REDUCE_MS = 60_000;
-/** Events that are shown. */
+/** The number of events to print. */
 const LAST_EVENTS = 200;
 
-/** The command that runs this seed again, with these faults left out. */
+/** Returns the command that replays `seed` without the listed faults. */
 export function replayCommand(seed: number, without: readonly number[], judges: Judges = 'all'): string {
   const parts = [`npm run sim -- --seed ${seed}`];
   if (without.length > 0) parts.push(`--without ${without.join(',')}`);
@@ -17,14 +17,14 @@ export function replayCommand(seed: number, without: readonly number[], judges: 
   return parts.join(' ');
 }
 
-/** The failure with as few faults as it needs. */
+/** A failure after the unnecessary faults have been removed. */
 export interface Reduced {
-  /** The run with all of `without` left out; it fails with the same code. */
+  /** The run without the faults in `without`. It fails with the same code as the original run. */
   readonly result: RunResult;
   readonly without: readonly number[];
 }
 
-/** Leaves out faults for as long as the run fails with the same code. `without`: what is left out already. */
+/** Removes faults as long as the run fails with the same code. `without` lists the faults that are already removed. */
 export async function reduceFaults(
   failed: RunResult,
   without: readonly number[],
@@ -50,7 +50,7 @@ export async function reduceFaults(
   return best;
 }
 
-/** What a person needs to know of a failure. */
+/** Formats the report of a failure. */
 export function failureText({ result, without }: Reduced, judges: Judges = 'all'): string {
   const { seed, failure, faults, trace } = result;
   if (failure === undefined) throw new Error(`seed ${seed} has not failed`);
@@ -59,7 +59,7 @@ export function failureText({ result, without }: Reduced, judges: Judges = 'all'
     `The last ${Math.min(LAST_EVENTS, trace.length)} events of seed ${seed}:`,
     ...trace.slice(-LAST_EVENTS).map((line) => `  ${line}`),
     '',
-    kept.length === 0 ? 'It needs none of the injected faults.' : `Faults that it needs (${kept.length}):`,
+    kept.length === 0 ? 'The failure needs none of the injected faults.' : `Required faults (${kept.length}):`,
     ...kept.map((line) => `  ${line}`),
     '',
     `seed ${seed} failed after ${Math.round(failure.at)} ms of virtual time: ${failure.code} (${failure.by})`,
@@ -69,9 +69,9 @@ export function failureText({ result, without }: Reduced, judges: Judges = 'all'
   ].join('\n');
 }
 
-/** The number that stands at the beginning of a fault's line. */
+/** Parses the number at the start of a line of `RunResult.faults`. */
 export function faultNumber(line: string): number {
   const number = Number.parseInt(line, 10);
-  if (Number.isNaN(number)) throw new Error(`a fault without a number: ${line}`);
+  if (Number.isNaN(number)) throw new Error(`fault line does not start with a number: ${line}`);
   return number;
 }

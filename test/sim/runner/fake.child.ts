@@ -1,4 +1,4 @@
-/** A stand-in for the simulator, for the tests of the runner: seeds whose outcome is known. */
+/** A fake simulator for the tests of the runner. Each seed has a known outcome. */
 import type { RunOptions, RunResult } from '../result.js';
 import { serve } from './worker.js';
 
@@ -16,7 +16,7 @@ async function runFake(seed: number, options: RunOptions): Promise<RunResult> {
   if (seed === 15) fail('this run broke');
   const faults = Array.from({ length: 12 }, (_, number) => `${number} fault of kind ${number % 3}`);
   const has = (number: number): boolean => options.without?.has(number) !== true;
-  // Seed 7 fails as long as faults 3 and 8 are both in it.
+  // Seed 7 fails as long as it includes both fault 3 and fault 8.
   const failed = seed === 7 && has(3) && has(8);
   return {
     seed,

@@ -3,15 +3,15 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { Judges } from './worker.js';
 
-/** What the judges of a run may be. */
+/** The values of `--judges`, which selects the checkers of a run. */
 const JUDGES = ['all', 'checks', 'harm', 'relation'] as const;
 
-/** `npm run sim -- …` */
+/** The options of `npm run sim`. */
 export interface SimOptions {
-  /** The first seed, and how many. */
+  /** The first seed. `seeds` is the number of seeds. */
   readonly from: number;
   readonly seeds: number;
-  /** One seed was named: it is run twice and looked at closely. */
+  /** `--seed` was given. That seed runs twice and is reported in detail. */
   readonly single: boolean;
   readonly jobs: number;
   readonly trace: boolean;
@@ -21,12 +21,12 @@ export interface SimOptions {
   readonly all: boolean;
 }
 
-/** `npm run sim:gate -- …` */
+/** The options of `npm run sim:gate`, which runs the mutation tests. */
 export interface GateOptions {
   readonly quick: boolean;
-  /** Each switch is first run with the seed that caught it last, and no median is measured. */
+  /** Try each mutant's recorded killing seed first, and do not measure a median. */
   readonly witnesses: boolean;
-  /** The seeds that catch are kept for that. */
+  /** Save the killing seeds to killing-seeds.json. */
   readonly record: boolean;
   readonly only: string | undefined;
   readonly maxSeeds: number;
@@ -35,12 +35,12 @@ export interface GateOptions {
   readonly jobs: number;
 }
 
-/** The command line cannot be followed. */
+/** The command line is invalid. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-/** Throws {@link UsageError}. */
+/** Parses the arguments of `npm run sim`. Throws {@link UsageError}. */
 export function simOptions(args: readonly string[]): SimOptions {
   const { values } = parsed(() =>
     parseArgs({
@@ -70,7 +70,7 @@ export function simOptions(args: readonly string[]): SimOptions {
   };
 }
 
-/** Throws {@link UsageError}. */
+/** Parses the arguments of `npm run sim:gate`. Throws {@link UsageError}. */
 export function gateOptions(args: readonly string[]): GateOptions {
   const { values } = parsed(() =>
     parseArgs({
@@ -82,7 +82,7 @@ export function gateOptions(args: readonly string[]): GateOptions {
         only: { type: 'string' },
         'max-seeds': { type: 'string', default: '5000' },
         'clean-seeds': { type: 'string', default: '300' },
-        // The relation would notice nearly any change, harmful or not: so would a check that restates the rule.
+        // The refinement check, like any check that restates a rule, would detect even a harmless change.
         judges: { type: 'string', default: 'harm' },
         jobs: { type: 'string' },
       },

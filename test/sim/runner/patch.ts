@@ -1,15 +1,15 @@
-/** Source patches in memory: how the detection gate takes one protective rule out of a file without touching it. */
+/** In-memory source patches. The mutation tests use them to remove a safety rule without changing a file on disk. */
 
-/** Replaces one place of one source file. */
+/** Replaces one piece of text in one source file. */
 export interface Patch {
   /** Relative to the root of the repository: `src/raft/log.ts`. */
   readonly file: string;
-  /** Must occur exactly once in the file, so that a patch cannot hit another place than the one that was meant. */
+  /** Must occur exactly once in the file, so that the patch cannot apply in an unintended place. */
   readonly text: string;
   readonly replacement: string;
 }
 
-/** The patch does not fit the source as it is now: the source has changed, and the patch has to follow. */
+/** The patch no longer matches the source code and must be updated. */
 export class PatchMisfit extends Error {
   override readonly name = 'PatchMisfit';
   constructor({ file, text }: Patch, found: number) {
@@ -17,7 +17,7 @@ export class PatchMisfit extends Error {
   }
 }
 
-/** `source` with the patch applied. Throws {@link PatchMisfit} unless `text` occurs exactly once. */
+/** Returns `source` with the patch applied. Throws {@link PatchMismatch} unless `text` occurs exactly once. */
 export function applyPatch(source: string, patch: Patch): string {
   const parts = source.split(patch.text);
   if (parts.length !== 2) throw new PatchMisfit(patch, parts.length - 1);
@@ -25,12 +25,12 @@ export function applyPatch(source: string, patch: Patch): string {
 }
 
 /**
- * The name of the function in which the patch's text begins, as a stack trace shows it; undefined outside of any. By
- * indentation, which the formatter fixes: functions stand at the margin, methods two columns in.
+ * Returns the name of the function in which the patch's text begins, as a stack trace shows it, or undefined if there
+ * is none. The search relies on the formatter's indentation: none for functions, two spaces for methods.
  */
 export function patchedFunction(source: string, patch: Patch): string | undefined {
   const before = source.slice(0, source.indexOf(patch.text)).split('\n');
-  // A text that begins within a line belongs to what that line declares.
+  // A text that starts in the middle of a declaration's first line belongs to that declaration.
   const at = source.indexOf(patch.text);
   const end = source.indexOf('\n', at);
   before[before.length - 1] = source.slice(source.lastIndexOf('\n', at) + 1, end < 0 ? source.length : end);

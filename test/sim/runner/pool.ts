@@ -1,19 +1,19 @@
-/** The parent's half: worker processes that run seeds of one bundle, each watched for seeds that never end. */
+/** The parent side of the worker processes. A worker runs seeds of one bundle, with a timeout for each seed. */
 import { type ChildProcess, fork } from 'node:child_process';
 import type { RunResult } from '../result.js';
 import type { Ask, Reply, WireOptions } from './worker.js';
 
-/** A seed that takes longer than this has hung, also on a machine that is busy with ten other things. */
+/** A seed that takes longer than this counts as hung. The limit allows for a heavily loaded machine. */
 export const HUNG_MS = 120_000;
 /**
- * Megabytes of heap for a worker: a run that grows without bound shall end. Not less: below this V8 calls its built-in
- * functions in a slower way.
+ * The heap limit of a worker, which ends a run that grows without bound. Do not lower it: with a smaller heap, V8 calls
+ * its built-in functions in a slower way.
  */
 const HEAP_MB = 2_048;
-/** Characters of a dead worker's last words that are shown. */
+/** The number of characters to report from the end of a dead worker's stderr. */
 const LAST_WORDS = 4_000;
 
-/** One process; it is started when first needed, and anew after it died. */
+/** One worker process. It starts on first use, and again after it has died. */
 export class Worker {
   readonly #module: string;
   #child: ChildProcess | undefined;
@@ -23,11 +23,12 @@ export class Worker {
     this.#module = module;
   }
 
-  /** Runs one seed. Never rejects: a run that hangs, breaks or takes the process down is a failed run with that seed. */
+  /** Runs one seed. Never rejects: a run that hangs, throws or kills the process is returned as a failed run. */
   run(seed: number, options: WireOptions = {}, hungMs = HUNG_MS): Promise<RunResult> {
     const child = (this.#child ??= fork(this.#module, {
-      // Runs make much that lives shortly; there is a worker for each core, so none is left to help with collecting it. A
-      // young space of 16 or 64 MB takes longer. A run's code is wide and flat: it gains by being compiled at first call.
+      // Runs allocate many short-lived objects. Every core has a worker, so none is free for parallel garbage
+      // collection. A semi-space of 16 or 64 MB is slower than one of 32 MB. A run spreads its time over many
+      // functions, so compiling each at its first call pays off.
       execArgv: [
         '--enable-source-maps',
         `--max-old-space-size=${HEAP_MB}`,
@@ -36,11 +37,11 @@ export class Worker {
         '--no-allocation-site-pretenuring',
         '--single-threaded-gc',
         '--always-sparkplug',
-        // Each rare path that is taken for the first time has its callers compiled again: keep that cheap.
+        // The first use of each rare path recompiles its callers. These flags keep that cheap.
         '--no-concurrent-recompilation',
         '--no-turbo-loop-peeling',
         '--max-inlined-bytecode-size-cumulative=400',
-        // A full collection drops the machine code of every closure that does not live just then: have few of them.
+        // A full collection discards the machine code of every closure without a live instance, so keep them rare.
         '--initial-old-space-size=512',
         '--heap-growing-percent=500',
         '--no-memory-reducer',
@@ -66,7 +67,7 @@ export class Worker {
       };
       const died = (code: number | null, signal: string | null): void => {
         this.#child = undefined;
-        end(brokenRun(seed, 'DIED', `the process ended with ${code ?? signal ?? 'nothing'}\n${lastWords}`));
+        end(brokenRun(seed, 'DIED', `the process ended with ${code ?? signal ?? 'no exit code'}\n${lastWords}`));
       };
       const timer = setTimeout(() => {
         this.close();
@@ -79,14 +80,14 @@ export class Worker {
     });
   }
 
-  /** Ends the process. */
+  /** Kills the process. */
   close(): void {
     this.#child?.kill('SIGKILL');
     this.#child = undefined;
   }
 }
 
-/** A run that gave no result of its own. */
+/** Builds the result for a run that did not return one. */
 function brokenRun(seed: number, code: string, text: string): RunResult {
   return {
     seed,
@@ -101,8 +102,8 @@ function brokenRun(seed: number, code: string, text: string): RunResult {
 }
 
 /**
- * Hands `items` out to `jobs` workers of `start` at once, each of which does one after another, until there are no more
- * or `work` returns false. Rejects with the first error of `work`.
+ * Calls `work` for each item, with up to `jobs` calls in flight. Takes no further items once `work` returns false.
+ * Rejects with the first error of `work`.
  */
 export async function inParallel<T>(
   items: Iterable<T>,
@@ -121,7 +122,7 @@ export async function inParallel<T>(
   await Promise.all(Array.from({ length: jobs }, (_, job) => one(job)));
 }
 
-/** Whole numbers from `from` on, `count` of them. */
+/** Yields `count` consecutive integers, starting at `from`. */
 export function* numbers(from: number, count: number): Iterable<number> {
   for (let i = 0; i < count; i++) yield from + i;
 }

@@ -1,8 +1,7 @@
-/** Makes the list of faults behind a failure short: what a run can do without is no part of the story. */
-
 /**
- * The items of `all` without which `fails` is no longer true, as far as `mayTry` lets it be tried; `fails(all)` must
- * be true. First halves, then ever smaller parts, at last one by one (delta debugging, Zeller and Hildebrandt 2002).
+ * Shrinks `all` to the items that `fails` needs to stay true. `fails(all)` must be true. The search stops early when
+ * `mayTry` returns false. It removes halves first, then ever smaller parts, and finally single items (delta debugging,
+ * Zeller and Hildebrandt 2002).
  */
 export async function reduce<T>(
   all: readonly T[],

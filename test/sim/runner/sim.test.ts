@@ -1,4 +1,4 @@
-/** The runner over seeds whose outcome is known; what the simulator itself does is not its business. */
+/** Tests the runner with a fake simulator, whose seeds have known outcomes. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bundle, removeBundles } from './bundle.js';
 import { Worker } from './pool.js';
@@ -22,7 +22,7 @@ describe('npm run sim', () => {
   it('ends with 0 when every seed is clean', async () => {
     const { code, text } = await simulate('--from', '50', '--seeds', '40', '--jobs', '2');
     expect(text).toContain('40 seeds from 50');
-    expect(text).toContain('2000 events and 30.0 grants a seed');
+    expect(text).toContain('2000 events and 30.0 grants per seed');
     expect(text).toMatch(/crash +40\n/);
     expect(text).toMatch(/never +0 {2}← never/);
     expect(code).toBe(0);
@@ -33,7 +33,7 @@ describe('npm run sim', () => {
     expect(code).toBe(1);
     expect(text).toContain('seed 7 failed after 1235 ms of virtual time: ES (check)\ntwo leaders in term 2');
     expect(text).toContain('Replay with:  npm run sim -- --seed 7 --without 0,1,2,4,5,6,7,9,10,11');
-    expect(text).toContain('Faults that it needs (2):\n  3 fault of kind 0\n  8 fault of kind 2\n');
+    expect(text).toContain('Required faults (2):\n  3 fault of kind 0\n  8 fault of kind 2\n');
     expect(text).toContain('  elect B\n  crash A');
     expect(text).toContain('7 seeds from 1 in');
   });

@@ -1,4 +1,4 @@
-/** `npm run sim`: runs seeds on all cores, says what happened in them, shows the first failure so that it can be replayed. */
+/** `npm run sim`: runs seeds on all cores, prints their coverage, and shows how to replay the first failure. */
 import { LISTED } from '../expected-coverage.js';
 import type { RunResult } from '../result.js';
 import { bundle, removeBundles } from './bundle.js';
@@ -8,12 +8,12 @@ import { inParallel, numbers, Worker } from './pool.js';
 import { coverageLines, shortcomings, Totals } from './totals.js';
 import type { WireOptions } from './worker.js';
 
-/** What a worker runs. */
+/** The entry module of a worker process. */
 export const ENTRY = 'test/sim/main.ts';
-/** Milliseconds between two lines of progress. */
+/** The interval between progress lines. */
 const SAY_EVERY_MS = 10_000;
 
-/** Does what the arguments say and returns the exit code: 0 when everything held. `say` gets the lines. */
+/** Runs the command and returns its exit code, which is 0 if all checks passed. `print` receives the output lines. */
 export async function main(args: readonly string[], say: (line: string) => void, entry = ENTRY): Promise<number> {
   const options = simOptions(args);
   try {
@@ -24,7 +24,7 @@ export async function main(args: readonly string[], say: (line: string) => void,
   }
 }
 
-/** One seed, twice: two runs of one seed must be one and the same. */
+/** Runs one seed twice, to check that it is deterministic. */
 async function runOne(module: string, options: SimOptions, say: (line: string) => void): Promise<number> {
   const { from: seed, without, judges, trace } = options;
   const workers = [new Worker(module), new Worker(module)] as const;
@@ -73,11 +73,11 @@ async function runMany(module: string, options: SimOptions, say: (line: string) 
     for (const line of coverageLines(totals.counts, LISTED)) say(line);
     const rate = Math.round(totals.seeds / minutes);
     say(
-      `${totals.seeds} seeds from ${from} in ${(minutes * 60).toFixed(1)} s: ${rate} schedules a minute, ${Math.round(rate / jobs)} a core; ` +
-        `${Math.round(totals.events / totals.seeds)} events and ${(totals.grants / totals.seeds).toFixed(1)} grants a seed`,
+      `${totals.seeds} seeds from ${from} in ${(minutes * 60).toFixed(1)} s: ${rate} seeds per minute, ${Math.round(rate / jobs)} per core; ` +
+        `${Math.round(totals.events / totals.seeds)} events and ${(totals.grants / totals.seeds).toFixed(1)} grants per seed`,
     );
     const short = shortcomings(totals, LISTED);
-    for (const line of short) say(`Not enough: ${line}`);
+    for (const line of short) say(`Insufficient coverage: ${line}`);
     const failures = totals.failures.sort((left, right) => left.seed - right.seed);
     for (const { seed, failure } of failures.slice(1))
       say(`seed ${seed} failed too: ${failure?.code ?? ''} ${failure?.text.split('\n', 1).join('') ?? ''}`);
@@ -106,7 +106,7 @@ async function show(
   say: (line: string) => void,
 ): Promise<void> {
   const { judges } = options;
-  say(`seed ${failed.seed}: leaving out faults …`);
+  say(`seed ${failed.seed}: reducing the list of faults …`);
   const reduced = await reduceFaults(failed, options.without, (without) =>
     worker.run(failed.seed, { without, judges }),
   );
@@ -116,6 +116,6 @@ async function show(
 function firstDifference(left: readonly string[], right: readonly string[]): string {
   const at = left.findIndex((line, index) => line !== right[index]);
   return at < 0
-    ? `their traces agree in ${left.length} lines; one goes on longer`
-    : `they part at event ${at + 1}:\n  ${left[at] ?? ''}\n  ${right[at] ?? ''}`;
+    ? `the traces agree for ${left.length} lines; one of them may be longer`
+    : `the traces diverge at event ${at + 1}:\n  ${left[at] ?? ''}\n  ${right[at] ?? ''}`;
 }

@@ -1,11 +1,11 @@
-/** What many runs add up to, and whether that is enough. */
+/** Sums the results of many runs and checks that their coverage is sufficient. */
 import type { RunResult } from '../result.js';
 
-/** Zeros of listed counters count as failures from so many seeds on: before, rare paths may be missed by bad luck. */
+/** From this many seeds on, an expected counter at zero is a failure. Fewer seeds may miss a rare path by chance. */
 export const COVERAGE_SEEDS = 2_000;
-/** Means are judged from so many seeds on. */
+/** The means are checked from this many seeds on. */
 const MEAN_SEEDS = 200;
-/** Below these a run exercises too little to prove anything (issue: honest coverage). */
+/** The lowest acceptable means per seed. Below them, the runs exercise too little to prove anything. */
 const MIN_EVENTS = 1_000;
 const MIN_GRANTS = 20;
 
@@ -28,7 +28,7 @@ export class Totals {
   }
 }
 
-/** What is wrong with the runs as a whole, one line each. `listed`: the counters that must not stay at zero. */
+/** Returns one line for each gap in the coverage. `listed` names the counters that must not be zero. */
 export function shortcomings(totals: Totals, listed: readonly string[]): readonly string[] {
   const { seeds, events, grants, counts } = totals;
   const found: string[] = [];
@@ -37,15 +37,15 @@ export function shortcomings(totals: Totals, listed: readonly string[]): readonl
     if (never.length > 0) found.push(`never happened in ${seeds} seeds: ${never.join(', ')}`);
   }
   if (seeds >= MEAN_SEEDS && events / seeds < MIN_EVENTS) {
-    found.push(`${Math.round(events / seeds)} events a seed, at least ${MIN_EVENTS} are needed`);
+    found.push(`${Math.round(events / seeds)} events per seed; at least ${MIN_EVENTS} are required`);
   }
   if (seeds >= MEAN_SEEDS && grants / seeds < MIN_GRANTS) {
-    found.push(`${(grants / seeds).toFixed(1)} grants a seed, at least ${MIN_GRANTS} are needed`);
+    found.push(`${(grants / seeds).toFixed(1)} grants per seed; at least ${MIN_GRANTS} are required`);
   }
   return found;
 }
 
-/** The counters, listed ones first in the order of the list, as lines of a table; a listed zero is marked. */
+/** Formats the counters as table rows: first those in `listed`, in that order, then the rest. Zeros are marked. */
 export function coverageLines(counts: ReadonlyMap<string, number>, listed: readonly string[]): readonly string[] {
   const others = [...counts.keys()].filter((name) => !listed.includes(name)).sort();
   const names = [...listed, ...others];

@@ -1,23 +1,23 @@
-/** The child's half of a worker process: takes seeds from its parent, runs them one after another, sends the results. */
+/** The child side of a worker process. It receives seeds from the parent, runs them in turn and sends the results. */
 import type { RunOptions, RunResult } from '../result.js';
 
-/** Which judges look at a run. */
+/** Selects the checkers that can fail a run. */
 export type Judges = NonNullable<RunOptions['judges']>;
 
-/** {@link RunOptions} as they travel between processes. */
+/** {@link RunOptions} in a form that can be sent between processes. */
 export interface WireOptions {
   readonly without?: readonly number[];
   readonly trace?: boolean;
   readonly judges?: Judges;
 }
 
-/** What a parent asks for. */
+/** The parent's request to run one seed. */
 export interface Ask {
   readonly seed: number;
   readonly options: WireOptions;
 }
 
-/** What comes back: the result, or that the run itself broke. */
+/** The child's response: the result of the run, or the error that `runSeed` rejected with. */
 export type Reply =
   { readonly type: 'result'; readonly result: RunResult } | { readonly type: 'broken'; readonly error: string };
 

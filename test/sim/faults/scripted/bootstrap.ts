@@ -1,19 +1,21 @@
-/** Plots in which a new history may begin while a holder of the old one lives (F1, F3, F14). */
 import { maySpare } from '../../membership.js';
 import { type Plot, TTL_MS } from './stage.js';
 
-/** Milliseconds by which a clock may be behind the others without keeping them from forming. */
+/** A clock can be this far behind the others without preventing a bootstrap. */
 const BEHIND_MS = 9_000;
-/** Milliseconds after which a member that forms has given up asking who does not answer. */
+/** After this time, a bootstrapping member has timed out on peers that do not respond. */
 const ASKED_MS = 3_000;
 
-/** See the head of the file. The first member is the one that writes the record of a history. */
+/**
+ * Scenarios in which a new incarnation could begin while a holder from the old one is still active. The first member is
+ * the one that writes Genesis.
+ */
 export const FORMING_PLOTS: readonly Plot[] = [
   {
     name: 'formed again under a holder',
     needs: () => ({ holdMs: 1.02 * TTL_MS, durationMs: 5 * TTL_MS }),
     async play(stage, leader) {
-      // The old history is the longer one, and by the first member's clock it has not even begun.
+      // The old incarnation has the longer log. By the first member's clock, it has not even begun yet.
       await stage.fillLog(leader, 60);
       await stage.acquire(leader);
       stage.world.members[0]?.machine.jumpWall(-BEHIND_MS);

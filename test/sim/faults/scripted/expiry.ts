@@ -1,13 +1,15 @@
-/** Plots in which a call meets the Checkpoint or the Expire of its lease. Each ends when a rival has asked for the domain. */
 import type { Call } from '../../../../src/base/api.js';
 import type { SimMember } from '../../member.js';
 import { plantExpiry } from '../old-expiry.js';
 import { DOMAIN, type Plot, type Stage, TTL_MS } from './stage.js';
 
-/** See the head of the file. */
+/**
+ * Scenarios in which a call races with the Checkpoint or Expire of its lease. Each ends with another client trying to
+ * acquire the domain.
+ */
 export const EXPIRY_PLOTS: readonly Plot[] = [
   {
-    // F5, schedule A.
+    // If the renewal were acknowledged before the Checkpoint is cleared, the next leader would expire the lease early.
     name: 'renewed while a checkpoint is open',
     async play(stage, leader) {
       const { renew } = await checkpointed(stage, leader);
@@ -18,7 +20,7 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
     },
   },
   {
-    // F5, schedule B.
+    // If the renewal were acknowledged before its ClearCheckpoint commits, the outage would leave the Checkpoint valid.
     name: 'void lost in an outage',
     async play(stage, leader) {
       const { members } = stage.world;
@@ -33,7 +35,7 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
     },
   },
   {
-    // F5, schedule C; F8.
+    // A repeated Acquire is a renewal, so it must also clear a Checkpoint that an earlier leader wrote.
     name: 'acquired again behind an inherited checkpoint',
     async play(stage, first) {
       const { request } = await checkpointed(stage, first);
@@ -43,7 +45,7 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
     },
   },
   {
-    // Research 5.2, rule 3.
+    // An Expire that was decided before a ClearCheckpoint names an old version of the lease, and must be ignored.
     name: 'expiry from before a void',
     async play(stage, leader) {
       const { renew } = await checkpointed(stage, leader);
@@ -51,14 +53,15 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
       const before = await stage.given(leader.replica?.context.lease.leases.get(DOMAIN));
       await stage.given(stage.call(leader, renew));
       const now = await stage.leader();
-      // Where the Checkpoint was lost with its leader there was no Void, and this Expire would be a valid one.
+      // If the Checkpoint was lost with its leader, there was no ClearCheckpoint and this Expire would be valid.
       const voided = (now.replica?.context.lease.leases.get(DOMAIN)?.version ?? 0) > before.version;
       if (voided) plantExpiry(now, [before], 'this term');
       await stage.call(leader, stage.request());
     },
   },
   {
-    // L2. With one entry open the leader has no room for a Checkpoint, whose Void would make the answers wait anyway.
+    // A renewal must wait for the outcome of an Expire in flight. One uncommitted entry leaves the leader no room for a
+    // Checkpoint, whose ClearCheckpoint would delay the response anyway and hide a bug.
     name: 'renewed while an expiry is open',
     needs: ({ replica }) => ({ replica: { ...replica, maxUncommittedBytes: 1 } }),
     async play(stage, leader) {
@@ -74,7 +77,7 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
     },
   },
   {
-    // L1.
+    // An Expire that commits after a release and a new grant must not end the new lease.
     name: 'expiry behind the next grant',
     async play(stage, leader) {
       const lease = await stage.acquire(leader);
@@ -88,7 +91,7 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
   },
 ];
 
-/** A lease is left alone until its Checkpoint is on its way to the followers; returns the two calls that would renew it. */
+/** Acquires a lease and waits until its Checkpoint is proposed. Returns the two calls that would renew the lease. */
 async function checkpointed(stage: Stage, leader: SimMember): Promise<Record<'request' | 'renew', Call>> {
   const request = stage.request();
   const lease = await stage.acquire(leader, request);

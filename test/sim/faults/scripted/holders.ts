@@ -1,13 +1,12 @@
-/** Plots against a holder: it hears late or not at all, while a rival waits for its domain (research 5.2, 5.3; F6). */
 import type { Call } from '../../../../src/base/api.js';
 import { DOMAIN, type Plot, TTL_MS } from './stage.js';
 
-/** Milliseconds: more than the margins of client and leader together, less than what the client gives one attempt. */
+/** Longer than the safety margins of client and leader together, but shorter than the client's attempt timeout. */
 const LATE_MS = 400;
-/** Finished requests that are remembered, where a plot wants one forgotten. */
+/** The number of finished requests to remember, in the scenario that needs one to be evicted. */
 const REMEMBERED = 10;
 
-/** See the head of the file. */
+/** Scenarios in which a holder gets a response late or never, or a copy of its request arrives late. */
 export const HOLDER_PLOTS: readonly Plot[] = [
   lastHeardLate('grant heard late, then nothing', 'acquire'),
   lastHeardLate('renewal heard late, then nothing', 'renew'),
@@ -30,7 +29,7 @@ export const HOLDER_PLOTS: readonly Plot[] = [
         const lease = await stage.given(holder.hold(DOMAIN, TTL_MS));
         await stage.given(lease.release().then(() => true));
       };
-      // Only a connection that stands keeps a call that its client has given up.
+      // Only an established connection can still deliver a call that the client has abandoned.
       await holdOnce();
       const { node } = await stage.given(attempts.all.findLast(({ client }) => client === name));
       links.cut(node);
@@ -42,7 +41,10 @@ export const HOLDER_PLOTS: readonly Plot[] = [
   },
 ];
 
-/** The holder stands still while the answer to such a call comes, and reaches no node after it. The leader's clock is fast. */
+/**
+ * The holder is paused while the response to an acquire or renew arrives, and then cannot reach any node. The leader's
+ * clock runs fast, and another client waits for the domain.
+ */
 function lastHeardLate(name: string, type: 'acquire' | 'renew'): Plot {
   const isIt = (call: Call): boolean =>
     call.type === type && (call.type === 'renew' ? call.leases[0] : call)?.domain === DOMAIN;

@@ -1,13 +1,13 @@
-/** Plots in which a member acts on what was true under an earlier leader. */
 import type { Message } from '../../../../src/raft/types.js';
 import { sameMachines } from '../../profiles/alike.js';
 import { shortenAppends } from '../sequences.js';
 import { DOMAIN, type Plot, QUEUE, TTL_MS } from './stage.js';
 
-/** See the head of the file. */
+/** Scenarios in which a member acts on information from an earlier leader's term. */
 export const LEADER_PLOTS: readonly Plot[] = [
   {
-    // RD2, RD3. Its clock stood, so it knows of no gap; answers to a round and to a hand-over are still on their way to it.
+    // The old leader's clock stopped, so it notices no gap. Responses to a ReadIndex round and to a lease handoff are
+    // still in flight to it. They must not confirm the calls that it receives after it resumes.
     name: 'deposed leader woken and asked',
     async play(stage, old) {
       const lease = await stage.acquire(old);
@@ -26,13 +26,13 @@ export const LEADER_PLOTS: readonly Plot[] = [
       old.machine.wake();
       old.resume();
       await stage.send(old, { type: 'renew', leases: [lease] }, read, waiter);
-      // The new leader's own lanes would tell it at once.
+      // Restore only a follower's link. The new leader's messages would depose the old leader at once.
       stage.world.network.mend(stage.other(old, next).node, old.node);
       await stage.beat();
     },
   },
   {
-    // S5. The leader in between has refused the call, and its client was told so.
+    // The leader of the term in between has already rejected the call, and the client has seen that rejection.
     name: 'forwarded call two terms late',
     async play(stage, first) {
       const follower = stage.other(first);
@@ -49,7 +49,7 @@ export const LEADER_PLOTS: readonly Plot[] = [
     },
   },
   {
-    // P3. The candidate or its voter forgets the election, and takes part in another of the same term.
+    // The candidate or its voter loses its unsynced vote, and takes part in another election of the same term.
     name: 'power lost behind a vote',
     async play(stage, old) {
       const candidate = stage.other(old);
@@ -73,7 +73,7 @@ export const LEADER_PLOTS: readonly Plot[] = [
     },
   },
   {
-    // R1, R2, P9, P11. One of the two has answers to that tail waiting for its disk.
+    // Two of five members return with conflicting entries. On one, acknowledgements of them still wait for the disk.
     name: 'minority back with a dead tail',
     needs: ({ replica }) => ({ ...sameMachines(5), replica: { ...replica, logKeepBytes: 1_000_000 } }),
     async play(stage, old) {
@@ -85,7 +85,7 @@ export const LEADER_PLOTS: readonly Plot[] = [
       const resume = stage.stall([slow]);
       await stage.fillLog(old, 20);
       await stage.leader(old);
-      // The append that waits on its cut link would come first, and whole.
+      // Otherwise the complete append that is queued on the broken link would arrive before the shortened one.
       world.network.sever(old.node);
       world.network.heal();
       shortenAppends(world);
@@ -98,7 +98,7 @@ export const LEADER_PLOTS: readonly Plot[] = [
     },
   },
   {
-    // S1 of the catalogue. The leader hears what the follower has only when the snapshot is on its way.
+    // The leader learns how long the follower's log is only after it has begun to send a snapshot.
     name: 'snapshot sent to a longer log',
     needs: ({ replica }) => ({ replica: { ...replica, cutMs: 5, logKeepBytes: 20 } }),
     async play(stage, leader) {
@@ -106,7 +106,7 @@ export const LEADER_PLOTS: readonly Plot[] = [
       const ahead = stage.other(leader);
       const slow = stage.other(leader, ahead);
       let unheard: Message | undefined;
-      // It never springs: it keeps the newest.
+      // This trigger never finishes. It only records the follower's latest response.
       snares.lay('unheard answers', (effect, { process }) => {
         if (process === ahead.process && effect.type === 'send' && effect.message.type === 'appendReply') {
           unheard = effect.message;
@@ -131,7 +131,7 @@ export const LEADER_PLOTS: readonly Plot[] = [
         events.some((event) => event.type === 'chunk' && event.chunk.total !== undefined),
       );
       network.deliverLate(await stage.given(unheard));
-      // What it commits by that answer now depends on the follower alone.
+      // The entries that the leader commits on this response now survive only on that follower.
       await stage.step(leader, () => true);
       leader.kill({ lose: 'none', underWay: 'lost' });
       await stage.leader(leader);

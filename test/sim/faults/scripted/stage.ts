@@ -1,8 +1,3 @@
-/**
- * What a plot is written with. A plot is a fault of many steps in which clients take part. It asserts nothing: the judges of
- * every run do. Other clients and faults go on beside it, so what it waits for may not come: then its promise never settles,
- * and healing ends whatever it left cut, stalled or asleep.
- */
 import type { AcquireCall, Answer, Call, LeaseRef } from '../../../../src/base/api.js';
 import type { Domain } from '../../../../src/base/ids.js';
 import type { Random } from '../../../../src/base/random.js';
@@ -16,32 +11,38 @@ import { between, pick } from '../../random.js';
 import type { World } from '../../world.js';
 import type { FaultKind } from '../kinds.js';
 
-/** One way for things to go wrong. */
+/**
+ * A known dangerous sequence of faults and client calls that is too long to arise at random. A scenario asserts
+ * nothing; the usual checkers detect violations.
+ */
 export interface Plot {
-  /** Also the counter of runs that came to its end. */
+  /** Also names the coverage counter for runs that complete the scenario. */
   readonly name: string;
-  /** What it needs otherwise than `profiles/plotted.ts` has it. */
+  /** Overrides parameters that `profiles/scripted.ts` sets. */
   readonly needs?: (parameters: Parameters) => Partial<Parameters>;
   readonly play: (stage: Stage, leader: SimMember) => Promise<void>;
 }
 
-/** What plots are about; no other client asks for it. */
+/** The domain that the scenarios use. No other client acquires it. */
 export const DOMAIN = 'plot' as Domain;
-/** A second one, to wait for. */
+/** A second domain, for scenarios that need a waiter. */
 export const QUEUE = 'plot-queue' as Domain;
-/** Of their leases, in milliseconds: long against the margins of client and leader, which would hide a small error. */
+/** The TTL in the scenarios. It is long compared with the safety margins, which would otherwise hide a small error. */
 export const TTL_MS = 3_000;
-/** Enough for a call to arrive, be replicated and answered, in milliseconds at least and at most. */
+/** The range of a delay that lets a call arrive, be replicated and get its response. */
 const BEAT_MS = [20, 40] as const;
 
-/** See the head of the file. */
+/**
+ * The operations with which scenarios are written. Other clients and faults run at the same time, so an awaited event
+ * may never happen. The promise then never settles, and healing undoes any partition, stall or suspend that is left.
+ */
 export class Stage {
   readonly world: World;
-  /** One of the usual faults, now. */
+  /** Injects an ordinary fault now. */
   readonly inflict: (kind: FaultKind) => void;
-  /** Its clocks are as slow as the contract allows. */
+  /** A client whose clocks run as slowly as the guarantees allow. */
   readonly holder: Actor;
-  /** Makes the single calls. */
+  /** The client that makes individual calls. */
   readonly #caller: Actor;
   readonly #random: Random;
 
@@ -53,7 +54,7 @@ export class Stage {
     this.#caller = world.clients.join('caller', (ports) => new Actor(ports));
   }
 
-  /** Plays `plot` once a leader serves; the safety phase ends with it. */
+  /** Runs the scenario once a leader serves. The safety phase ends when the scenario does. */
   async play(plot: Plot): Promise<void> {
     const leader = await this.leader();
     await this.beat();
@@ -62,31 +63,31 @@ export class Stage {
     this.world.played = true;
   }
 
-  /** Nobody waits for `work`; what it throws fails the run. */
+  /** Lets `work` run in the background. The run fails if it rejects. */
   begin(work: Promise<unknown>): void {
     work.catch((error: unknown) => {
       this.world.threw(error);
     });
   }
 
-  /** Goes on with what `coming` brings, unless that is nothing, or comes after healing. */
+  /** Resolves to the given value. Never settles if the value is undefined or arrives after healing. */
   async given<T>(coming: Promise<T | undefined> | T | undefined): Promise<T> {
     const value = await coming;
     return value === undefined || this.world.healed ? new Promise(() => undefined) : value;
   }
 
-  /** True milliseconds pass. */
+  /** Waits for `ms` of true time. */
   async wait(ms: number): Promise<void> {
     await new Promise<void>((resolve) => this.world.scheduler.after(ms, resolve));
     await this.given(true);
   }
 
-  /** What is under way arrives. */
+  /** Waits long enough for the messages in flight to arrive. */
   beat(): Promise<void> {
     return this.wait(between(this.#random, ...BEAT_MS));
   }
 
-  /** Right behind the next step of `member` that passes `test`. */
+  /** Resolves right after the next step of `member` that passes `test`. */
   async step(member: SimMember, test: (step: Step) => boolean): Promise<void> {
     await new Promise<void>((resolve) => {
       this.world.moments.when(Infinity, (step) => step.process === member.process && test(step), resolve);
@@ -94,7 +95,7 @@ export class Stage {
     await this.given(true);
   }
 
-  /** `leader` hands to its disk such an entry about {@link DOMAIN}. */
+  /** Waits until `leader` writes a command of this type for {@link DOMAIN} to its log. */
   proposes(leader: SimMember, type: 'checkpoint' | 'expire'): Promise<void> {
     return this.step(leader, ({ effects, context }) =>
       effects
@@ -104,7 +105,7 @@ export class Stage {
     );
   }
 
-  /** Who serves, as soon as another than `old` does. */
+  /** Waits for a serving leader other than `old`. */
   async leader(old?: SimMember): Promise<SimMember> {
     for (;;) {
       const leader = this.world.leader();
@@ -113,22 +114,22 @@ export class Stage {
     }
   }
 
-  /** All members but these. */
+  /** Returns all members except the given ones. */
   others(...than: readonly SimMember[]): readonly SimMember[] {
     return this.world.members.filter((member) => !than.includes(member));
   }
 
-  /** One of {@link others}. */
+  /** Returns a random member other than the given ones. */
   other(...than: readonly SimMember[]): SimMember {
     return pick(this.#random, this.others(...than));
   }
 
-  /** Nothing gets from these members to those. */
+  /** Breaks the links from each member of `from` to each member of `to`, in that direction only. */
   cut(from: readonly SimMember[], to: readonly SimMember[]): void {
     for (const source of from) for (const target of to) this.world.network.cut(source.node, target.node);
   }
 
-  /** No write of these members ends until what is returned is called. */
+  /** Stalls the disks of these members until the returned function is called. */
   stall(members: readonly SimMember[]): () => void {
     for (const { disk } of members) disk.stall();
     return () => {
@@ -136,19 +137,19 @@ export class Stage {
     };
   }
 
-  /** An operator hands leadership over; returns who serves then. */
+  /** Requests a leadership transfer and returns the next serving leader. */
   handOver(from: SimMember, to = this.other(from)): Promise<SimMember> {
     this.begin(this.call(from, { type: 'transferLeadership', to: to.node }));
     return this.leader(from);
   }
 
-  /** Undefined for anything but an answer. */
+  /** Makes one call and returns its response, or undefined if the call failed. */
   async call(at: SimMember, call: Call): Promise<Answer | undefined> {
     const reply = await this.given(this.#caller.call(at.node, call));
     return reply.type === 'answer' ? reply.answer : undefined;
   }
 
-  /** Sends calls one after the other, and waits for no answer. */
+  /** Sends the calls one after another, without waiting for their responses. */
   async send(at: SimMember, ...calls: readonly Call[]): Promise<void> {
     for (const call of calls) {
       this.begin(this.call(at, call));
@@ -156,7 +157,7 @@ export class Stage {
     }
   }
 
-  /** A new request, for {@link DOMAIN} and without a wait unless `fields` say otherwise. */
+  /** Builds a new Acquire request. By default it is for {@link DOMAIN} and does not wait. */
   request(fields: Partial<AcquireCall> = {}): AcquireCall {
     return {
       type: 'acquire',
@@ -173,7 +174,7 @@ export class Stage {
     };
   }
 
-  /** Calls for as long as the request is queued, and goes on with its grant. */
+  /** Repeats the request while it is queued and returns the granted lease. Never settles without a grant. */
   async acquire(at: SimMember, request = this.request({ waitMs: 2 * TTL_MS })): Promise<LeaseRef> {
     const answer = await this.call(at, request);
     const outcome = answer?.type === 'acquire' ? answer.outcome : undefined;
@@ -182,7 +183,7 @@ export class Stage {
     return { domain, token };
   }
 
-  /** So many entries are proposed, each of which finishes a request. */
+  /** Proposes this many log entries, each of which adds a finished request. */
   async fillLog(at: SimMember, entries: number): Promise<void> {
     for (let left = entries; left > 0; left--) {
       this.begin(this.call(at, { type: 'withdraw', domain: DOMAIN, requestId: requestId(this.#random) }));
