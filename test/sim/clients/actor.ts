@@ -1,4 +1,3 @@
-/** A client machine that does what a plot tells it, and nothing else: single calls, or leases through the production client. */
 import type { Call } from '../../../src/base/api.js';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
 import { type Client, createClient } from '../../../src/client/client.js';
@@ -12,12 +11,15 @@ import { ClientProcess } from './process.js';
 import { clientSurroundings, UPTIME_SLACK_MS } from './runtime.js';
 import { simWatches } from './watching.js';
 
-/** Milliseconds: no plot holds a call up for longer. */
+/** The timeout of a single call, in milliseconds. No scripted scenario delays a call for longer. */
 const CALL_MS = 8_000;
 
-/** See the head of the file. */
+/**
+ * A client machine that acts only on the orders of a scripted scenario. It sends single calls, or holds leases through
+ * the production client.
+ */
 export class Actor implements SimClient {
-  /** Its process is killed when it stops. */
+  /** Always true, because `stop` kills the process. */
   readonly idle = true;
   readonly leaked = 0;
   readonly ports: ClientPorts;
@@ -43,7 +45,7 @@ export class Actor implements SimClient {
     return new Promise((resolve) => openChannel(this.#channels, node).send(call, CALL_MS, resolve));
   }
 
-  /** A lease that the production client keeps; undefined when it got none. */
+  /** Acquires a lease, which the production client then renews. Returns undefined if the acquire fails. */
   async hold(domain: Domain, ttlMs: number): Promise<Lease | undefined> {
     try {
       const lease = await this.#client.acquire(domain, { ttlMs, waitMs: 0 });
@@ -56,7 +58,7 @@ export class Actor implements SimClient {
   }
 
   start(): void {
-    // It waits to be told.
+    // The scenario starts every action.
   }
 
   stop(): void {

@@ -1,40 +1,40 @@
-/** Every sending of a call by a client, with what came of it: what the judges and the history are made from. */
+/** The record of every call that a client sent, with its reply. The checkers and the client history are built on it. */
 import type { Call } from '../../../src/base/api.js';
 import type { Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { Reply } from '../../../src/client/rpc/channel.js';
 
-/** A call on its way to one node. */
+/** One transmission of a call to one node. A retry is a new attempt. */
 export interface Attempt {
   readonly number: number;
-  /** The machine that sent it; its clients never share a name with those of another. */
+  /** The name of the sending machine, which is unique in the run. */
   readonly client: string;
-  /** Names one life of one process. */
+  /** The name of the sending process. */
   readonly process: string;
-  /** Rate of the sender's clocks. */
+  /** The rate of the sender's clocks relative to true time. */
   readonly rate: number;
   readonly node: NodeId;
   readonly call: Call;
-  /** True time. */
+  /** The true time of the send. */
   readonly sentAt: number;
-  /** The header with which the node answered, whether or not that arrived. */
+  /** The incarnation and revision of the node's response. Set even if the response is then lost. */
   answeredBy: { readonly incarnation: Incarnation | ''; readonly revision: Revision } | undefined;
-  /** What its sender was told; undefined while, or for ever if, it was told nothing. */
+  /** The reply that the sender received. It stays undefined if the sender cancels the call or is killed. */
   reply: Reply | undefined;
-  /** True time at which the sender was told. */
+  /** The true time at which the sender received the reply. */
   receivedAt: number | undefined;
 }
 
-/** An attempt whose sender was told something. */
+/** An attempt whose sender has received a reply. A timeout or a broken connection also counts as a reply. */
 export type Told = Attempt & { readonly reply: Reply; readonly receivedAt: number };
 
-/** Somebody who watches the attempts. */
+/** Is notified of every attempt. */
 export interface AttemptObserver {
   sent(attempt: Attempt): void;
   told(attempt: Told): void;
-  /** Its sender gave it up; `reached`: it may have arrived. */
+  /** The sender cancelled the attempt or was killed. `reached` is true if the call may have arrived at the node. */
   dropped?(attempt: Attempt, reached: boolean): void;
-  /** A process is gone without a word. */
+  /** A client process was killed without closing its client. */
   killed?(process: string): void;
 }
 
@@ -48,12 +48,12 @@ export class Attempts {
     this.#observers = observers;
   }
 
-  /** Attempts of processes that live, of which nothing came yet. */
+  /** The number of attempts that are still waiting for a reply. Dropped attempts do not count. */
   get open(): number {
     return this.#open;
   }
 
-  /** A call leaves. */
+  /** Records that a call was sent. */
   sent(attempt: Omit<Attempt, 'number' | 'answeredBy' | 'reply' | 'receivedAt'>): Attempt {
     const { client, process, rate, node, call, sentAt } = attempt;
     const made: Attempt = {
@@ -74,20 +74,20 @@ export class Attempts {
     return made;
   }
 
-  /** Its sender is told. */
+  /** Records that the sender received `reply` at the true time `at`. */
   told(attempt: Attempt, reply: Reply, at: number): void {
     this.#open--;
     const told: Told = Object.assign(attempt, { reply, receivedAt: at });
     for (const observer of this.#observers) observer.told(told);
   }
 
-  /** Its sender gave it up, or is gone; `reached`: it may have arrived. */
+  /** Records that the sender cancelled the attempt or was killed. `reached` is true if the call may have arrived. */
   dropped(attempt: Attempt, reached: boolean): void {
     this.#open--;
     for (const observer of this.#observers) observer.dropped?.(attempt, reached);
   }
 
-  /** A process is gone without a word. */
+  /** Reports that a client process was killed without closing its client. */
   killed(process: string): void {
     for (const observer of this.#observers) observer.killed?.(process);
   }

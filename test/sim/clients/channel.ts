@@ -1,4 +1,4 @@
-/** The simulated {@link Channel}: reports what `client/grpc-channel.ts` reports, over {@link ClientLinks}. */
+/** A {@link Channel} over {@link ClientLinks}. It gives the same replies as `src/client/rpc/unary-channel.ts`. */
 import type { Call } from '../../../src/base/api.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Channel, OpenChannel, Reply } from '../../../src/client/rpc/channel.js';
@@ -10,43 +10,44 @@ import { received, refusal, replyOf } from './codec.js';
 import type { ClientLinks } from './network.js';
 import type { ClientProcess } from './process.js';
 
-/** How long a connection may take, as in `grpc-channel.ts`, in milliseconds. */
+/** The connect timeout in milliseconds, as in `src/client/rpc/connection.ts`. */
 const CONNECT_MS = 1_000;
 /** The port of every simulated node. */
 const PORT = 7_101;
 
-/** What the channels of one process need. */
+/** The dependencies of one process's channels. */
 export interface ChannelPorts {
   readonly surroundings: Surroundings;
   readonly process: ClientProcess;
   readonly links: ClientLinks;
   readonly attempts: Attempts;
-  /** Names the machine, and one life of the process. */
+  /** The name of the machine. */
   readonly client: string;
+  /** The name of the process. */
   readonly life: string;
   readonly servers: () => readonly Server[];
-  /** Calls and answers pass through bytes. */
+  /** Whether calls and responses pass through the production codecs. */
   readonly codecs: boolean;
 }
 
-/** The endpoint of a node. */
+/** Returns the client endpoint of a node. */
 export function endpointOf(node: NodeId): string {
   return `${node}:${PORT}`;
 }
 
-/** Opens channels for one process. */
+/** Returns the channel factory of one process. */
 export function simChannels(ports: ChannelPorts): OpenChannel {
   return (endpoint) => openChannel(ports, endpoint.slice(0, endpoint.lastIndexOf(':')) as NodeId);
 }
 
-/** A channel to one node. */
+/** Opens a channel to one node. */
 export function openChannel(ports: ChannelPorts, node: NodeId): Channel {
   const connection = { connected: false };
   let closed = false;
   return {
     send(call, timeoutMs, done) {
       if (closed) throw new Error(`the channel to ${node} is closed`);
-      // What is left of a killed process on the stack does nothing any more.
+      // Code of a killed process may still be on the stack. It must have no effect.
       if (ports.process.ended) return () => true;
       return sendOne(ports, node, connection, call, timeoutMs, done);
     },
@@ -75,7 +76,7 @@ function sendOne(
     call,
     sentAt: scheduler.now,
   });
-  /** It is on an established connection already: whatever its client does, it may arrive. */
+  /** A call on an established connection may arrive even if the client cancels it at once. */
   const wired = connection.connected;
   let reached = wired;
   let open = true;
@@ -109,7 +110,7 @@ function sendOne(
     goAway();
   });
   const cancelTime = process.after(timeoutMs, () => {
-    finish({ type: 'silent', reached, why: `no answer within ${Math.ceil(timeoutMs)} ms` });
+    finish({ type: 'silent', reached, why: `no response within ${Math.ceil(timeoutMs)} ms` });
     goAway();
   });
   const cancelConnecting = wired
@@ -133,7 +134,7 @@ function sendOne(
     if (links.loses()) breakLater();
     else cancelAtNode = handOver(server);
   };
-  /** A connection that breaks is mostly noticed; one that falls silent is not. */
+  /** After a lost message the client usually sees the connection break. Otherwise it waits for its timeout. */
   const breakLater = (): void => {
     if (chance(random, 300)) return;
     scheduler.after(between(random, 0, 200), () => {
@@ -183,7 +184,7 @@ function sendOne(
       atNode = false;
       cancel();
     };
-    // The server ends a call at its deadline, too.
+    // The server also ends the call at its deadline.
     scheduler.after(timeoutMs, end);
     return end;
   };
@@ -198,7 +199,10 @@ function sendOne(
   };
 }
 
-/** Answers name a lease's holder and metadata, not its request: so the judges know whose it is. */
+/**
+ * Copies the request id of an Acquire into its metadata. Responses show a lease's metadata but not its request id, and
+ * the checkers need to know which request a lease belongs to.
+ */
 function marked(call: Call): Call {
   if (call.type !== 'acquire') return call;
   const { type, domain, requestId, holder, ttlMs, waitMs, coolDownMs, slots, seenRevision } = call;
@@ -206,7 +210,7 @@ function marked(call: Call): Call {
   return { type, domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision };
 }
 
-/** As the real server names an unauthenticated client. */
+/** Returns the principal that the production server assigns to an unauthenticated client. */
 export function principalOf(client: string): Principal {
   return { name: `addr:${client}`, authenticated: false };
 }

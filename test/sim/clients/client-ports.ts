@@ -1,4 +1,4 @@
-/** What every simulated client is given, and what the world sees of it. */
+/** The interfaces between a simulated client and the rest of the simulator. */
 import type { Domain } from '../../../src/base/ids.js';
 import type { Claim } from '../checkers/holds.js';
 import type { Machine } from '../machine.js';
@@ -9,7 +9,7 @@ import type { Write } from '../resource.js';
 import type { Attempts } from './attempts.js';
 import type { ClientLinks } from './network.js';
 
-/** See the head of the file. */
+/** The dependencies of a simulated client. */
 export interface ClientPorts {
   /** The name of the machine. */
   readonly name: string;
@@ -19,29 +19,29 @@ export interface ClientPorts {
   readonly parameters: ClientParameters;
   readonly codecs: boolean;
   readonly domains: readonly Domain[];
-  /** How many slots a domain is meant to have; 1 for one that does not count. */
+  /** Returns the intended number of slots of a domain, or 1 if the domain is not a semaphore. */
   readonly slotsOf: (domain: Domain) => number;
   readonly servers: () => readonly Server[];
   readonly attempts: Attempts;
   readonly report: Report;
-  /** A write arrives at the resource. */
+  /** Delivers a write to the fenced resource. */
   readonly writes: (write: Write) => void;
-  /** Every client is asked now what it claims to hold. */
+  /** Asks every client which leases it claims to hold now, and checks the claims. */
   readonly look: () => void;
-  /** The machine sleeps for so many true milliseconds, and its wall clock is set back by so many meanwhile. */
+  /** Suspends the machine for `ms` of true time, and sets its wall clock back by `wallBackMs` while it is suspended. */
   readonly sleep: (ms: number, wallBackMs: number) => void;
 }
 
 /** One client machine. */
 export interface SimClient {
   start(): void;
-  /** No new work. */
+  /** Stops the client from starting new work. */
   stop(): void;
-  /** Nothing of it is under way any more; only after {@link stop}. */
+  /** True when the client has no pending work. Valid only after {@link stop}. */
   readonly idle: boolean;
-  /** Timers and streams that closed clients have left behind. */
+  /** The number of timers and streams that closed clients have left open. */
   readonly leaked: number;
-  /** What it claims to hold at this very moment, by its own clocks; nothing while it stands still. */
+  /** Returns the leases that the client claims to hold now, by its own clocks. A halted client claims none. */
   claims(): readonly Claim[];
   halt(why: 'stopped' | 'asleep'): void;
   goOn(why: 'stopped' | 'asleep'): void;

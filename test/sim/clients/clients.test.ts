@@ -1,4 +1,4 @@
-/** Clients against one lease table: nothing is wrong with a right one, and every wrong one is found out. */
+/** Runs the clients against a fake cluster. The checkers must accept a correct one and detect each injected bug. */
 import { describe, expect, it } from 'vitest';
 import { createRandom } from '../../../src/base/random.js';
 import { Watches } from '../checkers/watches.js';

@@ -1,7 +1,3 @@
-/**
- * All clients of a run, the resource that they write to, and the judges of what they saw. The world hands every start,
- * step and end of a member's process to `observer`: without it nothing that happens to nobody's knowledge is judged.
- */
 import type { Call } from '../../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
 import { createRandom, nextUint32, type Random } from '../../../src/base/random.js';
@@ -29,12 +25,12 @@ import { RawClient } from './raw.js';
 import { Watcher } from './watcher.js';
 import { Worker } from './worker.js';
 
-/** The wall clock of a client machine at true time 0, before it is off by its own error. */
+/** The wall clock of a client machine at true time 0, before the machine's own error is added. */
 const START_UNIX_MS = Date.UTC(2026, 11, 2, 12);
-/** How far a client's wall clock is off at most, and jumps at most, in milliseconds. */
+/** The largest initial error, and the largest jump, of a client's wall clock, in milliseconds. */
 const WALL_ERROR_MS = 60_000;
 
-/** Clients rest for up to this at least, in milliseconds, times half their number. */
+/** The minimum for the upper bound of `pauseMs`, in milliseconds, before it is scaled by the number of clients. */
 const LEAST_PAUSE_MS = 8;
 
 /** One machine with its client. */
@@ -45,9 +41,14 @@ interface Place<C extends SimClient = SimClient> {
   readonly client: C;
 }
 
-/** See the head of the file. */
+/**
+ * All clients of a run, the fenced resource that they write to, and the checkers of the replies that they receive.
+ *
+ * The world must report every start, step and end of a member's process to `observer`. Otherwise the checkers miss the
+ * events that no client learns of.
+ */
 export class Clients {
-  /** Watches the members for the judges. */
+  /** Observes the members on behalf of the checkers. */
   readonly observer: Observer;
   readonly #takeover: Takeover;
   readonly attempts: Attempts;
@@ -66,10 +67,10 @@ export class Clients {
   readonly #places: Place[];
   readonly #operator: RawClient | undefined;
   readonly #membersOperator: MembersOperator | undefined;
-  /** All but the watchers, which go on until everything that happens has happened. */
+  /** All clients except the watchers, which keep running until they have seen the last change. */
   readonly #callers: readonly Place[];
   readonly #watchers: readonly Place<Watcher>[];
-  /** The histories of the run, the newest last. */
+  /** The incarnations of the run, oldest first. */
   readonly #incarnations: Incarnation[] = [];
   #looking = false;
 
@@ -83,7 +84,7 @@ export class Clients {
   ) {
     const { coverage, scheduler } = surroundings;
     this.#surroundings = surroundings;
-    // The more clients, the more each of them rests: a run is about the members, too.
+    // Pauses grow with the number of clients, so that client calls do not crowd the members' events out of a run.
     const [least, most] = parameters.pauseMs;
     const rest = (parameters.workers + parameters.raws) / 2;
     this.#parameters = { ...parameters, pauseMs: [least, Math.max(most, LEAST_PAUSE_MS) * rest] };
@@ -93,7 +94,7 @@ export class Clients {
     this.#domains = Array.from({ length: parameters.domains }, (_, at) => `d${at + 1}` as Domain);
     const { slots } = parameters;
     this.#slots = new Map(this.#domains.map((domain, at) => [domain, slots[at % slots.length] ?? 1]));
-    // Somebody may ask for one slot more than there should be.
+    // A raw client may ask for one slot more than the semaphore is meant to have.
     const places = this.#domains.flatMap((domain) => [domain, ...slotsOf(domain, 1 + (this.#slots.get(domain) ?? 1))]);
     this.#holds = new Holds(report, coverage, (at) => {
       scheduler.after(at - scheduler.now, () => {
@@ -140,7 +141,7 @@ export class Clients {
     this.#watchers = Array.from({ length: parameters.watchers }, (_, at) =>
       this.#place(`o${at + 1}`, (ports) => new Watcher(ports, watches)),
     );
-    // The last places: those before them are the same with and without them.
+    // The operators are created last, so the other clients get the same random streams with or without them.
     const { limitsEveryMs, membersEveryMs } = parameters;
     const operators =
       limitsEveryMs === 0 ? [] : [this.#place('limits', (ports) => new LimitsOperator(ports, limitsEveryMs))];
@@ -152,7 +153,7 @@ export class Clients {
     this.#operator = rawPlaces[0]?.client;
   }
 
-  /** Leases that a client was told to hold. */
+  /** The number of distinct grants that clients have received. */
   get grants(): number {
     return this.#paths.grants;
   }
@@ -161,16 +162,16 @@ export class Clients {
     for (const { client } of this.#places) client.start();
   }
 
-  /** No new work: what workers hold is released, raw sessions fall silent. Ends all that keeps a client from running. */
+  /** Ends all client faults and stops new work. Workers release their leases; raw clients just stop calling. */
   stop(): void {
     this.#calm();
-    // What was kept is handled first.
+    // The delay lets resumed processes handle their deferred events first.
     this.#surroundings.scheduler.after(10, () => {
       for (const { client } of this.#places) client.stop();
     });
   }
 
-  /** A fresh client on a machine without faults acquires, renews and releases; `done` once it has. */
+  /** Ends all client faults and starts a new client. `done` is true once it has acquired, renewed and released. */
   probe(): { readonly done: boolean } {
     this.#calm();
     const probe = this.#place('probe', (ports) => new Probe(ports, 'probe' as Domain));
@@ -178,33 +179,36 @@ export class Clients {
     return probe.client;
   }
 
-  /** One more client machine, which is judged, disturbed and stopped like the others. `rate`: of its clocks; else drawn. */
+  /**
+   * Adds a client machine that is checked, hit by faults and stopped like the others. `rate` is the rate of its clocks;
+   * the default is random.
+   */
   join<C extends SimClient>(name: string, make: (ports: ClientPorts) => C, rate?: number): C {
     const place = this.#place(name, make, rate);
     this.#places.push(place);
     return place.client;
   }
 
-  /** A client's process stands still, and what arrives waits for it. */
+  /** Pauses the process of a random client for `ms`. Its messages are deferred until it resumes. */
   pause(random: Random, ms: number): void {
     const { client, machine } = pick(random, this.#places);
     this.#halt(client, machine, ms, 'stopped');
   }
 
-  /** A client's machine sleeps: its monotonic clock stands. */
+  /** Suspends the machine of a random client for `ms`. Its monotonic clock stops meanwhile. */
   suspend(random: Random, ms: number): void {
     const { client, machine } = pick(random, this.#places);
     this.#halt(client, machine, ms, 'asleep');
   }
 
-  /** The wall clock of a client's machine jumps. */
+  /** Moves the wall clock of a random client machine forwards or backwards. */
   jumpWall(random: Random): void {
     const ms = skewed(random, 1, WALL_ERROR_MS) * (chance(random, 500) ? 1 : -1);
     this.#surroundings.coverage.count('client wall jump');
     pick(random, this.#places).machine.jumpWall(ms);
   }
 
-  /** A client's machine is cut off from some of the nodes, or all. */
+  /** Partitions a random client machine from some or all of the nodes for `ms`. */
   cut(random: Random, ms: number): void {
     const { links } = pick(random, this.#places);
     const all = chance(random, 400);
@@ -214,35 +218,38 @@ export class Clients {
     });
   }
 
-  /** An operator hands leadership to `to`. */
+  /** Requests a leadership transfer to `to`. */
   transferLeadership(to: NodeId): void {
     this.operate({ type: 'transferLeadership', to });
   }
 
-  /** An operator calls; `at` this node, or at any. */
+  /** Sends an operator's call through the first raw client, to the node `at` or else to any node. */
   operate(call: Call, at?: NodeId): void {
     this.#operator?.operate(call, at);
   }
 
-  /** Nobody asks for other members for so many milliseconds; returns whether no such call is under way. */
+  /** Suspends membership change requests for `ms`. Returns true if the membership operator has no call in flight. */
   keepMembers(ms: number): boolean {
     this.#membersOperator?.rest(ms);
     return this.#membersOperator?.idle !== false;
   }
 
-  /** The operator of the members does nothing else until this machine votes. */
+  /** Makes the membership operator work only on adding and promoting `node`, until the node is a voter. */
   admit(node: NodeId): void {
     this.#membersOperator?.admit(node);
   }
 
-  /** Another history begins; `ahead`: its base is above everything that was issued before; `holdMs`: see `Holds`. */
+  /**
+   * Reports the start of an incarnation. `ahead` is true if its base revision is above every token issued before.
+   * `holdMs` is the length of its grant freeze.
+   */
   incarnationChanged(incarnation: Incarnation, ahead: boolean, holdMs = 0): void {
     this.#holds.begins(incarnation, holdMs);
     this.#incarnations.push(incarnation);
     this.#tokens.begins(incarnation, ahead);
   }
 
-  /** The first member has applied the end of a lease by time. */
+  /** Reports that the first member has applied the expiry of a lease. */
   expired(domain: string, token: number, at: number): void {
     this.#look();
     this.#holds.expired(domain, token, at);
@@ -250,34 +257,34 @@ export class Clients {
     if (incarnation !== undefined) this.#waits.expired(incarnation, domain, token, at);
   }
 
-  /** The run is over: looks at all of it. */
+  /** Runs the checks that need the whole run. */
   finish(): void {
     for (const fault of judgeWrites(this.#resource.written)) this.#report(fault);
     for (const { name, client } of this.#places) {
       if (client.leaked > 0)
-        this.#report({ code: 'LEAK', text: `${name} left ${client.leaked} timers and streams behind` });
+        this.#report({ code: 'LEAK', text: `${name} left ${client.leaked} timers and streams open after closing` });
     }
     for (const what of this.#unfinished(this.#places)) this.#report({ code: 'LEAK', text: what });
     this.#library.finish();
     for (const incarnation of this.#incarnations) this.#judgeHistory(incarnation);
   }
 
-  /** True once every client but the watchers has closed and no call is open. Only after {@link stop}. */
+  /** True once all clients except the watchers have closed and no call is open. Valid only after {@link stop}. */
   get idle(): boolean {
     return this.#unfinished(this.#callers).length === 0;
   }
 
-  /** True once every watcher was told everything that was applied. Only after {@link stop}. */
+  /** True once every watcher has seen every applied change. Valid only after {@link stop}. */
   get watchersKnowAll(): boolean {
     return this.#watchers.every(({ client }) => client.knowsAll);
   }
 
-  /** The watchers close their clients. Only after {@link stop}, and once. */
+  /** Closes the watchers' clients. Call it once, after {@link stop}. */
   endWatchers(): void {
     for (const { client } of this.#watchers) client.end();
   }
 
-  /** True once every watcher has closed. Only after {@link endWatchers}. */
+  /** True once every watcher has closed. Valid only after {@link endWatchers}. */
   get watchersIdle(): boolean {
     return this.#watchers.every(({ client }) => client.idle);
   }
@@ -296,7 +303,7 @@ export class Clients {
 
   #place<C extends SimClient>(name: string, make: (ports: ClientPorts) => C, rate?: number): Place<C> {
     const { scheduler, random, coverage, trace } = this.#surroundings;
-    // A stream for each machine.
+    // Each machine has its own random stream.
     const own = createRandom(nextUint32(random));
     const surroundings = { scheduler, random: own, coverage, trace };
     const machine = new Machine(
@@ -348,11 +355,11 @@ export class Clients {
   #wake(client: SimClient, machine: Machine, why: 'stopped' | 'asleep'): void {
     if (why === 'asleep') machine.wake();
     client.goOn(why);
-    // The first thing that its code does may be to look at its leases.
+    // An application may check its leases as soon as it resumes, before any timer has fired.
     this.#look();
   }
 
-  /** Nothing keeps a client from running or from its nodes any more. */
+  /** Heals all client links and resumes all clients. */
   #calm(): void {
     for (const { client, machine, links } of this.#places) {
       links.heal();
@@ -361,14 +368,14 @@ export class Clients {
     }
   }
 
-  /** When somebody is granted a domain, everybody is asked. */
+  /** Polls all claims after each grant, when an overlap with the previous holder would show. */
   #lookAfter({ reply }: Told): void {
     if (reply.type !== 'answer' || reply.answer.type !== 'acquire') return;
     if (reply.answer.outcome.type === 'granted') this.#look();
   }
 
   #look(): void {
-    // To look at a handle may make its client do something that is looked at in turn.
+    // Checking a lease handle can make its client act, and that action can trigger another poll.
     if (this.#looking) return;
     this.#looking = true;
     for (const { client } of this.#places) {

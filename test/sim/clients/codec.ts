@@ -1,4 +1,4 @@
-/** Calls and answers as bytes: what the real server and the real channel do between the socket and their caller. */
+/** Encodes and decodes calls and responses as the production server and channel do. Without codecs, objects pass. */
 import type { Call, Header } from '../../../src/base/api.js';
 import { ERRORS, failure, type Failure } from '../../../src/base/errors.js';
 import { MAX_TTL_MS } from '../../../src/base/limits.js';
@@ -8,21 +8,21 @@ import { METHOD_OF, encodeCall } from '../../../src/wire/public/methods.js';
 import { parseRequest } from '../../../src/wire/public/request-parse.js';
 import { failureFromTrailers, failureToStatus } from '../../../src/wire/public/status.js';
 
-/** TTLs are the run's to choose. */
+/** Permissive limits, because each run chooses its own TTLs. */
 const LIMITS = { minTtlMs: 1, maxTtlMs: MAX_TTL_MS, defaultTtlMs: 15_000 };
 
-/** What a node makes of a call that was sent to it; a failure when it refuses the request before it looks at leases. */
+/** Returns the call as the node parses it, or the failure with which the node rejects an invalid request. */
 export function received(call: Call, codecs: boolean): Call | Failure {
   if (!codecs) return call;
   const parsed = parseRequest(METHOD_OF[call.type].requestDeserialize(encodeCall(call)), LIMITS);
   if ('faults' in parsed) return failure('INVALID_REQUEST', parsed.faults.join('; '));
   const { ok } = parsed;
   if (ok.type !== 'acquire') return ok;
-  if (ok.requestId === undefined) return failure('INVALID_REQUEST', 'the request id got lost in the request');
+  if (ok.requestId === undefined) return failure('INVALID_REQUEST', 'the decoded request has no request id');
   return { ...ok, requestId: ok.requestId };
 }
 
-/** What the client reads of the answer to a call. */
+/** Returns the reply that the client decodes from a node's result. */
 export function replyOf(call: Call, header: Header, result: CallResult, codecs: boolean): Reply {
   switch (result.type) {
     case 'answer':
@@ -31,11 +31,11 @@ export function replyOf(call: Call, header: Header, result: CallResult, codecs: 
     case 'failure':
       return refusal(result.failure, codecs);
     case 'notLeader':
-      return refusal(failure('INTERNAL', 'a call was answered by a node that does not lead'), codecs);
+      return refusal(failure('INTERNAL', 'the internal result notLeader was returned to a client'), codecs);
   }
 }
 
-/** How a failure arrives. */
+/** Returns the reply that the client decodes from a failure. */
 export function refusal(fault: Failure, codecs: boolean): Reply {
   if (!codecs) return { type: 'failure', failure: fault, retryDelayMs: ERRORS[fault.reason].retryDelayMs };
   const { message, trailers } = failureToStatus(fault);
@@ -54,7 +54,7 @@ function throughBytes(call: Call, header: Header, answer: Extract<CallResult, { 
   }
 }
 
-/** The answers to an operator's calls carry no header. */
+/** The responses to these operator calls have no header. */
 function hasHeader(call: Call): boolean {
   return call.type !== 'forceRelease' && call.type !== 'transferLeadership' && call.type !== 'getStateHash';
 }

@@ -1,7 +1,7 @@
 /**
- * What a session does with a lease that it does not use: it lets it run out, and is there at the moment at which the
- * leader ends it. What comes just then meets an Expire, or a Void, that is under way (L2, F5, F8); at any other time it
- * hardly ever does.
+ * Plans calls that race with the expiry of a lease. A raw client lets the lease run out and calls just when the leader
+ * expires it. The calls then meet an Expire or ClearCheckpoint entry that is proposed but not yet applied. Calls at
+ * random times almost never do.
  */
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import { CLOCK_DRIFT, EXPIRY_MARGIN_MS } from '../../../src/base/limits.js';
@@ -11,10 +11,10 @@ import { requestId } from './runtime.js';
 
 type Acquire = Extract<Call, { type: 'acquire' }>;
 
-/** Calls to one node, one right after the other. */
+/** Calls to send to one node, back to back. */
 export interface Ending {
   readonly kind: keyof typeof KINDS;
-  /** Milliseconds on the session's clock from the send of the acquire that was granted. */
+  /** The delay from the send of the granted Acquire, in milliseconds on the client's clock. */
   readonly afterMs: number;
   readonly calls: readonly Call[];
 }
@@ -23,15 +23,15 @@ const KINDS = {
   repeat: 3,
   renew: 3,
   replace: 3,
-  /** Before the end, where a Checkpoint stands and the repeated acquire waits for its Void. */
+  /** Runs before the expiry, while the lease is checkpointed, so the repeated Acquire waits for a ClearCheckpoint. */
   'repeat and release': 2,
 };
 
-/** Plans the end of what `acquire` was granted. */
+/** Plans the calls for the end of `lease`, which was granted to `acquire`. */
 export function planEnding(random: Random, acquire: Acquire, lease: LeaseRef): Ending {
   const kind = weighted(random, Object.entries(KINDS) as [keyof typeof KINDS, number][]);
   const { ttlMs } = acquire;
-  // When the leader's clock says so, which is as wrong as the own one, and a little after: the way there, and its tick.
+  // The leader's expiry time. The factor covers the drift of both clocks; the offset covers latency and the tick.
   const end = (ttlMs * (1 + CLOCK_DRIFT) + EXPIRY_MARGIN_MS) * between(random, 0.99, 1.01) + between(random, -10, 40);
   const release = { type: 'release', lease } as const;
   switch (kind) {

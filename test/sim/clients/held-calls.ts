@@ -1,10 +1,9 @@
-/** The acquires that a {@link SingleCopy} holds, by whom they are for, and the time that each may wait. */
 import type { AcquireCall } from '../../../src/base/api.js';
 import type { RequestId } from '../../../src/base/ids.js';
 import type { CallResult } from '../../../src/replica/types.js';
 import type { Scheduler } from '../scheduler.js';
 
-/** Whoever nobody calls for during this leaves the queue, in milliseconds. */
+/** A waiter leaves the queue after this many milliseconds without an open call. */
 const GRACE_MS = 1_000;
 
 type Respond = (result: CallResult) => void;
@@ -14,24 +13,24 @@ interface Waiting {
   silentSince: number;
 }
 
-/** See the head of the file. */
+/** The long polls that a {@link SingleCopy} holds, by request id, and the timers that end each wait. */
 export class HeldCalls {
   readonly #scheduler: Scheduler;
   readonly #endWait: (requestId: RequestId) => void;
   readonly #waiting = new Map<RequestId, Waiting>();
 
-  /** `endWait`: nobody calls for it any more, or its wait is over. */
+  /** `endWait` is called when a wait times out, or when the waiter has had no open call for the grace period. */
   constructor(scheduler: Scheduler, endWait: (requestId: RequestId) => void) {
     this.#scheduler = scheduler;
     this.#endWait = endWait;
   }
 
-  /** True when a call for it is held. */
+  /** Whether the request has an open call. */
   has(requestId: RequestId): boolean {
     return (this.#waiting.get(requestId)?.calls.size ?? 0) > 0;
   }
 
-  /** Holds a call for `holdMs`; then it is answered by what `queued` says. */
+  /** Holds a call for `holdMs`, then responds with the result of `queued`. */
   hold({ requestId, waitMs }: AcquireCall, holdMs: number, respond: Respond, queued: () => CallResult): void {
     let waiting = this.#waiting.get(requestId);
     if (waiting === undefined) {
@@ -48,7 +47,7 @@ export class HeldCalls {
     });
   }
 
-  /** Its client has gone, or it is answered. */
+  /** Removes a call that was cancelled or has its response. Removing a waiter's last call starts the grace period. */
   drop(respond: Respond): void {
     for (const [requestId, waiting] of this.#waiting) {
       if (!waiting.calls.delete(respond) || waiting.calls.size > 0) continue;
@@ -61,7 +60,7 @@ export class HeldCalls {
     }
   }
 
-  /** It waits no more: all its calls are answered so. */
+  /** Ends the wait of a request and responds to all its calls with `result`. */
   answer(requestId: RequestId, result: () => CallResult): void {
     const calls = this.#waiting.get(requestId)?.calls ?? [];
     this.#waiting.delete(requestId);

@@ -1,22 +1,25 @@
-/** What a session knows of leases: those that it may act on, those that it heard of, and those that it gave back. */
 import type { LeaseRef } from '../../../src/base/api.js';
 import type { Random } from '../../../src/base/random.js';
 import { chance, pick } from '../random.js';
 
-/** What it may act on, until a moment of its own monotonic clock (rule 1). */
+/** A lease that the client may act on until `untilMs`, its safe deadline on the machine's uptime clock. */
 export interface Held extends LeaseRef {
   readonly incarnation: string;
   readonly ttlMs: number;
   untilMs: number;
 }
 
-/** See the head of the file. One entry may grant several domains, so a lease is a domain and a token. */
+/**
+ * The leases that a raw client holds, has seen and has released. A lease is identified by domain and token together,
+ * because one log entry may grant several domains.
+ */
 export class Holdings {
   readonly #random: Random;
   #held: Held[] = [];
   #known: LeaseRef[] = [];
-  /** Ids that were withdrawn, what ids were granted, and what was given back. */
+  /** The request ids that were withdrawn. */
   readonly #given = new Set<string>();
+  /** The lease that each request id was granted. */
   readonly #granted = new Map<string, string>();
   readonly #released = new Set<string>();
 
@@ -24,30 +27,30 @@ export class Holdings {
     this.#random = random;
   }
 
-  /** What it may act on at `nowMs`. */
+  /** Returns the leases that the client may act on at `nowMs`. */
   heldAt(nowMs: number): readonly Held[] {
     return this.#held.filter(({ untilMs }) => nowMs < untilMs);
   }
 
-  /** Something that it holds, in `perMille` of a thousand cases; else something that it knows of. Empty: nothing. */
+  /** Returns the held leases, if any, with a probability of `perMille` / 1000. Otherwise returns the known leases. */
   some(perMille: number): readonly LeaseRef[] {
     const from: readonly LeaseRef[] =
       this.#held.length > 0 && chance(this.#random, perMille) ? this.#held : this.#known;
     return from.map(({ domain, token }) => ({ domain, token }));
   }
 
-  /** One that it knows of. */
+  /** Returns a random one of the recently granted leases. It may have ended. */
   known(): LeaseRef | undefined {
     return this.#known.length === 0 ? undefined : pick(this.#random, this.#known);
   }
 
-  /** A lease is about to be released. */
+  /** Gives up a lease. Call it before sending the Release. */
   release(lease: LeaseRef): void {
     this.#released.add(keyOf(lease));
     this.#giveUp(keyOf(lease));
   }
 
-  /** An id is about to be withdrawn: whatever it was granted, or will be, is over from here. */
+  /** Gives up any past or future grant to a request id. Call it before sending the Withdraw. */
   withdraw(requestId: string): void {
     this.#given.add(requestId);
     const key = this.#granted.get(requestId);
@@ -59,14 +62,14 @@ export class Holdings {
     this.#held = this.#held.filter((held) => keyOf(held) !== key);
   }
 
-  /** An id is told its grant; true when for the first time. */
+  /** Records the grant to a request id. Returns true if it is the first one that the client has seen for that id. */
   told(requestId: string, lease: LeaseRef): boolean {
     const fresh = !this.#granted.has(requestId);
     this.#granted.set(requestId, keyOf(lease));
     return fresh;
   }
 
-  /** It holds what `requestId` was granted, unless that is too late or was given back. */
+  /** Starts to hold a granted lease, unless its deadline has passed or the client has released or withdrawn it. */
   hold(requestId: string, lease: Held, nowMs: number): void {
     const { domain, token, untilMs } = lease;
     if (!this.#known.some((ref) => keyOf(ref) === keyOf(lease))) this.#known.push({ domain, token });
@@ -77,7 +80,7 @@ export class Holdings {
     else held.untilMs = Math.max(held.untilMs, untilMs);
   }
 
-  /** What a renewal said of a lease; `untilMs` is undefined when it has ended. */
+  /** Applies the result of a renewal. `untilMs` is undefined if the lease has ended. */
   renewed(lease: LeaseRef, untilMs: number | undefined, nowMs: number): void {
     const held = this.#held.find((each) => keyOf(each) === keyOf(lease));
     if (held === undefined) return;
@@ -85,7 +88,7 @@ export class Holdings {
     else held.untilMs = Math.max(held.untilMs, untilMs);
   }
 
-  /** The session is another. */
+  /** Drops all held leases when the process is replaced. */
   forget(): void {
     this.#held = [];
   }

@@ -1,7 +1,3 @@
-/**
- * An operator who sets the replicated limits now and then, at any node: mostly so low that they bite, often below what is
- * held and waits, and up again. Whoever is not told what became of a change repeats it at once or never.
- */
 import type { ChangeLimitsCall } from '../../../src/base/api.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';
@@ -14,12 +10,16 @@ import { openChannel } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
 
-/** How long it waits for an answer, in milliseconds at least and at most. */
+/** The range of call timeouts, in milliseconds. */
 const TIMEOUT_MS = [20, 4_000] as const;
 
-/** See the head of the file. */
+/**
+ * An operator that changes the replicated limits at random times, through any node. Most values are low enough to
+ * reject requests, often below the current number of leases or waiters; others lift the limit again. A change with an
+ * unknown outcome is retried at once or never.
+ */
 export class LimitsOperator implements SimClient {
-  /** Its calls end by themselves. */
+  /** Always true, because its calls time out by themselves. */
   readonly idle = true;
   readonly leaked = 0;
   readonly #ports: ClientPorts;
@@ -29,7 +29,7 @@ export class LimitsOperator implements SimClient {
   readonly #channels = new Map<NodeId, Channel>();
   #stopped = false;
 
-  /** Changes something every `everyMs`, on the average. */
+  /** The operator requests a change about every `everyMs`. */
   constructor(ports: ClientPorts, everyMs: number) {
     this.#ports = ports;
     this.#everyMs = everyMs;
@@ -61,7 +61,7 @@ export class LimitsOperator implements SimClient {
     this.#process.goOn(why);
   }
 
-  /** At least one limit; a high one is as good as none. */
+  /** Draws a change of at least one limit. The high values are never reached in a run. */
   #change(): LimitsChange {
     const random = this.#random;
     const some = (low: number, most: number, high: number): number =>

@@ -1,8 +1,3 @@
-/**
- * An operator who changes the members all the time: looks at the status of some node, which may be an old one, and asks
- * any node for what makes sense by that, or for what does not. What is not done, or of what nothing is heard, is asked for
- * again, mostly elsewhere; now and then another change is begun instead.
- */
 import type { Call, MemberChange, MemberView } from '../../../src/base/api.js';
 import { ERRORS } from '../../../src/base/errors.js';
 import type { NodeId } from '../../../src/base/ids.js';
@@ -14,12 +9,16 @@ import { openChannel } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
 
-/** How long it waits for an answer, in milliseconds at least and at most: a leader holds such a call for a second. */
+/** The range of call timeouts, in milliseconds. A leader holds a membership call for up to one second. */
 const TIMEOUT_MS = [50, 4_000] as const;
-/** It gives a change up after so many calls. */
+/** The operator abandons a change after this many calls. */
 const MOST_CALLS = 12;
 
-/** See the head of the file. */
+/**
+ * An operator that changes the membership continually. It reads the status of a random node, which may be stale, and
+ * sends a change to a random node. Most changes fit that status, and some are deliberately invalid. An unfinished
+ * change is retried, usually at another node, but is occasionally abandoned.
+ */
 export class MembersOperator implements SimClient {
   readonly leaked = 0;
   readonly #ports: ClientPorts;
@@ -32,7 +31,7 @@ export class MembersOperator implements SimClient {
   #stopped = false;
   #wanted: NodeId | undefined;
 
-  /** Begins something every `everyMs`, on the average. */
+  /** The operator starts a change about every `everyMs`. */
   constructor(ports: ClientPorts, everyMs: number) {
     this.#ports = ports;
     this.#everyMs = everyMs;
@@ -40,7 +39,7 @@ export class MembersOperator implements SimClient {
     this.#process = new ClientProcess(ports.machine, ports.surroundings.scheduler, this.#random);
   }
 
-  /** No call of it is under way. */
+  /** True when the operator has no call in flight. */
   get idle(): boolean {
     return this.#open === 0;
   }
@@ -56,12 +55,12 @@ export class MembersOperator implements SimClient {
     this.#stopped = true;
   }
 
-  /** Asks for nothing for so many true milliseconds. */
+  /** Sends no calls for `ms` of true time. */
   rest(ms: number): void {
     this.#restsUntil = this.#ports.surroundings.scheduler.now + ms;
   }
 
-  /** Adds and promotes this one before anything else. */
+  /** Adds and promotes `node` before any other change. */
   admit(node: NodeId): void {
     this.#wanted = node;
   }
@@ -97,9 +96,9 @@ export class MembersOperator implements SimClient {
     });
   }
 
-  /** Asks until it is done, is refused for good, or `calls` are spent. */
+  /** Sends a change until it is done, fails permanently or is abandoned, but at most `calls` times. */
   #ask(change: MemberChange, calls: number): void {
-    // Only what costs no majority is ever forced.
+    // Only address changes are forced, because they cannot cost the cluster its quorum.
     const force = change.type === 'setAddress' && chance(this.#random, 200);
     this.#send({ type: 'changeMembers', change, force }, (reply) => {
       const { coverage } = this.#ports.surroundings;
@@ -125,7 +124,7 @@ export class MembersOperator implements SimClient {
     return known === undefined ? { type: 'add', node, peerAddress: `${node}:7201` } : { type: 'promote', node };
   }
 
-  /** What may come next, with the members as they were seen. */
+  /** Draws a change for a random node. The weights favour changes that are valid for `members`. */
   #change(members: readonly MemberView[]): MemberChange {
     const random = this.#random;
     const { node, listening } = pick(random, this.#ports.servers());

@@ -1,13 +1,13 @@
-/** The way between client machines and nodes: TCP connections that are slow, break, fall silent and come back. */
+/** The network between clients and nodes. It models TCP connections that are slow, break, stall and recover. */
 import type { NodeId } from '../../../src/base/ids.js';
 import type { ClientParameters } from '../parameters.js';
 import type { Surroundings } from '../ports.js';
 import { between, chance } from '../random.js';
 
-/** In 1 000 parcels: how many take up to ten times as long. */
+/** The probability, per mille, that a message takes ten times as long. */
 const SPIKE = 20;
 
-/** The links of one client machine, by node. A link that is cut keeps what is on it, as TCP does, until it is healed. */
+/** The links from one client machine to the nodes. Like TCP, a partitioned link keeps its messages until it heals. */
 export class ClientLinks {
   readonly #surroundings: Surroundings;
   readonly #parameters: ClientParameters;
@@ -18,14 +18,14 @@ export class ClientLinks {
     this.#parameters = parameters;
   }
 
-  /** Nothing passes between this machine and `node`, in both directions, and nobody is told. */
+  /** Blocks both directions between this machine and `node`. Neither end is notified. */
   cut(node: NodeId): void {
     if (this.#cut.has(node)) return;
     this.#cut.set(node, []);
     this.#surroundings.coverage.count('client link cut');
   }
 
-  /** Everything passes again; half of what was on its way was given up meanwhile. */
+  /** Ends all partitions. Each blocked message is either delivered late or lost, with equal probability. */
   heal(): void {
     for (const [node, parcels] of this.#cut) {
       this.#cut.delete(node);
@@ -37,14 +37,14 @@ export class ClientLinks {
     }
   }
 
-  /** True when a call, or an answer, is to be lost. */
+  /** Draws whether a call or a response is lost. */
   loses(): boolean {
     const lost = chance(this.#surroundings.random, this.#parameters.loss);
     if (lost) this.#surroundings.coverage.count('client message lost');
     return lost;
   }
 
-  /** Carries something between this machine and `node`. */
+  /** Sends a message in either direction between this machine and `node`. `deliver` runs when it arrives. */
   pass(node: NodeId, deliver: () => void): void {
     const { scheduler, random } = this.#surroundings;
     const [least, most] = this.#parameters.latencyMs;

@@ -1,20 +1,19 @@
-/** Counts what clients did and were told. */
 import type { Coverage } from '../coverage.js';
 import type { Attempt, AttemptObserver, Told } from './attempts.js';
 
-/** See the head of the file. */
+/** Counts the clients' calls and replies for the coverage report. */
 export class ClientPaths implements AttemptObserver {
   readonly #coverage: Coverage;
   readonly #requests = new Map<string, { granted: boolean }>();
   readonly #released = new Set<string>();
-  /** Grants that were told, each once. */
+  /** The tokens of the grants that clients have received. */
   readonly #grants = new Set<number>();
 
   constructor(coverage: Coverage) {
     this.#coverage = coverage;
   }
 
-  /** Leases that somebody was told to hold. */
+  /** The number of distinct tokens that clients have been granted. */
   get grants(): number {
     return this.#grants.size;
   }

@@ -1,4 +1,3 @@
-/** A fresh client that must be served once everything is healed: it acquires, keeps its lease by renewals, and releases. */
 import type { Domain } from '../../../src/base/ids.js';
 import { type Client, createClient } from '../../../src/client/client.js';
 import { FencepostError } from '../../../src/client/errors.js';
@@ -10,10 +9,16 @@ import { ClientProcess } from './process.js';
 import { clientSurroundings } from './runtime.js';
 import { simWatches } from './watching.js';
 
-/** In 1 000 runs: how often it keeps its lease beyond a TTL. In the others it renews once or twice: time costs events. */
+/**
+ * The probability, per mille, that the probe holds its lease for longer than one TTL. Otherwise it holds the lease for
+ * half a TTL, because simulated time costs events.
+ */
 const BEYOND_TTL = 200;
 
-/** See the head of the file. Tries again until it succeeds: whoever asks for it sets the bound. */
+/**
+ * The liveness probe: a new client that must be able to acquire, renew and release once all faults have healed. It
+ * retries until it succeeds, so the caller must enforce the time limit.
+ */
 export class Probe implements SimClient {
   readonly leaked = 0;
   readonly #process: ClientProcess;
@@ -51,7 +56,7 @@ export class Probe implements SimClient {
   }
 
   stop(): void {
-    // It ends by itself.
+    // The probe ends by itself.
   }
 
   claims(): readonly Claim[] {
@@ -59,11 +64,11 @@ export class Probe implements SimClient {
   }
 
   halt(): void {
-    // Nothing disturbs it.
+    // No faults are injected into the probe.
   }
 
   goOn(): void {
-    // Likewise.
+    // The probe is never halted.
   }
 
   async #serve(client: Client): Promise<void> {

@@ -1,20 +1,22 @@
-/** One client process on a simulated machine: its timers and its inbox stand still while it does. */
 import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Machine } from '../machine.js';
 import { between } from '../random.js';
 import type { Scheduler } from '../scheduler.js';
 
-/** No timer of Node fires sooner than this, in milliseconds. */
+/** The minimum delay of a Node.js timer, in milliseconds. */
 const LEAST_TIMER_MS = 1;
-/** How late a timer may fire, and how long what waited for a process takes to be handled after it goes on. */
+/** The maximum lateness of a timer, and of a deferred event after the process resumes, in milliseconds. */
 const LATE_MS = 1;
 
-/** See the head of the file. Once ended it never does anything again. */
+/**
+ * A client process on a simulated machine. Its timers and incoming messages are deferred while it is halted, and
+ * discarded once it has ended.
+ */
 export class ClientProcess {
   readonly machine: Machine;
   readonly #scheduler: Scheduler;
   readonly #random: Random;
-  /** What keeps it from running: it was stopped (SIGSTOP), or its machine sleeps. */
+  /** The reasons why the process is halted: it was stopped (SIGSTOP), or its machine is suspended. */
   readonly #halts = new Set<'stopped' | 'asleep'>();
   #kept: (() => void)[] = [];
   #ended = false;
@@ -26,7 +28,7 @@ export class ClientProcess {
     this.#random = random;
   }
 
-  /** False while it stands still, and once it has ended. */
+  /** False while the process is halted, and after it has ended. */
   get runs(): boolean {
     return !this.#ended && this.#halts.size === 0;
   }
@@ -36,7 +38,7 @@ export class ClientProcess {
     return this.#ended;
   }
 
-  /** Calls `fire` once when the monotonic clock has counted `ms`, unless the function that it returns was called before. */
+  /** Calls `fire` after `ms` on the machine's monotonic clock. Returns a function that cancels the timer. */
   after(ms: number, fire: () => void): () => void {
     const dueMs = this.machine.monotonicMs + Math.max(LEAST_TIMER_MS, ms);
     let open = true;
@@ -47,7 +49,7 @@ export class ClientProcess {
     };
     const look = (): void => {
       if (!open) return;
-      // The monotonic clock stood while the machine slept.
+      // The monotonic clock stops during a suspend, so the timer may not be due yet.
       if (this.machine.monotonicMs < dueMs) arm();
       else {
         close();
@@ -64,19 +66,19 @@ export class ClientProcess {
     return close;
   }
 
-  /** Something arrives: handled now, or kept until the process goes on. */
+  /** Handles an event now, or defers it while the process is halted. */
   deliver(run: () => void): void {
     if (this.#ended) return;
     if (this.#halts.size > 0) this.#kept.push(run);
     else run();
   }
 
-  /** It stands still. */
+  /** Halts the process until {@link resume} is called with the same reason. */
   halt(why: 'stopped' | 'asleep'): void {
     if (!this.#ended) this.#halts.add(why);
   }
 
-  /** It goes on, unless something else keeps it. Timers that are overdue and what arrived come in a drawn order. */
+  /** Removes one reason to halt. If none is left, overdue timers and deferred messages run in random order. */
   goOn(why: 'stopped' | 'asleep'): void {
     if (!this.#halts.delete(why) || this.#halts.size > 0) return;
     const kept = this.#kept;
@@ -90,7 +92,7 @@ export class ClientProcess {
     }
   }
 
-  /** Calls `run` when the process ends, unless the function that it returns was called before. */
+  /** Calls `run` when the process ends. Returns a function that unregisters it. */
   onEnd(run: () => void): () => void {
     this.#atEnd.add(run);
     return () => {
@@ -98,7 +100,7 @@ export class ClientProcess {
     };
   }
 
-  /** The process is killed: nothing of it runs any more. */
+  /** Kills the process. Only the {@link onEnd} callbacks still run. */
   end(): void {
     if (this.#ended) return;
     this.#ended = true;

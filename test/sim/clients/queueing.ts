@@ -1,28 +1,24 @@
-/**
- * How a session waits in queues: it calls again and again with one id, to whatever node; some come back late, some give
- * up in the middle and say so, some are gone without a word.
- */
 import type { AcquireCall } from '../../../src/base/api.js';
 import type { Reply } from '../../../src/client/rpc/channel.js';
 import { between, chance, skewed, weighted } from '../random.js';
 import type { ClientPorts } from './client-ports.js';
 
-/** Ids that one session waits with at once. */
+/** The maximum number of waits that one raw client keeps up at a time. */
 const MAX_WAITING = 4;
 
-/** What becomes of a wait, with how often. */
+/** The ways in which a client treats a wait, with their weights. */
 const WAYS = [
-  /** Called for at once, until it is over. */
+  /** Repeats the call promptly until the wait ends. */
   ['faithful', 6],
-  /** Called for after a pause: detached meanwhile, and now and then forgotten by the cluster. */
+  /** Often pauses before it repeats the call. The waiter is disconnected meanwhile, and the cluster may drop it. */
   ['late', 3],
-  /** Given up before it is over, with a Withdraw. */
+  /** Sends a Withdraw before the wait ends. */
   ['withdrawn', 2],
-  /** Never called for again. */
+  /** Never repeats the call. */
   ['gone', 1],
 ] as const;
 
-/** What a session does for its waits. */
+/** The operations that {@link Queueing} needs from its client. */
 export interface QueueingActs {
   readonly after: (ms: number, run: () => void) => void;
   readonly again: (call: AcquireCall) => void;
@@ -31,12 +27,15 @@ export interface QueueingActs {
 
 interface Wait {
   readonly way: (typeof WAYS)[number][0];
-  /** Nobody calls for it after this. */
+  /** The uptime after which the client stops repeating the call. */
   readonly untilMs: number;
   calls: number;
 }
 
-/** See the head of the file. */
+/**
+ * Drives the waits of a raw client. The client stays in a queue by repeating its Acquire with the same request id, at
+ * any node. Some waiters repeat the call late, some withdraw, and some disappear.
+ */
 export class Queueing {
   readonly #ports: ClientPorts;
   readonly #acts: QueueingActs;
@@ -47,7 +46,7 @@ export class Queueing {
     this.#acts = acts;
   }
 
-  /** The first call of a wait is about to leave. */
+  /** Starts a wait. Call it before sending the first Acquire. */
   begin(call: AcquireCall): void {
     const { random } = this.#ports.surroundings;
     const { requestId, waitMs } = call;
@@ -64,7 +63,7 @@ export class Queueing {
     });
   }
 
-  /** A call was answered, or failed, or was given up (undefined). */
+  /** Handles the reply to an Acquire. `reply` is undefined if the client cancelled the call. */
   told(call: AcquireCall, reply: Reply | undefined): void {
     const { surroundings, machine, parameters } = this.#ports;
     const { requestId } = call;
@@ -87,7 +86,7 @@ export class Queueing {
     });
   }
 
-  /** The session is another, or does nothing any more. */
+  /** Drops all waits when the process is replaced or the client stops. */
   forget(): void {
     this.#waits.clear();
   }

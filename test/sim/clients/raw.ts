@@ -1,7 +1,3 @@
-/**
- * A session that speaks the protocol itself, by the five rules of `lease.proto` and with every liberty that they
- * leave: any node, any repetition, however late, ids without a revision, deadlines of a few milliseconds.
- */
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
 import { nextInt, type Random } from '../../../src/base/random.js';
@@ -17,13 +13,14 @@ import { ClientProcess } from './process.js';
 import { Queueing } from './queueing.js';
 import { requestId } from './runtime.js';
 
-/** Calls that are kept to be sent again, and calls that are open at once. */
+/** The number of past calls that are kept for resending. */
 const REMEMBERED = 60;
+/** The client starts no action while it has this many calls open. */
 const MAX_OPEN = 6;
 
 type Acquire = Extract<Call, { type: 'acquire' }>;
 
-/** What a session does, with how often. */
+/** The actions of a raw client, with their weights. */
 const ACTS = [
   ['acquire', 42],
   ['repeat acquire', 12],
@@ -39,9 +36,13 @@ const ACTS = [
   ['vanish', 1],
 ] as const;
 
-/** See the head of the file. */
+/**
+ * A client that speaks the protocol directly, without the client library. It follows the five rules in `lease.proto`
+ * and uses every freedom that they leave. It calls any node, repeats calls arbitrarily late, omits `seen_revision` and
+ * sets deadlines of a few milliseconds.
+ */
 export class RawClient implements SimClient {
-  /** Its calls end by themselves. */
+  /** Always true, because its calls time out by themselves. */
   readonly idle = true;
   readonly leaked = 0;
   readonly #ports: ClientPorts;
@@ -90,7 +91,7 @@ export class RawClient implements SimClient {
     this.#queue.forget();
   }
 
-  /** An operator's call, unless the session stands still. */
+  /** Sends an operator's call, unless the process is halted. */
   operate(call: Call, at?: NodeId): void {
     if (this.#process.runs) this.#send(call, at);
   }
@@ -128,7 +129,7 @@ export class RawClient implements SimClient {
         this.#releaseOne();
         return;
       case 'repeat':
-        // A copy that comes much later: anything but what acts on the newest state whatever that is.
+        // A very late duplicate. `#send` remembers only the calls that are safe to repeat at any time.
         if (this.#calls.length > 0) this.#send(pick(this.#random, this.#calls));
         return;
       case 'withdraw':
@@ -180,15 +181,16 @@ export class RawClient implements SimClient {
     };
     if (waits) this.#queue.begin(call);
     this.#send(call);
-    // Without a revision once-only reaches as far back as the table of the run, which may be nowhere: sent once.
+    // Without `seen_revision`, a duplicate is detected only while the cluster remembers the request id. A run may
+    // remember none, so such a call is never repeated.
     if (seenRevision === 0) return;
     this.#acquires.push(call);
     if (this.#acquires.length > REMEMBERED) this.#acquires.shift();
-    // Two copies at once, on two nodes.
+    // Send a concurrent duplicate, often to another node.
     if (chance(this.#random, 60)) this.#send(call);
   }
 
-  /** What everybody asks for, and now and then something else. */
+  /** Returns the domain's slot count, or occasionally a conflicting one. */
   #slotsOf(domain: Domain): number {
     const slots = this.#ports.slotsOf(domain);
     return slots > 1 && chance(this.#random, 30) ? pick(this.#random, [1, slots + 1]) : slots;
@@ -252,7 +254,7 @@ export class RawClient implements SimClient {
     }
   }
 
-  /** Writes as holder, or with an old token. */
+  /** Sends a write under a held lease. Some writes are delayed so long that their token is stale on arrival. */
   #write(): void {
     const { machine, name, writes, surroundings, parameters } = this.#ports;
     const [held] = this.#holdings.heldAt(machine.uptimeMs);
@@ -266,7 +268,7 @@ export class RawClient implements SimClient {
     });
   }
 
-  /** Gone without a word, with all its calls; another session takes its place. */
+  /** Kills the process with all its calls, and starts a new one. */
   #vanish(): void {
     this.#ports.surroundings.coverage.count('client vanished');
     this.#process.end();
@@ -278,11 +280,11 @@ export class RawClient implements SimClient {
     this.#open = 0;
   }
 
-  /** Lets what `acquire` was granted run out, and is there when it does. */
+  /** Lets `lease` run out, and sends calls that race with its expiry. */
   #leaveToItsEnd(acquire: Acquire, lease: LeaseRef, sentMs: number): void {
     const { surroundings, machine } = this.#ports;
     const { kind, afterMs, calls } = planEnding(this.#random, acquire, lease);
-    // To repeat it before would be to renew it.
+    // Repeating the Acquire earlier would renew the lease.
     const others = this.#acquires.filter(({ requestId: id }) => id !== acquire.requestId);
     this.#acquires.splice(0, this.#acquires.length, ...others);
     const process = this.#process;
@@ -312,7 +314,7 @@ export class RawClient implements SimClient {
     const process = this.#process;
     const sentMs = this.#ports.machine.uptimeMs;
     let open = true;
-    // What is held by a leader does not keep the session from acting.
+    // A waiting Acquire does not count as open, so long polls do not keep the client from acting.
     const counts = call.type !== 'acquire' || call.waitMs === 0;
     if (counts) this.#open++;
     const giveUp = this.#channel(node).send(call, timeoutMs, (reply) => {
@@ -381,13 +383,13 @@ export class RawClient implements SimClient {
     return pick(this.#random, this.#ports.servers()).node;
   }
 
-  /** Mostly one of the last few. */
+  /** Picks a random item, usually one of the last four. */
   #recent<T>(items: readonly T[]): T {
     return pick(this.#random, chance(this.#random, 700) ? items.slice(-4) : items);
   }
 }
 
-/** Rule 1, with the client library's margin. */
+/** Returns the time from the send to the safe deadline: rule 1 of `lease.proto`, with the client library's margin. */
 function safeMs(ttlMs: number): number {
   return ttlMs * 0.99 - Math.max(50, ttlMs * 0.02);
 }

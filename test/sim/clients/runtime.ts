@@ -1,23 +1,23 @@
-/** The production client's surroundings over a simulated machine. */
 import { parseRequestId, type RequestId } from '../../../src/base/ids.js';
 import { nextUint32, type Random } from '../../../src/base/random.js';
 import type { Surroundings } from '../../../src/client/runtime.js';
 import { hexId } from '../random.js';
 import type { ClientProcess } from './process.js';
 
-/** The steps in which the uptime counts, in milliseconds: those of `/proc/uptime`, and what the client assumes of it. */
+/** The resolution of `/proc/uptime`, in milliseconds. */
 const UPTIME_QUANTUM_MS = 10;
+/** The resolution that the client assumes for the uptime, in milliseconds. */
 const UPTIME_STEP_MS = 16;
-/** By how much a client may read too little time after a suspend that its uptime did not clearly show. */
+/** How far a client's clock may lag after a suspend that the coarse uptime did not clearly show, in milliseconds. */
 export const UPTIME_SLACK_MS = UPTIME_QUANTUM_MS + UPTIME_STEP_MS;
 
-/** {@link Surroundings} that count what the client leaves behind. */
+/** A client {@link Runtime} that counts open timers, to detect leaks. */
 export interface ClientSurroundings extends Surroundings {
-  /** Timers of the client that have neither fired nor been cancelled. */
+  /** Returns the number of timers that have neither fired nor been cancelled. */
   openTimers(): number;
 }
 
-/** See the head of the file. */
+/** Creates the production client's runtime (clocks, timers and randomness) on a simulated machine. */
 export function clientSurroundings(process: ClientProcess, random: Random): ClientSurroundings {
   const { machine } = process;
   let timers = 0;
@@ -54,11 +54,11 @@ export function clientSurroundings(process: ClientProcess, random: Random): Clie
   };
 }
 
-/** A request id of the seed. */
+/** Draws a request id in the format of a version 4 UUID. */
 export function requestId(random: Random): RequestId {
   const hex = hexId(random);
   const parts = [hex.slice(0, 8), hex.slice(8, 12), `4${hex.slice(13, 16)}`, `8${hex.slice(17, 20)}`, hex.slice(20)];
   const id = parseRequestId(parts.join('-'));
-  if (id === undefined) throw new Error('no UUID');
+  if (id === undefined) throw new Error('the generated request id is not a valid UUID');
   return id;
 }

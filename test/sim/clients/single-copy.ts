@@ -1,7 +1,3 @@
-/**
- * A cluster for tests of the clients and their judges: one lease table behind several nodes, with the production state
- * machine and the simplest clock. It can be told to be wrong in one way.
- */
 import type { AcquireCall, Call, DomainView, Header, LeaseRef } from '../../../src/base/api.js';
 import { failure } from '../../../src/base/errors.js';
 import type { Domain, Incarnation, NodeId, RequestId } from '../../../src/base/ids.js';
@@ -22,33 +18,36 @@ import type { Server, Surroundings } from '../ports.js';
 import { between } from '../random.js';
 import { HeldCalls } from './held-calls.js';
 
-/** What a {@link SingleCopy} does wrong. */
+/** The bug that a {@link SingleCopy} is told to have. */
 export type Wrong =
   | 'nothing'
-  /** Every few acquires of a held domain are granted all the same. */
+  /** One Acquire in five for a held domain is granted anyway. */
   | 'grants twice'
-  /** Leases end after half their time. */
+  /** Leases expire after half their TTL. */
   | 'shortens'
-  /** Two requests are shown one token. */
+  /** Different requests receive the same token. */
   | 'repeats tokens'
-  /** Later grants are shown lower tokens. */
+  /** Later grants receive lower tokens. */
   | 'tokens fall'
-  /** Every renewal is live. */
+  /** Every renewal succeeds, even for a lease that has ended. */
   | 'renews what is over'
-  /** A request that is over is taken for a new one. */
+  /** A repeat of a finished request is treated as a new request. */
   | 'forgets requests'
-  /** Says that it has a defect. */
+  /** Some calls fail with INTERNAL. */
   | 'fails inside';
 
-/** Who says that it leads. */
+/** The node that is reported as leader. */
 const NODE = 'n1' as NodeId;
 const BASE = 1_796_000_000_000_000 as Revision;
 
-/** See the head of the file. */
+/**
+ * A fake cluster for testing the clients and their checkers. Its nodes share one lease table, with the production state
+ * machine and simple expiry timers. It can be given one deliberate bug.
+ */
 export class SingleCopy {
   readonly servers: readonly Server[];
   readonly incarnation = 'a'.repeat(32) as Incarnation;
-  /** Told of every lease that ends by time. */
+  /** Is called for every lease that expires. */
   expired: (domain: string, token: number, at: number) => void = () => undefined;
   readonly #surroundings: Surroundings;
   readonly #state: State;
@@ -76,7 +75,7 @@ export class SingleCopy {
       node,
       listening: true,
       watch: () => {
-        throw new Error('a single table is not watched');
+        throw new Error('SingleCopy does not support watches');
       },
       call: (principal, timeoutMs, call, done) => {
         let open = true;
@@ -120,7 +119,7 @@ export class SingleCopy {
             requestId: id,
             holder,
             ttlMs,
-            // What it has given another name it cannot find in a queue again.
+            // A renamed request must not wait, because a repeat could not find it in the queue.
             waitMs: id === requestId ? waitMs : 0,
             metadata,
             coolDownMs,
@@ -258,7 +257,7 @@ export class SingleCopy {
     return this.#answer({ type: 'acquire', requestId, outcome: { type: 'granted', lease: shown } });
   }
 
-  /** Holds a call for as long as one may be held, and whoever makes it for as long as it may wait. */
+  /** Holds the call as a long poll. The request stays queued until its `waitMs` runs out. */
   #hold(call: AcquireCall, timeoutMs: number, respond: (result: CallResult) => void): void {
     const { requestId, ttlMs } = call;
     this.#held.hold(call, Math.min(ttlMs / 2, Math.max(0, 0.75 * timeoutMs - 100)), respond, () => {
@@ -271,7 +270,7 @@ export class SingleCopy {
     });
   }
 
-  /** What an entry did to those who wait: who was granted, or left, is told. */
+  /** Responds to the waiters that an entry removed from a queue, with a grant or with the end of the wait. */
   #settle({ granted, left }: Applied): void {
     const { requests } = this.#state;
     for (const { requestId } of left) {
@@ -292,7 +291,7 @@ export class SingleCopy {
     return { detached: this.#detached(), atUnixMs: 1 };
   }
 
-  /** Everybody of whom no call is held. */
+  /** Returns the waiters that have no open call. */
   #detached(): RequestId[] {
     const waiters = [...this.#state.queues.values()].flat();
     return waiters.map(({ requestId }) => requestId).filter((id) => !this.#held.has(id));
@@ -304,7 +303,7 @@ export class SingleCopy {
     return token;
   }
 
-  /** An id under which nobody has asked, where the one given is over. */
+  /** Returns an unused request id if the request `id` has finished, and otherwise `id` itself. */
   #renamed(id: RequestId): RequestId {
     if (!isFinished(this.#state.requests.known.get(id))) return id;
     this.#copies++;
@@ -332,11 +331,11 @@ export class SingleCopy {
       leases: [{ domain, token, version, detached: this.#detached() }],
       atUnixMs: 1,
     });
-    // What was granted twice did not end by time: nobody is told.
+    // A lease that was ended for a double grant did not expire, so it is not reported.
     if (this.#wrong !== 'grants twice') this.expired(domain, token, this.#surroundings.scheduler.now);
   }
 
-  /** Opens a domain again whose lease had asked for a cool-down. */
+  /** Schedules the end of each cool-down that an entry started. */
   #coolDown({ closed }: Applied): void {
     for (const { domain, since, ms } of closed) {
       this.#surroundings.scheduler.after(ms, () => {
@@ -360,6 +359,6 @@ export class SingleCopy {
   }
 
   #failed(): CallResult {
-    return { type: 'failure', failure: failure('INTERNAL', 'a defect') };
+    return { type: 'failure', failure: failure('INTERNAL', 'simulated internal error') };
   }
 }

@@ -1,8 +1,3 @@
-/**
- * A watcher: processes, one after the other, that observe a prefix with the production client, one observation after the
- * other. It goes on where it stopped, reads nothing for a while now and then, is killed now and then, and begins anew when
- * it was told that it came too late.
- */
 import type { Random } from '../../../src/base/random.js';
 import { type Client, createClient } from '../../../src/client/client.js';
 import { CompactedError, FencepostError } from '../../../src/client/errors.js';
@@ -16,37 +11,42 @@ import { ClientProcess } from './process.js';
 import { clientSurroundings, type ClientSurroundings } from './runtime.js';
 import { simWatches } from './watching.js';
 
-/** In 1 000 observations: after how many it stops observing, and goes on with an observation of its own. */
+/** The probability, per mille, that the watcher leaves its `observe` loop after an observation and starts a new one. */
 const BREAKS = 20;
-/** In 1 000 observations: after how many its process is killed. */
+/** The probability, per mille, that the process is killed after an observation. */
 const DEATHS = 5;
-/** Milliseconds until the next process runs, at least and at most. */
+/** The range of delays before the next process starts, in milliseconds. */
 const REBOOT_MS = [10, 1_000] as const;
-/** How long it reads nothing, in milliseconds at least and at most. */
+/** The range of pauses of a slow reader, in milliseconds. */
 const NAP_MS = [5, 2_000] as const;
-/** No node may serve for so long before the client says so, in milliseconds. */
+/** The client reports an error after no node has served it for this many milliseconds. */
 const GIVE_UP_MS = 5_000;
 
-/** One life of the process. */
+/** One process, from its start until it is killed or closed. */
 interface Life {
   readonly process: ClientProcess;
   readonly client: Client;
   readonly around: ClientSurroundings;
-  /** Streams that its client has opened and not closed. */
+  /** The streams that the client has opened and not closed. */
   readonly streams: Set<OpenedWatch>;
 }
 
-/** See the head of the file. */
+/**
+ * A client machine that observes a prefix through the production client. It occasionally reads slowly, restarts its
+ * `observe` loop or is killed, and then resumes after the last revision that it saw. If that revision has been
+ * compacted, it starts over.
+ */
 export class Watcher implements SimClient {
   readonly #ports: ClientPorts;
   readonly #watches: Watches;
   readonly #random: Random;
   readonly #prefix: string;
   #life: Life | undefined;
-  /** What keeps its machine from running. */
+  /** The reasons why the machine is halted. They outlast a process. */
   readonly #halts = new Set<'stopped' | 'asleep'>();
-  /** The history of what arrived last, and up to where all of it is known. */
+  /** The incarnation of the latest message. */
   #incarnation = '';
+  /** The revision up to which the watcher has seen every change. */
   #known: number | undefined;
   #stopped = false;
   #ending = false;
@@ -65,12 +65,12 @@ export class Watcher implements SimClient {
     ]);
   }
 
-  /** Whether it was told of everything below its prefix, in the history that it observes. */
+  /** Whether the watcher has seen every change under its prefix, in the incarnation that it observes. */
   get knowsAll(): boolean {
     return this.#known !== undefined && this.#watches.isAll(this.#incarnation, this.#prefix, this.#known);
   }
 
-  /** Its client has closed and observes no more. Only after {@link end}. */
+  /** True once the client has closed and the `observe` loop has ended. Valid only after {@link end}. */
   get idle(): boolean {
     return this.#idle;
   }
@@ -83,12 +83,12 @@ export class Watcher implements SimClient {
     this.#boot();
   }
 
-  /** Reads without a pause from now on: what is to come is the end. */
+  /** Ends the random pauses, restarts and kills, so that the watcher can catch up before the run ends. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** It knows all that it wanted to know: closes its client. Only after {@link stop}, and once. */
+  /** Closes the client once the watcher has caught up. Call it once, after {@link stop}. */
   end(): void {
     this.#ending = true;
     const life = this.#life;
@@ -138,13 +138,13 @@ export class Watcher implements SimClient {
     });
   }
 
-  /** Streams that are counted while they are open, and of which the history is noted. */
+  /** Returns a watch factory that tracks the open streams and records the incarnation of each message. */
   #counted(ports: ChannelPorts, streams: Set<OpenedWatch>): OpenWatch {
     const open = simWatches(ports, this.#ports.parameters.window);
     return (endpoint, call, listener) => {
       const stream = open(endpoint, call, {
         message: (message) => {
-          // All that one stream tells is of one history; the next one is opened when this is read.
+          // A stream carries one incarnation, and the client opens the next stream only after it has read this one.
           this.#incarnation = message.header.incarnation;
           listener.message(message);
         },
@@ -169,7 +169,7 @@ export class Watcher implements SimClient {
     };
   }
 
-  /** Until its client is closed; for ever when its process is killed. */
+  /** Observes until the client is closed. The promise never settles if the process is killed. */
   async #observeOn(life: Life): Promise<void> {
     while (!this.#ending) {
       try {
@@ -198,14 +198,14 @@ export class Watcher implements SimClient {
       }
       if (chance(this.#random, DEATHS)) {
         this.#die(life);
-        // Nothing comes after a death.
+        // A killed process must run no more code.
         await new Promise(() => undefined);
       }
       if (chance(this.#random, BREAKS)) return;
     }
   }
 
-  /** The next process goes on where this one was. */
+  /** Kills the process. The next one resumes from the same revision. */
   #die({ process }: Life): void {
     this.#ports.surroundings.coverage.count('observer killed');
     process.end();
@@ -213,7 +213,7 @@ export class Watcher implements SimClient {
     this.#bootLater();
   }
 
-  /** At the oldest revision that is kept, or from now on. */
+  /** Starts over, either at the oldest retained revision or from the current state. */
   #beginAnew({ oldestRevision }: CompactedError): void {
     const oldest = Number(oldestRevision);
     this.#watches.compacted(this.#ports.name, this.#known, oldest);

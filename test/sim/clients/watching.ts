@@ -1,6 +1,6 @@
 /**
- * The simulated {@link OpenWatch}: what `client/grpc-watch.ts` and `server/watch-handler.ts` do, over {@link ClientLinks}. A
- * stream keeps its order, and holds some messages before the node has to wait for its reader.
+ * An {@link OpenWatch} over {@link ClientLinks}. It models `src/client/watch/grpc.ts` and
+ * `src/server/watch-handler.ts`. A stream keeps its order, and buffers some messages before it applies backpressure.
  */
 import { type Failure, failure } from '../../../src/base/errors.js';
 import type { NodeId } from '../../../src/base/ids.js';
@@ -10,12 +10,12 @@ import { parseWatch, type ReadWatchMessage, WATCH_METHOD, type WatchMessage } fr
 import { type ChannelPorts, principalOf } from './channel.js';
 import { refusal } from './codec.js';
 
-/** How long a connection may take, as in `grpc-watch.ts`, in milliseconds. */
+/** The connect timeout in milliseconds, as in `src/client/rpc/connection.ts`. */
 const CONNECT_MS = 1_000;
-/** A node notices after this at the latest that a connection was given up (`server/client-server.ts`), in milliseconds. */
+/** The longest time a node needs to notice a dead connection, in milliseconds (`src/server/client-server.ts`). */
 const KEEP_ALIVE_MS = 15_000;
 
-/** Opens watches for one process, with room for `window` messages on each. */
+/** Returns the watch factory of one process. Each stream buffers `window` messages. */
 export function simWatches(ports: ChannelPorts, window: number): OpenWatch {
   return (endpoint, call, listener) => {
     const node = endpoint.slice(0, endpoint.lastIndexOf(':')) as NodeId;
@@ -28,13 +28,13 @@ class Stream implements OpenedWatch {
   readonly #node: NodeId;
   readonly #window: number;
   readonly #listener: WatchListener;
-  /** On its way to the client, in order: the first one is under way. */
+  /** The events that are travelling to the client, in order. Only the first one is on the link. */
   readonly #lane: (() => void)[] = [];
-  /** Has arrived and was not read. */
+  /** The events that have arrived but have not been read. */
   readonly #arrived: (() => void)[] = [];
-  /** Messages that have left the node and were not read. */
+  /** The number of messages that the node has sent and the client has not read. */
   #held = 0;
-  /** Says that the message for which there was no room has left. */
+  /** The `sent` callback of the message that exceeded the window. It runs when the client reads a message. */
   #left: (() => void) | undefined;
   #paused = false;
   #open = true;
@@ -69,7 +69,7 @@ class Stream implements OpenedWatch {
     this.#readOn();
   }
 
-  /** Until it is paused. */
+  /** Delivers the arrived events until the stream is paused. */
   #readOn(): void {
     while (!this.#paused) {
       const next = this.#arrived.shift();
@@ -88,7 +88,7 @@ class Stream implements OpenedWatch {
       this.#closeAtNode();
     };
     links.pass(this.#node, gone);
-    // The word of it may get lost with the connection.
+    // The close may be lost with the connection. The node's keepalive then ends the stream.
     surroundings.scheduler.after(KEEP_ALIVE_MS, gone);
   }
 
@@ -158,11 +158,11 @@ class Stream implements OpenedWatch {
     if (this.#open) this.#listener.message(codecs ? throughBytes(message) : message);
   }
 
-  /** The node ends the stream: behind what it sent. */
+  /** Ends the stream from the node's side. The client sees the end after the messages that were already sent. */
   #endsAtNode(fault: Failure | undefined): void {
     this.#closeAtNode();
     const reply = fault && refusal(fault, this.#ports.codecs);
-    if (reply?.type === 'answer') throw new Error('a failure was answered');
+    if (reply?.type === 'answer') throw new Error('a failure was decoded as a successful response');
     this.#carry(() => {
       this.#arrived.push(() => {
         this.#end(reply ?? { type: 'ended' });
@@ -178,7 +178,7 @@ class Stream implements OpenedWatch {
     });
   }
 
-  /** Carries something to the client, behind what is on its way. */
+  /** Sends an event to the client, after all earlier ones. */
   #carry(arrive: () => void): void {
     this.#lane.push(arrive);
     if (this.#lane.length === 1) this.#carryFirst();
@@ -196,7 +196,7 @@ class Stream implements OpenedWatch {
   }
 }
 
-/** What a node makes of a request. */
+/** Returns the request as the node parses it, or the failure with which the node rejects it. */
 function received(call: WatchCall, codecs: boolean): WatchCall | Failure {
   if (!codecs) return call;
   const parsed = parseWatch(WATCH_METHOD.requestDeserialize(WATCH_METHOD.requestSerialize(call)));

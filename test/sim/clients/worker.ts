@@ -1,7 +1,3 @@
-/**
- * A worker: processes that run the production client, one after the other, on one machine. They acquire contended
- * domains, write to the fenced resource while they hold them, and release, forget or die.
- */
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Random } from '../../../src/base/random.js';
 import { type Client, createClient } from '../../../src/client/client.js';
@@ -15,24 +11,27 @@ import { ClientProcess } from './process.js';
 import { clientSurroundings, type ClientSurroundings, UPTIME_SLACK_MS } from './runtime.js';
 import { simWatches } from './watching.js';
 
-/** Acts that one worker has under way at once. */
+/** The maximum number of jobs that a worker runs at a time. */
 const MAX_BUSY = 3;
-/** Handles of lost leases that go on being asked. */
+/** The number of lost lease handles that are still polled for claims. */
 const MAX_LOST = 8;
 
-/** One life of the process. */
+/** One process, from its start until it is killed or closed. */
 interface Life {
   readonly name: string;
   readonly process: ClientProcess;
   readonly client: Client;
   readonly around: ClientSurroundings;
-  /** Handles that were handed out, with what is done under them. */
+  /** The handles of the leases that the process is working under. */
   readonly leases: Set<Lease>;
-  /** Handles whose lease was lost, the newest last: they must go on saying so. */
+  /** The handles of lost leases, oldest first. They must never report the lease as held again. */
   readonly lost: Lease[];
 }
 
-/** See the head of the file. */
+/**
+ * A client machine that runs the production client in a series of processes. Each process acquires contended domains
+ * and writes to the fenced resource while it holds them. It then releases the lease, forgets it, or is killed.
+ */
 export class Worker implements SimClient {
   readonly #ports: ClientPorts;
   readonly #random: Random;
@@ -41,7 +40,7 @@ export class Worker implements SimClient {
   #busy = 0;
   #stopped = false;
   #asleep = false;
-  /** True time of the last wake-up. */
+  /** The true time at which the last suspend ended. */
   #wokenAt = -Infinity;
   #stoodSince: number | undefined;
   #leaked = 0;
@@ -57,14 +56,14 @@ export class Worker implements SimClient {
     this.#later();
   }
 
-  /** No new work; what is held is released by `close`. */
+  /** Stops new work and closes the client, which releases its leases. */
   stop(): void {
     this.#stopped = true;
     const life = this.#life;
     if (life !== undefined) this.#close(life);
   }
 
-  /** True when nothing of it is under way any more. */
+  /** True when no client is still closing. */
   get idle(): boolean {
     return this.#closing.size === 0;
   }
@@ -129,7 +128,7 @@ export class Worker implements SimClient {
     this.#life = { name: life, process, client, around, leases: new Set(), lost: [] };
   }
 
-  /** The next act, some time from now. The loop is the world's, not the process's: a dead process is followed by another. */
+  /** Schedules the next action. The timer belongs to the world, not the process, so it can replace a dead process. */
   #later(): void {
     const { surroundings, parameters } = this.#ports;
     surroundings.scheduler.after(between(this.#random, ...parameters.pauseMs), () => {
@@ -167,7 +166,7 @@ export class Worker implements SimClient {
     }
   }
 
-  /** Acquires and works, in one of the ways that the client offers. */
+  /** Starts a job under a lease, with `acquire`, `tryAcquire` or `withLease`. */
   #own(life: Life): void {
     const { parameters, domains, slotsOf } = this.#ports;
     const { client } = life;
@@ -201,7 +200,7 @@ export class Worker implements SimClient {
             way === 'acquire' ? await client.acquire(domain, options) : await client.tryAcquire(domain, options);
           if (lease === undefined) return;
           await this.#work(life, lease);
-          // One that is forgotten is renewed until its client ends.
+          // A lease that is not released here is renewed until its client ends.
           if (chance(this.#random, 970)) {
             life.leases.delete(lease);
             await lease.release();
@@ -224,7 +223,7 @@ export class Worker implements SimClient {
     });
   }
 
-  /** Holds the lease for a while and writes now and then. */
+  /** Holds the lease for a random time and writes to the resource at intervals. */
   async #work(life: Life, lease: Lease): Promise<void> {
     const { surroundings, parameters } = this.#ports;
     const { process } = life;
@@ -248,23 +247,23 @@ export class Worker implements SimClient {
       await new Promise<void>((resolve) => {
         process.after(stepMs, resolve);
       });
-      // Most look before they act; the resource is there for the others.
+      // Most holders check their lease before they write. The fence has to stop the others.
       if (lease.signal.aborted && chance(this.#random, 700)) break;
       if (lease.isHeld() || chance(this.#random, 300)) this.#write(lease, 'write');
     }
     life.leases.delete(lease);
     if (!chance(this.#random, 60) || process.ended) return;
     this.#die(life);
-    // Nothing comes after a death.
+    // A killed process must run no more code.
     await new Promise(() => undefined);
   }
 
-  /** No node hears of it for about as long as its lease lives: it must stop by its own clocks. */
+  /** Partitions the holder from all nodes for about one TTL, so it has to stop by its own clocks. */
   #cutOff(ttlMs: number): void {
     const { surroundings, links, servers } = this.#ports;
     surroundings.coverage.count('holder cut off');
     for (const { node } of servers()) links.cut(node);
-    // Half of the time a last answer can come when its deadline has just passed, and the lease still lives.
+    // Half of the partitions end near the safe deadline. A response can then arrive late while the lease is still live.
     const ms = chance(this.#random, 500)
       ? safeHoldMs(ttlMs) + between(this.#random, -60, 0.06 * ttlMs + 100)
       : between(this.#random, 0.7, 1.6) * ttlMs;
@@ -274,8 +273,8 @@ export class Worker implements SimClient {
   }
 
   /**
-   * The machine sleeps for about as long as the lease lives. Half of the time its wall clock is set back by about as much
-   * meanwhile, so that only the uptime shows it.
+   * Suspends the machine for about one TTL. Half of the time the wall clock is set back by about the same amount, so
+   * that only the uptime reveals the suspend.
    */
   #sleep(ttlMs: number): void {
     this.#ports.surroundings.coverage.count('holder asleep');
@@ -286,7 +285,7 @@ export class Worker implements SimClient {
   #write({ domain, token, incarnation, ttlMs }: Lease, kind: 'advance' | 'write'): void {
     const { surroundings, parameters, name, writes } = this.#ports;
     const [least, most] = parameters.latencyMs;
-    // Now and then it is under way for longer than the lease lives.
+    // Some writes are delayed beyond the end of the lease.
     const delayMs = chance(this.#random, 100)
       ? between(this.#random, 0, 2 * ttlMs)
       : between(this.#random, least, most);
