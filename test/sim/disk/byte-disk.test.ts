@@ -1,4 +1,4 @@
-/** The byte disk is a disk: what every store must do, it does too, in virtual time. */
+/** Runs the shared store test suite on a ByteDisk, in virtual time. */
 import { afterAll, beforeAll, describe } from 'vitest';
 import { genesisFor } from '../../storage/fixtures.js';
 import { storeSuite } from '../../storage/store.suite.js';

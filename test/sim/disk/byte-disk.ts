@@ -1,4 +1,3 @@
-/** A disk on which the production storage code runs, over simulated files and a simulated database, in bytes. */
 import type { DirectoryId } from '../../../src/base/ids.js';
 import type { Store } from '../../../src/replica/ports.js';
 import type { Genesis } from '../../../src/replica/types.js';
@@ -18,20 +17,20 @@ import { Trials, type TrialOptions } from './trials.js';
 
 const PATH = '/data';
 
-/** See the head of the file. */
+/** A disk that runs the production storage code over simulated files and a simulated database. */
 export class ByteDisk implements Disk {
   readonly #device: Device;
   readonly #expected: Expected;
   readonly #trials: Trials | undefined;
   #root = new DirectoryNode();
-  /** In the steps that make an empty directory a member's. */
+  /** True while `prepare` or `storeGenesis` is running. */
   #forming = false;
-  /** As the process found it, or made it. */
+  /** The directory id that the current process has read or created. */
   #directory = '' as DirectoryId;
 
   /**
-   * `expected`: the cluster's name and the node's, as the configuration of every process that uses the disk says. With
-   * `trials` it is tried what a start would find.
+   * `expected` holds the cluster and node names from the configuration of every process that uses the disk. `trials`
+   * enables trial starts on copies of the disk; see {@link Trials}.
    */
   constructor(surroundings: Surroundings, expected: Expected, latency: DiskLatency, trials?: TrialOptions) {
     this.#device = new Device(expected.node, surroundings, latency);
@@ -107,7 +106,7 @@ export class ByteDisk implements Disk {
 
   leftOver(): string | undefined {
     const database = find(this.#root, `${PATH}/${DATABASE}`);
-    return database instanceof DatabaseNode ? leftOver(database.records.view) : 'there is no database';
+    return database instanceof DatabaseNode ? leftOver(database.records.view) : 'the data directory has no database';
   }
 
   copy(): unknown {
@@ -115,7 +114,7 @@ export class ByteDisk implements Disk {
   }
 
   restore(copy: unknown): void {
-    if (!(copy instanceof DirectoryNode)) throw new Error('is no copy of such a disk');
+    if (!(copy instanceof DirectoryNode)) throw new Error('the value is not a copy of a ByteDisk');
     this.#device.count('directory restored');
     this.#device.renew();
     this.#root = copy.copy();
@@ -137,7 +136,7 @@ export class ByteDisk implements Disk {
     return true;
   }
 
-  /** What the current process has of the disk. */
+  /** Returns the storage ports for the current process. */
   #ports(): StoragePorts {
     const device = this.#device;
     const { process } = device;

@@ -1,4 +1,4 @@
-/** What happens to a disk while no process uses it: copied, brought back, emptied, and a byte of it changed. */
+/** Operations on a disk that no process has open: copy, restore, wipe and byte flips. */
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../../src/replica/ports.js';
 import type { Loaded } from '../../../src/replica/types.js';
@@ -79,10 +79,10 @@ describe.each(KINDS)('%s', (_, kind) => {
     const [one, two] = [new DiskWorld(ByteDisk, 1), new DiskWorld(ObjectDisk, 1)];
     expect(() => {
       one.disk.restore(two.disk.copy());
-    }).toThrow('no copy');
+    }).toThrow('not a copy');
     expect(() => {
       two.disk.restore(one.disk.copy());
-    }).toThrow('no copy');
+    }).toThrow('not a copy');
   });
 });
 

@@ -1,4 +1,4 @@
-/** Power at a certain operation: it comes while that one is under way, and counts operations of whatever process. */
+/** A countdown fires while the chosen operation is in flight, whichever process started it. */
 import { expect, it } from 'vitest';
 import { KINDS, DiskWorld } from './fixtures.js';
 

@@ -1,7 +1,9 @@
-/** Counts the writing operations that begin on a disk, so that a machine may lose power at a certain one. */
 import type { Scheduler } from '../scheduler.js';
 
-/** See the head of the file. It outlives processes, as the disk does. */
+/**
+ * Counts the write operations that start on a disk, so that a fault can strike during a chosen one. Like the disk, the
+ * countdown outlives processes.
+ */
 export class Countdown {
   readonly #scheduler: Scheduler;
   #left = 0;
@@ -11,23 +13,23 @@ export class Countdown {
     this.#scheduler = scheduler;
   }
 
-  /** Runs `run` once the `count`th operation from now has begun and not ended; takes the place of what was asked before. */
+  /** Calls `run` after the `count`th operation from now has started. Replaces any earlier countdown. */
   set(count: number, run: () => void): void {
     this.#left = count;
     this.#run = run;
   }
 
-  /** Forgets what was asked. */
+  /** Cancels the countdown. */
   clear(): void {
     this.#run = undefined;
   }
 
-  /** An operation begins. */
+  /** Counts the start of an operation. */
   began(): void {
     const run = this.#run;
     if (run === undefined || --this.#left > 0) return;
     this.#run = undefined;
-    // A task of its own: whoever began the operation goes on first. No operation takes as little as no time.
+    // A separate task lets the caller continue first. It still runs before any operation that takes time has ended.
     this.#scheduler.after(0, run);
   }
 }

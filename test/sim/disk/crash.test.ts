@@ -1,4 +1,4 @@
-/** Crashes of every kind at every place: what was reported is found, and a start is refused only for a flipped byte. */
+/** After any kind of crash at any point, a start must succeed and find every write that was reported as durable. */
 import { describe, expect, it } from 'vitest';
 import { genesisFor } from '../../storage/fixtures.js';
 import { Coverage } from '../coverage.js';

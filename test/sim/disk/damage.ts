@@ -1,7 +1,7 @@
 /**
- * What disks at rest do to what was written: a byte changes, a write turns out never to have reached the medium, an
- * older block stands where a newer one was written. LevelDB notices most of it; this is what is left to the checks of a
- * start (test/storage/tamper.test.ts).
+ * Damages a disk at rest: a byte changes, a write never reached the medium, or another block replaces the one that was
+ * written. LevelDB detects most real damage. These functions model the rest, which the startup checks must detect (see
+ * also `test/storage/tamper.test.ts`).
  */
 import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Loaded } from '../../../src/replica/types.js';
@@ -13,20 +13,20 @@ import { FileNode, type DirectoryNode } from './file-tree.js';
 import { bytesOf, type Change, type KeyText, type Records } from './records.js';
 import { DatabaseNode } from './sim-database.js';
 
-/** A data directory at rest. */
+/** A member's data directory that no process has open. */
 export interface Place {
   readonly directory: DirectoryNode;
   readonly records: Records;
 }
 
-/** What a key begins with (src/storage/format/keys.ts). */
+/** The first bytes of database keys (`src/storage/format/keys.ts`). */
 const [HARD, LOG, TABLE] = ['\x01', '\x03', '\x05'] as const;
-/** The byte of a table's key that tells its meta record, 0, from its other records. */
+/** The offset of the byte in a table key that is 0 for the meta record and non-zero for all other records. */
 const PART_OFFSET = 9;
-/** So many writes are lost together at most. */
+/** The maximum number of writes that are lost together. */
 const MAX_LOST = 3;
 
-/** The data directory in `directory`; undefined unless it is a member's. */
+/** Returns `directory` with its database records, or undefined if it does not hold a member's data. */
 export function placeOf(directory: DirectoryNode | undefined): Place | undefined {
   const database = directory?.names.get(DATABASE);
   if (directory === undefined || !(database instanceof DatabaseNode)) return undefined;
@@ -34,13 +34,16 @@ export function placeOf(directory: DirectoryNode | undefined): Place | undefined
   return whole ? { directory, records: database.records } : undefined;
 }
 
-/** Changes one byte, in each kind of file or record as often as in any other. Returns where; undefined without a place. */
+/**
+ * Changes one byte. Every file and every kind of record is equally likely to be hit. Returns a description of the
+ * position, or undefined if the chosen file or record is empty.
+ */
 export function flipByte({ directory, records }: Place, random: Random): string | undefined {
   const keys = [...records.view.keys()].sort();
   const area = pick(random, [IDENTITY_FILE, MARK_FILE, ...new Set(keys.map((key) => key.charAt(0)))]);
   const file = directory.names.get(area);
   const among = keys.filter((key) => key.startsWith(area));
-  // What was written last is what is read next.
+  // The last record of a kind is favoured, because it is the newest and is read next.
   const key = file !== undefined ? '' : chance(random, 500) ? (among.at(-1) ?? '') : pick(random, among);
   const bytes = (file instanceof FileNode ? file.bytes : records.get(key))?.slice();
   if (bytes === undefined || bytes.length === 0) return undefined;
@@ -52,8 +55,9 @@ export function flipByte({ directory, records }: Place, random: Random): string 
 }
 
 /**
- * The last writes are gone, or one record of them: of a disk whose MARK is exact, on which a start finds `loaded`.
- * Returns what happened; undefined when there was nothing to lose.
+ * Undoes the last writes, reverts one record, or replaces a log block. The MARK must be up to date, because a start
+ * cannot detect the loss of a write that the MARK does not cover. `loaded` is the result of a start without damage.
+ * Returns a description of the damage, or undefined if there was nothing to lose.
  */
 export function loseWrites(place: Place, loaded: Loaded, random: Random): string | undefined {
   switch (nextInt(random, 0, 2)) {
@@ -69,7 +73,7 @@ export function loseWrites(place: Place, loaded: Loaded, random: Random): string
   }
 }
 
-/** One record is as it was before it was last written. */
+/** Reverts one record to its value before the last write. */
 function loseOne(records: Records, random: Random): string | undefined {
   const older = [...records.older()].filter(([key, value]) => isMissed(key, value, records.get(key))).sort();
   if (older.length === 0) return undefined;
@@ -79,8 +83,9 @@ function loseOne(records: Records, random: Random): string | undefined {
 }
 
 /**
- * Whether a start has to miss the newer one. A cut that changes no record may lose its meta record: it is the same state
- * at an earlier index. And an empty block that superseded others tells nothing that was acknowledged.
+ * Whether a start must detect that `newer` was lost. Two losses are exempt. A snapshot that changed no record may lose
+ * its meta record, which leaves the same state at an earlier index. An empty block that only truncated the log holds
+ * nothing that was acknowledged.
  */
 function isMissed(key: KeyText, older: Uint8Array | undefined, newer: Uint8Array | undefined): boolean {
   if (older !== undefined && newer !== undefined && Buffer.compare(older, newer) === 0) return false;
@@ -89,7 +94,7 @@ function isMissed(key: KeyText, older: Uint8Array | undefined, newer: Uint8Array
   return key.startsWith(TABLE) && key.charCodeAt(PART_OFFSET) !== 0;
 }
 
-/** Where a block was written lies another one, whole, of another leader's entries behind the same one. */
+/** Replaces a log block with a valid one that follows the same entry but holds another term's entries. */
 function replaceBlock(records: Records, { anchor, entries, hard }: Loaded, random: Random): string | undefined {
   const termAt = (index: number): number | undefined =>
     index === anchor.index ? anchor.term : entries[index - anchor.index - 1]?.term;
@@ -100,7 +105,7 @@ function replaceBlock(records: Records, { anchor, entries, hard }: Loaded, rando
     const block = decodeBlock(value, 'a block');
     const own = block.entries.map(({ term }) => term);
     const least = termAt(first - 1) ?? 0;
-    // Not above the term of what follows: that would show without a look at the bytes.
+    // A term above that of the next entry would be detected from the terms alone, without checking the contents.
     const most = entries.find(({ index }) => index >= first + own.length)?.term ?? hard.term;
     for (let term = least; own.length > 0 && term <= most; term++) {
       if (own.includes(term)) continue;

@@ -1,32 +1,32 @@
-/** What both kinds of disk have in common: how long an operation takes, what is under way, stalls and failures. */
+/** The behaviour that both kinds of disk share: latency, operations in flight, stalls and failures. */
 import type { DirectoryId } from '../../../src/base/ids.js';
 import { nextInt, nextUint32, type Random } from '../../../src/base/random.js';
 import { DirectoryRefused } from '../../../src/storage/refused.js';
 import type { CrashHow, Surroundings } from '../ports.js';
 import { Countdown } from './countdown.js';
 
-/** How long a disk takes, true milliseconds: the least and the most. */
+/** The latency ranges of a disk, as minimum and maximum in milliseconds of true time. */
 export interface DiskLatency {
-  /** Of what waits for the medium: a synced batch, a synced file, a sync. */
+  /** For operations that wait for the medium: a synced batch, a synced file or an explicit sync. */
   readonly syncMs: readonly [number, number];
-  /** Of every other operation on files, and of a write that is not synced. */
+  /** For all other file operations, and for unsynced writes. */
   readonly stepMs: readonly [number, number];
 }
 
-/** An operation of a process on its disk. */
+/** One disk operation of a process. */
 export interface Work<T> {
   readonly takes: keyof DiskLatency;
-  /** False for reads: they neither fail nor stall. */
+  /** False for reads, which are exempt from injected failures and stalls. */
   readonly writes: boolean;
-  /** What it does to the disk when it is done, or when a crash finds that it was. */
+  /** Applies the full effect. Runs when the operation completes, or when a crash or failure keeps the whole write. */
   readonly whole: () => T;
-  /** What a crash or a failure in the middle leaves; without it nothing. Returns whether anything was torn. */
+  /** Applies the partial effect of an interrupted operation; the default is none. Returns whether it tore anything. */
   readonly torn?: () => boolean;
-  /** A failure leaves nothing of it. Otherwise it may be on the disk all the same, in part or whole. */
+  /** True if a failure leaves no effect. Otherwise a failed write may still reach the disk, in part or in full. */
   readonly failsCleanly?: boolean;
 }
 
-/** How a disk fails: it is broken, or full. */
+/** The error of a failed write: the disk is broken (EIO) or full (ENOSPC). */
 export type FaultCode = 'EIO' | 'ENOSPC';
 
 interface UnderWay {
@@ -35,19 +35,19 @@ interface UnderWay {
   cancel: () => void;
 }
 
-/** A disk of one machine; processes come and go. */
+/** The disk of one machine. It outlives the processes that use it. */
 export class Device {
   readonly name: string;
   readonly surroundings: Surroundings;
   readonly latency: DiskLatency;
-  /** Of operations that write. */
+  /** Counts the write operations. */
   readonly countdown: Countdown;
-  /** The process that uses it, or the next one that will. */
+  /** The current process, or the next one if none is running. */
   process: DiskProcess = new DiskProcess(this);
   stalled = false;
-  /** Of the next write that ends. */
+  /** The error with which the next write to complete will fail. */
   fault: FaultCode | undefined;
-  /** Called before each write ends: the disk is as it was left by the one before. */
+  /** Is called just before a write takes effect, while the disk is still as the previous write left it. */
   beforeWrite: () => void = nothing;
 
   constructor(name: string, surroundings: Surroundings, latency: DiskLatency) {
@@ -61,12 +61,12 @@ export class Device {
     return this.surroundings.random;
   }
 
-  /** True in one of `times`. */
+  /** Returns true with a probability of 1 / `times`. */
   oneIn(times: number): boolean {
     return nextInt(this.random, 1, times) === 1;
   }
 
-  /** A time within the bounds. */
+  /** Draws a time uniformly from the range. */
   draw([low, high]: readonly [number, number]): number {
     return low + (nextUint32(this.random) / 2 ** 32) * (high - low);
   }
@@ -84,19 +84,19 @@ export class Device {
     this.surroundings.trace(`disk ${this.name}: ${line}`);
   }
 
-  /** The process is gone; what it had under way is on the disk or not. */
+  /** Kills the current process. `how` decides whether its writes in flight reach the disk. */
   crash(how: CrashHow): void {
     this.process.end(how);
     this.process = new DiskProcess(this);
   }
 
-  /** A start was refused, or failed. */
+  /** Records that a start was rejected or failed. */
   refused(error: unknown): void {
     if (error instanceof DirectoryRefused) this.count('open refused');
     this.trace(error instanceof Error ? error.message : String(error));
   }
 
-  /** The process has closed everything, if it is not gone already. */
+  /** Records that `process` has closed the disk. Does nothing if that process has already crashed. */
   closed(process: DiskProcess): void {
     if (process !== this.process) return;
     process.leave();
@@ -115,63 +115,63 @@ export class Device {
     this.process.resume();
   }
 
-  /** The machine got another one. */
+  /** Clears a pending failure, because the machine has a new disk. */
   renew(): void {
     this.fault = undefined;
   }
 }
 
-/** One process as its disk sees it. */
+/** The disk operations and timers of one process. */
 export class DiskProcess {
   #alive = true;
   readonly #device: Device;
   readonly #underWay = new Set<UnderWay>();
   #waiting: UnderWay[] = [];
   #timers = new Set<() => void>();
-  /** After a failed write everything fails, as a rule: few disks get better while a process runs. */
+  /** Once set, every write of this process fails with this code. Real disks rarely recover while a process runs. */
   #broken: FaultCode | undefined;
   #failed = false;
-  /** A synced batch has ended. */
+  /** True once a synced batch has completed. */
   committed = false;
 
   constructor(device: Device) {
     this.#device = device;
   }
 
-  /** False once it has closed the disk, or is gone. */
+  /** False once the process has closed the disk or crashed. */
   isAlive(): boolean {
     return this.#alive;
   }
 
-  /** It has closed the disk. */
+  /** Records that the process has closed the disk. */
   leave(): void {
     this.#alive = false;
   }
 
-  /** Whether a write has not ended. */
+  /** Whether a write is in flight. */
   get writing(): boolean {
     for (const { work } of this.#underWay) if (work.writes) return true;
     return false;
   }
 
-  /** Whether anything has not ended. */
+  /** Whether any operation is in flight. */
   get busy(): boolean {
     return this.#underWay.size > 0;
   }
 
-  /** Everything that it has handed to the disk is there and reported, with the mark of it. */
+  /** Whether every submitted write is on the disk, has been reported and is covered by the MARK. */
   get exact(): boolean {
     return this.committed && !this.#failed && !this.writing;
   }
 
-  /** Settles when it is done; never, once the process is gone. */
+  /** Starts an operation. The promise never settles if the process ends first. */
   perform<T>(work: Work<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.begin(work, resolve, reject);
     });
   }
 
-  /** Likewise, with functions of which one is called in the task in which it ends. */
+  /** Like {@link perform}, but calls `done` or `failed` synchronously in the task that completes the operation. */
   begin<T>(work: Work<T>, done: (value: T) => void, failed: (error: Error) => void): void {
     if (!this.#alive) return;
     const device = this.#device;
@@ -206,7 +206,7 @@ export class DiskProcess {
     underWay.cancel = device.surroundings.scheduler.after(device.draw(device.latency[work.takes]), underWay.finish);
   }
 
-  /** Likewise, but at once unless the disk stalls or fails: for what only reaches the kernel's memory. */
+  /** Like {@link perform}, but immediate unless the disk stalls or fails. Models a write to the page cache. */
   performNow(work: Work<void>): Promise<void> {
     const device = this.#device;
     const plain = this.#alive && !device.stalled && device.fault === undefined && this.#broken === undefined;
@@ -217,7 +217,7 @@ export class DiskProcess {
     return Promise.resolve();
   }
 
-  /** A timer of the process. */
+  /** Sets a timer that a crash cancels. Returns a function that cancels it. */
   after(ms: number, run: () => void): () => void {
     if (!this.#alive) return nothing;
     const cancel = this.#device.surroundings.scheduler.after(ms, () => {
@@ -247,7 +247,7 @@ export class DiskProcess {
     this.#waiting = [];
   }
 
-  /** What waited for the end of a stall ends, in tasks of its own. */
+  /** Completes the writes that a stall blocked, each in its own task. */
   resume(): void {
     const { scheduler } = this.#device.surroundings;
     for (const underWay of this.#waiting.splice(0)) underWay.cancel = scheduler.after(0, underWay.finish);
@@ -261,7 +261,7 @@ export class DiskProcess {
     this.#failed = true;
     device.count(`write failed ${fault}`);
     device.trace(`a write fails with ${fault}`);
-    // After some failures the next write succeeds, and says nothing of what is missing before it.
+    // Half of the failures are transient. The next write then succeeds and gives no hint of the gap before it.
     if (device.oneIn(2)) this.#broken = fault;
     else device.count('write failed once');
     return fault;
@@ -280,7 +280,7 @@ export class DiskProcess {
   }
 }
 
-/** Nobody is left to hear that it cannot be done. */
+/** Applies an operation and ignores its error, because no caller is waiting for the result. */
 function settle(whole: () => unknown): void {
   try {
     whole();
@@ -293,7 +293,7 @@ function nothing(): void {
   return;
 }
 
-/** A promise of a process that is gone. */
+/** Returns a promise that never settles. It stands for any result that a dead process would have received. */
 export function never<T>(): Promise<T> {
   return new Promise<T>(nothing);
 }

@@ -1,40 +1,40 @@
 /**
- * Files and directories with what is on the medium apart from what processes see. A name is durable only once its
- * directory was synced, contents written in place only once the file was.
+ * Files and directories that keep their durable state apart from the state that processes see. A name is durable only
+ * after its directory is synced. An in-place write is durable only after its file is synced.
  */
 import { nextInt } from '../../../src/base/random.js';
 import type { Device } from './device.js';
 
-/** A change of a directory that is not synced: name → what it leads to now, undefined for nothing. */
+/** An atomic change to a directory: each name with its new node, or with undefined if the name is removed. */
 type NameChange = readonly (readonly [name: string, node: Node | undefined])[];
 
-/** What a name may lead to. */
+/** The target of a name. */
 export type Node = FileNode | DirectoryNode;
 
-/** Which node of a fork stands for which of the original: two names may lead to one. */
+/** Maps each original node to its fork, because two names may refer to the same node. */
 type Forks = Map<Node, Node>;
 
 /** A file. */
 export class FileNode {
   #bytes: Uint8Array;
-  /** Others have `#bytes` too, so it is copied before a write: most forks never write. */
+  /** Whether `#bytes` is shared and must be copied before a write. Most forks never write. */
   #shared = true;
   #synced: Uint8Array;
-  /** Writes in place since the last sync, the oldest first. */
+  /** The in-place writes since the last sync, oldest first. */
   #since: { readonly bytes: Uint8Array; readonly position: number }[] = [];
 
-  /** With synced contents. */
+  /** Creates a file whose contents are already synced. */
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
     this.#synced = bytes;
   }
 
-  /** As processes see it; not to be kept over a write. */
+  /** The contents that processes see. A later write may change the array. */
   get bytes(): Uint8Array {
     return this.#bytes;
   }
 
-  /** Takes other contents, synced. */
+  /** Replaces the contents and syncs them. */
   replace(bytes: Uint8Array): void {
     this.#bytes = bytes;
     this.#shared = true;
@@ -52,11 +52,14 @@ export class FileNode {
     if (this.#since.length > 0) this.replace(this.#bytes);
   }
 
-  /** Power loss: of the writes to each place one is on the medium, or none; at one place another one in part over it. */
+  /**
+   * Simulates a power loss. Each position keeps one of its unsynced writes, or none. At one position at most, the next
+   * write is torn: a prefix of it overwrites the kept one.
+   */
   losePower(device: Device): void {
     if (this.#since.length === 0) return;
     let bytes: Uint8Array = this.#synced.slice();
-    // As a rule the kernel has written back nothing of the last second.
+    // Often the kernel has not yet written back any recent write.
     const early = device.oneIn(2);
     let torn = false;
     for (const position of new Set(this.#since.map((write) => write.position))) {
@@ -75,12 +78,12 @@ export class FileNode {
     this.replace(bytes);
   }
 
-  /** As processes see it. */
+  /** Returns a synced copy of the contents that processes see. */
   copy(): FileNode {
     return new FileNode(this.#bytes.slice());
   }
 
-  /** With what is not synced still unsynced. */
+  /** Returns a copy in which the unsynced writes are still unsynced. */
   fork(): FileNode {
     const fork = new FileNode(this.#synced);
     fork.#bytes = this.#bytes;
@@ -107,7 +110,7 @@ export class DirectoryNode {
     this.#since = [];
   }
 
-  /** Power loss: each change that was not synced is there or not, whatever became of the others. */
+  /** Simulates a power loss. Each unsynced change is kept or lost independently of the others. */
   losePower(device: Device): void {
     if (this.#since.length > 0) {
       const names = new Map(this.#synced);
@@ -123,12 +126,12 @@ export class DirectoryNode {
     for (const node of this.names.values()) node.losePower(device);
   }
 
-  /** As processes see it. */
+  /** Returns a synced copy of the tree that processes see. */
   copy(): DirectoryNode {
     return this.copyTo(new DirectoryNode());
   }
 
-  /** With what is not synced still unsynced: both may lose power, each in its own way. */
+  /** Returns a copy in which the unsynced changes are still unsynced. Both trees can lose power independently. */
   fork(forks: Forks = new Map()): DirectoryNode {
     return this.forkTo(new DirectoryNode(), forks);
   }
@@ -159,7 +162,7 @@ function apply(names: Map<string, Node>, change: NameChange): void {
   }
 }
 
-/** Puts `bytes` into `under`, at `position`, with zeros in a gap; returns `under`, or a longer array in its place. */
+/** Writes `bytes` into `target` at `position`, and fills any gap with zeros. Returns `target`, or a longer copy. */
 function put(under: Uint8Array, bytes: Uint8Array, position: number): Uint8Array {
   const end = position + bytes.length;
   const result = end > under.length ? new Uint8Array(end) : under;

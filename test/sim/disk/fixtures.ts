@@ -1,4 +1,4 @@
-/** Disks for tests, and the loop that runs their time. */
+/** Simulated disks for unit tests, with a loop that advances their virtual time. */
 import type { NodeId } from '../../../src/base/ids.js';
 import { createRandom } from '../../../src/base/random.js';
 import type { Store } from '../../../src/replica/ports.js';
@@ -18,7 +18,7 @@ export const KINDS = [
 
 export type Kind = (typeof KINDS)[number][1];
 
-/** A disk with a time of its own. */
+/** A disk with its own scheduler. */
 export class DiskWorld {
   readonly scheduler = new Scheduler();
   readonly coverage: Coverage;
@@ -39,25 +39,25 @@ export class DiskWorld {
     this.disk = this.another(kind);
   }
 
-  /** A second disk in the same time. */
+  /** Creates another disk on the same scheduler. */
   another(kind: Kind, node: NodeId = EXPECTED.node): Disk {
     return new kind(this.surroundings, { ...EXPECTED, node }, LATENCY);
   }
 
-  /** One task, and all that promises make of it; false when there is none. */
+  /** Runs one task and the promise callbacks that it triggers. Returns false if no task is left. */
   async step(): Promise<boolean> {
     if (!this.scheduler.runNext(Infinity)) return false;
     await drained();
     return true;
   }
 
-  /** At most `count` tasks. */
+  /** Runs at most `count` tasks. */
   async steps(count: number): Promise<void> {
     await drained();
     for (let done = 0; done < count; done++) if (!(await this.step())) return;
   }
 
-  /** Runs the time until `promise` settles. */
+  /** Runs tasks until `promise` settles. */
   async until<T>(promise: Promise<T>): Promise<T> {
     let settled = false as boolean;
     const end = () => {
@@ -66,12 +66,12 @@ export class DiskWorld {
     promise.then(end, end);
     await drained();
     while (!settled) {
-      if (!(await this.step())) throw new Error('nothing is left to do, and the promise has not settled');
+      if (!(await this.step())) throw new Error('no task is left, but the promise has not settled');
     }
     return promise;
   }
 
-  /** An empty disk becomes a member's. */
+  /** Turns the empty disk into a member's disk. */
   async form(): Promise<void> {
     const directory = await this.until(this.disk.prepare());
     await this.until(this.disk.storeGenesis(genesisFor(directory)));

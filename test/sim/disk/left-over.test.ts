@@ -1,4 +1,4 @@
-/** The judge of what a start leaves: it must see rubbish, and take nothing that is in force for it. */
+/** The check for obsolete records after a start must find them, and must not report current data. */
 import { describe, expect, it } from 'vitest';
 import { blockKey, metaKey, POINTER_KEY, tableKey } from '../../../src/storage/format/keys.js';
 import { decodeCutMeta, encodeCutMeta, encodePointer } from '../../../src/storage/format/records.js';
@@ -12,7 +12,7 @@ import { find } from './sim-files.js';
 
 const VALUE = Uint8Array.of(1);
 
-/** What a new member's database holds, with its anchor at `anchor`. */
+/** Returns a new member's database records, with the compaction point at the given index. */
 async function inForce(anchor: number): Promise<Map<string, Uint8Array>> {
   const world = new DiskWorld(ByteDisk, 1);
   await world.form();
@@ -40,12 +40,12 @@ describe('what a start leaves', () => {
   ])('is %s', async (_, key) => {
     const view = await inForce(5);
     view.set(textOf(key), VALUE);
-    expect(leftOver(view)).toMatch(/records of tables out of use/);
+    expect(leftOver(view)).toMatch(/records of obsolete tables/);
   });
 
   it('says when the pointer leads nowhere', async () => {
     const view = await inForce(5);
     view.set(textOf(POINTER_KEY), encodePointer(9));
-    expect(leftOver(view)).toBe('no table is in force');
+    expect(leftOver(view)).toBe('the current table has no meta record');
   });
 });

@@ -1,7 +1,3 @@
-/**
- * Random lives of a disk's processes, and what each next one must find: the state after some write that is no older
- * than the last one reported.
- */
 import { isDeepStrictEqual } from 'node:util';
 import type { Domain } from '../../../src/base/ids.js';
 import { nextInt, type Random } from '../../../src/base/random.js';
@@ -10,15 +6,15 @@ import type { Store } from '../../../src/replica/ports.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { C, cutAt, domainRecord, entries, hard, logWrite, meta, readChunks } from '../../storage/fixtures.js';
 
-/** What lies on the disk after a write. Never changed. */
+/** The expected contents of the disk after a job. Immutable. */
 interface State {
   readonly hard: HardState;
-  /** Before the first entry: where Genesis or an installed snapshot begins. */
+  /** The position before the first entry, from the Genesis or an installed snapshot. */
   readonly base: { readonly index: number; readonly term: number };
   readonly entries: readonly Entry[];
   readonly applied: number;
   readonly records: ReadonlyMap<string, number>;
-  /** Log below this may be gone. */
+  /** Entries below this index may have been compacted. */
   readonly keepFrom: number;
 }
 
@@ -31,17 +27,20 @@ const FIRST: State = {
   keepFrom: 1,
 };
 
-/** What a member does to its store, at random, and what may be found afterwards. */
+/**
+ * Submits random jobs to a store and checks each restart. A restart must find the state after the last reported job, or
+ * after a later one.
+ */
 export class Life {
-  /** The process's store has reported a failure. */
+  /** Whether the current process's store has reported a failure. */
   failed = false;
   readonly #random: Random;
-  /** After each job of the process; the first one was found at its start. */
+  /** The state after each job of the current process. The first element is the state that its start found. */
   #states: State[] = [FIRST];
-  /** Which job the log writes are, in their order, and the cuts. */
+  /** The job number of each log write, in order. The next field holds the same for snapshots. */
   #writes: number[] = [];
   #cuts: { readonly index: number; readonly job: number }[] = [];
-  /** The last job that was reported. */
+  /** The number of the last job that the store has reported as durable. */
   #reported = 0;
   #transfer = 0;
 
@@ -49,13 +48,15 @@ export class Life {
     this.#random = random;
   }
 
-  /** A process has opened the store: throws unless it found what it must. */
+  /** Attaches to a newly opened store. Throws unless the store loaded one of the permitted states. */
   started(store: Store): void {
     const { loaded } = store;
     const possible = this.#states.slice(this.#reported);
     const found = possible.findLast((state) => fits(state, loaded));
     if (found === undefined) {
-      throw new Error(`found ${JSON.stringify(shown(loaded))} instead of ${JSON.stringify(possible.map(shownState))}`);
+      throw new Error(
+        `the store loaded ${JSON.stringify(shown(loaded))}; expected one of ${JSON.stringify(possible.map(shownState))}`,
+      );
     }
     this.#states = [found];
     this.#reported = 0;
@@ -77,7 +78,7 @@ export class Life {
     });
   }
 
-  /** Submits something. */
+  /** Submits a random job. */
   async act(store: Store): Promise<void> {
     switch (nextInt(this.#random, 0, 9)) {
       case 0:
@@ -130,7 +131,7 @@ export class Life {
     store.cut(cutAt(index, termAt(state, index), { put, remove, keepFrom }));
   }
 
-  /** The member's own durable table comes back to it as somebody's snapshot, at a later index of another log. */
+  /** Installs the member's own durable table at a later index, as if it were a snapshot from another log. */
   async #install(store: Store): Promise<void> {
     const chunks = await readChunks(store.openSnapshot(), 300, ++this.#transfer);
     const source = chunks.flatMap((chunk) => chunk.records);
@@ -145,7 +146,7 @@ export class Life {
     for (const record of source) if (record.type === 'domain') records.set(record.domain, record.lease.token);
     const installed = { ...state, base, entries: [], applied: base.index, records, keepFrom: base.index + 1 };
     this.#submit(store, installed, [], { install: meta(base.index, base.term) });
-    // One that was on its way meanwhile is dropped: it is of the table that was replaced (S4.2).
+    // The store must drop a snapshot that was prepared before the install, because it belongs to the replaced table.
     if (nextInt(this.#random, 0, 2) === 0) store.cut(cutAt(index - 1, 0, { put: [domainRecord('stale', 1)] }));
   }
 

@@ -1,4 +1,3 @@
-/** One disk under many processes, each of which ends in another way. */
 import { nextInt } from '../../../src/base/random.js';
 import type { Store } from '../../../src/replica/ports.js';
 import { Coverage } from '../coverage.js';
@@ -11,7 +10,10 @@ export const HOW: readonly CrashHow[] = (['unsynced', 'none'] as const).flatMap(
   (['lost', 'torn', 'kept'] as const).map((underWay) => ({ lose, underWay })),
 );
 
-/** Several processes one after another, each of which ends in another way; returns the story. Throws when one finds what it must not. */
+/**
+ * Runs a series of processes on one disk, and ends each with a random kind of crash. Returns the trace. Throws if a
+ * start loads a state that is not permitted.
+ */
 export async function live(kind: Kind, seed: number, coverage = new Coverage()): Promise<readonly string[]> {
   const world = new DiskWorld(kind, seed, coverage);
   const { disk } = world;
@@ -39,7 +41,7 @@ export async function live(kind: Kind, seed: number, coverage = new Coverage()):
   return world.lines;
 }
 
-/** Now and then the process ends while it opens the store. */
+/** Opens the store, sometimes after processes that crash while they open it. */
 async function openAtLast(world: DiskWorld): Promise<Store> {
   const { disk } = world;
   const { random } = world.surroundings;
@@ -53,7 +55,7 @@ async function openAtLast(world: DiskWorld): Promise<Store> {
     try {
       return await world.open();
     } catch (error) {
-      // A fault that was asked for earlier met the start: the next one finds everything.
+      // A failure that was injected earlier may hit this start. The next start must still find all the data.
       if (!(error instanceof Error && 'code' in error)) throw error;
       disk.crash({ lose: 'unsynced', underWay: 'lost' });
     }

@@ -1,4 +1,3 @@
-/** The fast kind of disk: the memory twin of the store, which keeps objects, under a small model of a data directory. */
 import type { DirectoryId } from '../../../src/base/ids.js';
 import type { Store } from '../../../src/replica/ports.js';
 import type { Genesis } from '../../../src/replica/types.js';
@@ -10,7 +9,7 @@ import type { CrashHow, Disk, Found, Surroundings } from '../ports.js';
 import { Device, type DiskLatency } from './device.js';
 import { ProcessStore } from './process-store.js';
 
-/** The steps in which a prepared directory becomes a member's; with the end of the last one it is. */
+/** The steps of `storeGenesis`. The directory belongs to a member once the last step has completed. */
 const FORMING_STEPS = ['stepMs', 'syncMs', 'syncMs', 'stepMs', 'syncMs'] as const;
 
 type State =
@@ -18,7 +17,7 @@ type State =
   | { readonly type: 'new'; readonly directory: DirectoryId }
   | { readonly type: 'member'; readonly directory: DirectoryId; readonly memory: MemoryDisk };
 
-/** Everything on such a disk. */
+/** A copy of the whole contents of an {@link ObjectDisk}. */
 class Copy {
   readonly state: State;
 
@@ -27,16 +26,16 @@ class Copy {
   }
 }
 
-/** See the head of the file. */
+/** The fast kind of disk. It runs the in-memory store, which keeps objects, under a small model of a data directory. */
 export class ObjectDisk implements Disk {
   readonly #device: Device;
   readonly #expected: Expected;
   #state: State = { type: 'empty' };
   #store: MemoryStore | undefined;
-  /** In the steps that make an empty directory a member's. */
+  /** True while `prepare` or `storeGenesis` is running. */
   #forming = false;
 
-  /** `expected`: the cluster's name and the node's, as the configuration of every process that uses the disk says. */
+  /** `expected` holds the cluster and node names from the configuration of every process that uses the disk. */
   constructor(surroundings: Surroundings, expected: Expected, latency: DiskLatency) {
     this.#device = new Device(expected.node, surroundings, latency);
     this.#expected = expected;
@@ -49,7 +48,7 @@ export class ObjectDisk implements Disk {
 
   async prepare(): Promise<DirectoryId> {
     const found = await this.inspect();
-    if (found.type === 'member') throw this.#refused('holds a member already');
+    if (found.type === 'member') throw this.#refused('already holds a member');
     if (found.type === 'new') return found.directory;
     this.#forming = true;
     const directory = this.#device.newDirectoryId();
@@ -63,7 +62,7 @@ export class ObjectDisk implements Disk {
 
   async storeGenesis(genesis: Genesis): Promise<void> {
     const state = await this.#look();
-    if (state.type !== 'new') throw this.#refused('is no prepared directory');
+    if (state.type !== 'new') throw this.#refused('is not a prepared directory');
     this.#forming = true;
     for (const takes of FORMING_STEPS.slice(0, -1)) await this.#step(takes);
     await this.#step('syncMs', () => {
@@ -105,7 +104,7 @@ export class ObjectDisk implements Disk {
     if (this.#forming && device.process.busy) device.count('crash while forming files');
     this.#forming = false;
     device.crash(how);
-    // What was under way is written by now, if it is to be kept.
+    // `device.crash` has already applied any write in flight that the crash keeps.
     this.#store?.crash({ lose: how.lose });
     this.#store = undefined;
   }
@@ -130,7 +129,7 @@ export class ObjectDisk implements Disk {
     this.#device.countdown.clear();
   }
 
-  /** It keeps no rubbish. */
+  /** The in-memory store keeps no obsolete records. */
   leftOver(): undefined {
     return undefined;
   }
@@ -140,7 +139,7 @@ export class ObjectDisk implements Disk {
   }
 
   restore(copy: unknown): void {
-    if (!(copy instanceof Copy)) throw new Error('is no copy of such a disk');
+    if (!(copy instanceof Copy)) throw new Error('the value is not a copy of an ObjectDisk');
     this.#device.count('directory restored');
     this.#device.renew();
     this.#state = new Copy(copy.state).state;
@@ -152,7 +151,7 @@ export class ObjectDisk implements Disk {
     this.#state = { type: 'empty' };
   }
 
-  /** There are none. */
+  /** This disk has no bytes to flip. */
   flip(): boolean {
     return false;
   }

@@ -1,18 +1,17 @@
-/** A store as its process has it: silent once the process is gone. */
 import type { LogWrite } from '../../../src/raft/types.js';
 import type { SnapshotReader, Store, StoreListener } from '../../../src/replica/ports.js';
 import type { Cut, Loaded, SnapshotChunk } from '../../../src/replica/types.js';
 import { never, type DiskProcess } from './device.js';
 
-/** Whom it tells. */
+/** The callbacks from a {@link ProcessStore} to its disk. */
 interface Watcher {
-  /** The process hands something over; `rare`: a write that cuts the log, or replaces it. */
+  /** Is called before a write or a snapshot is submitted. `rare` is true if a write truncates or replaces the log. */
   readonly handing?: (rare: boolean) => void;
-  /** The process has closed the store, however that ended. */
+  /** Is called when the process has closed the store, even if the close failed. */
   readonly closed: () => void;
 }
 
-/** See the head of the file. */
+/** Binds a store to one process. After the process has ended, calls are ignored and no result is reported. */
 export class ProcessStore implements Store {
   readonly #store: Store;
   readonly #process: DiskProcess;
@@ -80,7 +79,7 @@ export class ProcessStore implements Store {
     try {
       await this.#store.close();
     } finally {
-      // Nobody hears of it when the process is gone meanwhile.
+      // If the process has crashed meanwhile, the close must not settle.
       if (!this.#process.isAlive()) await never();
       this.#watcher.closed();
     }

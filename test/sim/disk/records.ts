@@ -1,46 +1,45 @@
-/**
- * The records of a simulated database, and which of its batches a power loss may take. As with LevelDB: a batch is there
- * or not, its checksum sees to that; and one that was not synced may be gone though later, synced ones are there,
- * because a write-ahead file is not synced when the next one is begun.
- */
 import { nextInt } from '../../../src/base/random.js';
 import type { Operation } from '../../../src/storage/database.js';
 import type { Device } from './device.js';
 
-/** A key as a text with a character for each byte: equal order, and a Map can hold it. */
+/** A key as a Latin-1 string. It sorts like the bytes and can be the key of a Map. */
 export type KeyText = string;
 
-/** What a batch does to one key. */
+/** The effect of a batch on one key. */
 export interface Change {
   readonly key: KeyText;
-  /** Undefined: removed. */
+  /** Undefined if the key is deleted. */
   readonly value: Uint8Array | undefined;
 }
 
-/** Key → value, at one moment: never changed by a later write. */
+/** The records at one moment. Later writes never change a view. */
 export type View = ReadonlyMap<KeyText, Uint8Array>;
 
-/** The kernel has long written back what is older than so many batches. */
+/** The kernel is assumed to write everything back once more than this many batches have accumulated. */
 const MAX_SINCE = 200;
-/** So many batches can be taken back. */
+/** The number of batches that can be undone. */
 const MAX_UNDO = 8;
 
-/** See the head of the file. */
+/**
+ * The records of a simulated database, with LevelDB's behaviour on power loss. A batch is atomic, because of its
+ * checksum. An unsynced batch may be lost even though later synced batches survive, because LevelDB does not sync a
+ * write-ahead file when it starts the next one.
+ */
 export class Records {
   #now: Map<KeyText, Uint8Array>;
-  /** Somebody holds `#now` as it is. */
+  /** Whether a view or a fork refers to `#now`, so that it must be copied before a write. */
   #shared = false;
-  /** Without `#since`; undefined while nothing is unsynced. */
+  /** The records before the batches in `#since`. Undefined while everything is synced. */
   #synced: Map<KeyText, Uint8Array> | undefined;
   #since: { readonly changes: readonly Change[]; readonly synced: boolean }[] = [];
-  /** What takes each of the last batches back, the oldest first. */
+  /** The inverse of each recent batch, oldest first. */
   #undo: (readonly Change[])[] = [];
 
   constructor(view: View = new Map()) {
     this.#now = new Map(view);
   }
 
-  /** All of them, now. */
+  /** The current records. */
   get view(): View {
     this.#shared = true;
     return this.#now;
@@ -50,7 +49,7 @@ export class Records {
     return this.#now.get(key);
   }
 
-  /** Carries a batch out. */
+  /** Applies a batch. */
   apply(changes: readonly Change[], synced: boolean): void {
     if (!synced) this.#synced ??= new Map(this.#now);
     if (this.#shared) {
@@ -65,17 +64,17 @@ export class Records {
     if (this.#since.length > MAX_SINCE) this.flush();
   }
 
-  /** Everything written is on the medium: the kernel wrote it back, or a start moved it into a synced table. */
+  /** Makes all batches durable, as when the kernel writes them back or a start moves them into a synced table. */
   flush(): void {
     this.#synced = undefined;
     this.#since = [];
   }
 
-  /** Power loss: each unsynced batch is there or not. */
+  /** Simulates a power loss. Each unsynced batch is kept whole or lost. */
   losePower(device: Device): void {
     const records = this.#synced;
     if (records === undefined) return;
-    // Nothing of them is on the medium, or all up to some place, or some of them.
+    // The unsynced batches that survive are none, a prefix, or a random subset.
     const place = [0, nextInt(device.random, 0, this.#since.length), undefined][nextInt(device.random, 0, 2)];
     let lost = 0;
     let keptLater = false;
@@ -97,7 +96,7 @@ export class Records {
     this.flush();
   }
 
-  /** Records at rest that are not what was written: for tests of what a start notices. */
+  /** Changes records behind the store's back, to test the startup checks. */
   damage(changes: readonly Change[]): void {
     this.#now = new Map(this.#now);
     this.#shared = false;
@@ -106,17 +105,17 @@ export class Records {
     this.flush();
   }
 
-  /** Damage: the last batches are gone, as if they had never been written. */
+  /** Damages the database by undoing the last batches, as if they had never been written. */
   takeBack(batches: number): void {
     this.damage(this.#undo.slice(-batches).reverse().flat());
   }
 
-  /** Keys that the last batches changed, each with what was there before its last change. */
+  /** Returns the keys that recent batches changed, each with its value before the last change. */
   older(): ReadonlyMap<KeyText, Uint8Array | undefined> {
     return new Map(this.#undo.flat().map(({ key, value }) => [key, value]));
   }
 
-  /** The same once more, with what is not synced still unsynced. */
+  /** Returns a copy in which the unsynced batches are still unsynced. */
   fork(): Records {
     const fork = new Records();
     fork.#now = this.#now;
@@ -128,7 +127,7 @@ export class Records {
   }
 }
 
-/** Copies what is to be written: whoever gave it may use its memory again. */
+/** Converts operations to changes. The bytes are copied, because the caller may reuse its buffers. */
 export function changesOf(operations: readonly Operation[]): readonly Change[] {
   return operations.map((operation) => ({
     key: textOf(operation.key),

@@ -1,4 +1,4 @@
-/** The port `Database` over simulated records: what LevelDB does for the store, in the time that a disk takes. */
+/** The `Database` port over simulated records. It stands in for LevelDB, with the latency of a simulated disk. */
 import {
   refusing,
   type Database,
@@ -14,15 +14,15 @@ import { DirectoryNode, FileNode, type Node } from './file-tree.js';
 import { bytesOf, changesOf, Records, textOf, type Change, type KeyText, type View } from './records.js';
 import { directoryAt, find } from './sim-files.js';
 
-/** The names without which a database cannot be opened. */
+/** The files without which a database cannot be opened. */
 const NAMES = ['MANIFEST-000002', '000003.log', 'CURRENT'];
-/** LevelDB removes a range in pieces. */
+/** LevelDB clears a range in several batches. This is the number of keys in each simulated batch. */
 const CLEARED_TOGETHER = 4;
 
-/** The directory of a database; its files are there for their names, its records are in `records`. */
+/** A database directory. Its files are empty, because only their names matter; the data is in `records`. */
 export class DatabaseNode extends DirectoryNode {
   readonly records: Records;
-  /** The process that has it open. */
+  /** The process that has the database open. */
   user: DiskProcess | undefined;
 
   constructor(records = new Records()) {
@@ -44,7 +44,7 @@ export class DatabaseNode extends DirectoryNode {
   }
 }
 
-/** Databases below `root`, for one process. */
+/** Returns the databases below `root`, as one process uses them. */
 export function simulatedDatabases(root: DirectoryNode, process: DiskProcess): Databases {
   return {
     create(location) {
@@ -77,8 +77,8 @@ export function simulatedDatabases(root: DirectoryNode, process: DiskProcess): D
             const node = find(root, location);
             if (!(node instanceof DatabaseNode)) throw new CorruptBytes('CURRENT', 'is missing');
             for (const name of NAMES) if (!node.names.has(name)) throw new CorruptBytes(name, 'is missing');
-            if (node.user?.isAlive() === true) throw new Error(`${location}: is open`);
-            // What the write-ahead log held is in a table now, and synced.
+            if (node.user?.isAlive() === true) throw new Error(`${location}: is already open`);
+            // On opening, LevelDB moves the write-ahead log into a synced table.
             node.records.flush();
             return new SimulatedDatabase(node, process);
           },
@@ -99,7 +99,7 @@ class SimulatedView implements DatabaseView {
   }
 }
 
-/** One database that a process has open. Reads are answered at once, from memory. */
+/** A database that one process has open. Reads come from memory and take no time. */
 class SimulatedDatabase implements Database {
   readonly #node: DatabaseNode;
   readonly #records: Records;
@@ -125,7 +125,7 @@ class SimulatedDatabase implements Database {
         this.#records.apply(changes, sync);
         if (sync) this.#process.committed = true;
       },
-      // Its checksum is wrong: it is as if it had never been written.
+      // A torn batch fails its checksum, so it has no effect.
       torn: () => true,
     });
   }

@@ -1,16 +1,16 @@
-/** The port `Files` over a simulated tree. Every operation takes its time, so a crash may come between any two. */
+/** The `Files` port over a simulated tree. Operations take time, so a crash can come between any two. */
 import { nextInt } from '../../../src/base/random.js';
 import type { Files } from '../../../src/storage/files.js';
 import type { Device, DiskProcess } from './device.js';
 import { DirectoryNode, FileNode, type Node } from './file-tree.js';
 
-/** The part of a path after its last slash, and the directory that it is in. */
+/** Splits a path at its last slash. */
 function split(path: string): [directory: string, name: string] {
   const slash = path.lastIndexOf('/');
   return [path.slice(0, slash), path.slice(slash + 1)];
 }
 
-/** What `path` leads to below `root`. */
+/** Returns the node at `path` below `root`, if there is one. */
 export function find(root: DirectoryNode, path: string): Node | undefined {
   let node: Node | undefined = root;
   for (const name of path.split('/')) {
@@ -21,14 +21,14 @@ export function find(root: DirectoryNode, path: string): Node | undefined {
   return node;
 }
 
-/** The directory `path`. Throws ENOENT. */
+/** Returns the directory at `path`. Throws ENOENT if there is none. */
 export function directoryAt(root: DirectoryNode, path: string): DirectoryNode {
   const node = find(root, path);
   if (node instanceof DirectoryNode) return node;
   throw missing(path);
 }
 
-/** Files of the tree below `root`, for one process. */
+/** Returns the files below `root`, as one process uses them. */
 export function simulatedFiles(root: DirectoryNode, device: Device, process: DiskProcess): Files {
   const read = <T>(whole: () => T) => process.perform({ takes: 'stepMs', writes: false, whole });
   const step = (whole: () => void, torn?: () => boolean) =>
@@ -103,7 +103,7 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
         const directory = directoryAt(root, above);
         if (directory.names.has(name)) directory.change([[name, undefined]]);
       };
-      // A directory is emptied name by name.
+      // A directory is emptied name by name, so a crash can leave some of its entries.
       const torn = () => {
         const node = find(root, path);
         if (!(node instanceof DirectoryNode)) return false;
@@ -126,7 +126,7 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
                 file.write(copy, position);
               },
             };
-            // It reaches the kernel's memory at once, as a rule.
+            // The write usually reaches the page cache at once.
             return device.oneIn(4) ? process.perform(work) : process.performNow(work);
           },
           sync: () =>

@@ -1,4 +1,4 @@
-/** What is tried on copies of a disk: that it is told of, that it changes nothing, and what damage does. */
+/** Trial starts report their results, leave the real disk unchanged, and cover every kind of damage. */
 import { describe, expect, it } from 'vitest';
 import { createRandom } from '../../../src/base/random.js';
 import type { Store } from '../../../src/replica/ports.js';

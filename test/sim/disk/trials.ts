@@ -1,8 +1,3 @@
-/**
- * Asks again and again what the next start would find if the machine lost power now, or if the disk were damaged while
- * nobody uses it. It is asked of copies: the run goes on as if nobody had asked. So a crash is tried between any two
- * operations, and damage of every kind, without a member that is lost for it.
- */
 import { isDeepStrictEqual } from 'node:util';
 import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Loaded } from '../../../src/replica/types.js';
@@ -18,37 +13,41 @@ import { DirectoryNode } from './file-tree.js';
 import { simulatedDatabases } from './sim-database.js';
 import { find, simulatedFiles } from './sim-files.js';
 
-/** What a start finds. */
+/** The result of a trial start. */
 export type Outcome =
-  /** It may form: nothing was promised from here. */
+  /** The directory holds no member. The node has promised nothing from it and may bootstrap. */
   | { readonly type: 'nothing' }
   | { readonly type: 'refused'; readonly message: string }
   | { readonly type: 'found'; readonly loaded: Loaded };
 
-/** Who asks, how often, and who judges. */
+/** The frequency of trials and the callbacks that check them. */
 export interface TrialOptions {
-  /** A stream of its own. */
+  /** A separate random stream, so that trials do not change the run. */
   readonly random: Random;
-  /** One in so many operations is preceded by a trial. */
+  /** On average, one in this many operations is preceded by a trial. */
   readonly every: number;
   readonly coverage: Coverage;
-  /** What is wrong with what a start finds after a power loss at this moment; undefined when it is what it must be. */
+  /** Checks the result of a start after a power loss at this moment. Returns the violation, if any. */
   readonly afterPowerLoss: (outcome: Outcome) => Fault | undefined;
   readonly report: (fault: Fault) => void;
-  /** A start threw what is no refusal. */
+  /** Is called when a trial start throws anything other than `DirectoryRefused`. */
   readonly threw: (error: unknown) => void;
 }
 
-/** Of a disk at rest, damage is tried in so many ways at a time. */
+/** The number of damaged copies in each trial of a disk at rest. */
 const DAMAGES = 3;
-/** One in so many disks that lost power is damaged, too. */
+/** One in this many copies that lost power is also damaged. */
 const DAMAGE_EVERY = 3;
-/** So many operations that follow something rare are all tried. */
+/** The number of operations after a rare event that all get a trial. */
 const DENSE = 12;
-/** A start takes fewer steps than this. */
+/** A start that needs this many steps is considered stuck. */
 const MAX_STEPS = 1_000_000;
 
-/** See the head of the file. One for each disk. */
+/**
+ * Runs trial starts on copies of one disk. A trial checks what the next start would find if the machine lost power now,
+ * or if the disk were damaged at rest. The run itself is unaffected, so it can test a crash between any two operations,
+ * and every kind of damage, without losing a member.
+ */
 export class Trials {
   readonly #options: TrialOptions;
   readonly #expected: Expected;
@@ -56,10 +55,10 @@ export class Trials {
   readonly #root: () => DirectoryNode;
   readonly #aside: Device;
   readonly #scheduler = new Scheduler();
-  /** Operations that are still to be tried, all of them. */
+  /** The number of coming operations that all get a trial. */
   #dense = 0;
 
-  /** `root` is the disk as it is now, with the data directory at `path`. */
+  /** `root` returns the current tree of the disk, which has the data directory at `path`. */
   constructor(options: TrialOptions, path: string, expected: Expected, root: () => DirectoryNode) {
     this.#options = options;
     this.#path = path;
@@ -70,19 +69,19 @@ export class Trials {
     this.#aside = new Device(expected.node, around, { syncMs: [0, 0], stepMs: [0, 0] });
   }
 
-  /** A write is about to end: what was reported by now must outlive a power loss. */
+  /** May try a power loss just before a write completes. Everything reported as durable so far must survive it. */
   beforeWrite(): void {
     if (this.#dense === 0 && !this.#oneIn(this.#options.every)) return;
     this.#dense = Math.max(0, this.#dense - 1);
     this.#losePower(this.#root().fork()).catch(this.#options.threw);
   }
 
-  /** Something is handed over to a store at rest whose MARK is exact. */
+  /** May try damage. Call it before submitting a job to an idle store whose MARK is up to date. */
   atRest(): void {
     if (this.#oneIn(this.#options.every)) this.#rest(this.#root().fork()).catch(this.#options.threw);
   }
 
-  /** Something rare is handed over: what comes is looked at closely. */
+  /** Tries a power loss before each of the next operations. Call it when a rare job is submitted. */
   watchClosely(): void {
     this.#dense = DENSE;
   }
@@ -102,7 +101,10 @@ export class Trials {
     for (let tried = 0; tried < DAMAGES; tried++) await this.#damage(root, outcome.loaded, true);
   }
 
-  /** What is read from a damaged disk is `loaded`, as without damage, or the start is refused. `exact`: its MARK is. */
+  /**
+   * Damages a copy. A start must then reject the copy or load exactly `loaded`. Writes are lost only if `markIsCurrent`
+   * is true, because a start needs the MARK to detect the loss.
+   */
   async #damage(root: DirectoryNode, loaded: Loaded, exact: boolean): Promise<void> {
     const { random, coverage, report } = this.#options;
     const copy = root.fork();
@@ -113,7 +115,7 @@ export class Trials {
     const damaged = await this.#start(copy);
     if (damaged.type === 'refused') coverage.count('damaged copy refused');
     else if (damaged.type === 'found' && isDeepStrictEqual(damaged.loaded, loaded)) coverage.count('damage harmless');
-    else report({ code: 'DAMAGE', text: `a damaged disk is taken for what it was: ${what}` });
+    else report({ code: 'DAMAGE', text: `a start did not detect damage that changed the disk's contents: ${what}` });
   }
 
   #placeOf(root: DirectoryNode): Place | undefined {
@@ -121,7 +123,7 @@ export class Trials {
     return directory instanceof DirectoryNode ? placeOf(directory) : undefined;
   }
 
-  /** A start of a process on the disk below `root`, within this turn of the loop. */
+  /** Starts a process on the tree `root`. It uses only microtasks, so it ends within this turn of the event loop. */
   async #start(root: DirectoryNode): Promise<Outcome> {
     let outcome: Outcome | undefined;
     let thrown: unknown;
@@ -134,7 +136,7 @@ export class Trials {
       await Promise.resolve();
     }
     if (thrown instanceof DirectoryRefused) return { type: 'refused', message: thrown.message };
-    if (outcome === undefined) throw thrown instanceof Error ? thrown : new Error('a start does not end');
+    if (outcome === undefined) throw thrown instanceof Error ? thrown : new Error('a trial start did not finish');
     return outcome;
   }
 
