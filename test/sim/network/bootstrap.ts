@@ -1,23 +1,23 @@
-/** Questions while forming: one call each, on a connection of its own. The twin of `transport/forming.ts`. */
+/** The simulated `src/transport/bootstrap.ts`. Each bootstrap request uses its own connection. */
 import type { NodeId } from '../../../src/base/ids.js';
 import type { FormRequest, FormResponse } from '../../../src/replica/types.js';
 import type { FormingEndpoint } from '../ports.js';
 import type { Network } from './dialling.js';
 import { Pipe } from './wire.js';
 
-/** One question. */
+/** One bootstrap request. */
 export interface Question {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly request: FormRequest;
   readonly timeoutMs: number;
-  /** Called at most once; undefined when there is no answer. */
+  /** Is called at most once, with undefined if the connection fails or the request times out. */
   readonly done: (response: FormResponse | undefined) => void;
-  /** Who listens at `to` now. */
+  /** Returns the endpoint that is listening at `to` now. */
   readonly forming: () => FormingEndpoint | undefined;
 }
 
-/** Asks; the function that it returns gives the question up, and then `done` is not called any more. */
+/** Sends a bootstrap request. Returns a function that cancels it, after which `done` is not called. */
 export function ask(network: Network, { from, to, request, timeoutMs, done, forming }: Question): () => void {
   const { wire, carriage } = network;
   const { scheduler, coverage, trace } = wire.surroundings;
@@ -47,7 +47,7 @@ export function ask(network: Network, { from, to, request, timeoutMs, done, form
     there.send(() => {
       const endpoint = forming();
       trace(`${from}>${to} form ask`);
-      // Nobody any more: the connection is reset.
+      // The listener has gone since the connect, so the connection is reset.
       if (endpoint === undefined) {
         back.send(() => {
           finish(undefined);
@@ -55,7 +55,7 @@ export function ask(network: Network, { from, to, request, timeoutMs, done, form
         return;
       }
       endpoint.answer(carried(), (response) => {
-        // A process that is gone answers nothing.
+        // A process that has ended cannot respond.
         if (forming() !== endpoint) return;
         const answered = carriage.formResponse(response);
         back.send(() => {

@@ -1,4 +1,3 @@
-/** What travels between two processes. With codecs it travels as bytes, and every arrival reads them anew. */
 import { assert } from '../../../src/base/assert.js';
 import type { Message } from '../../../src/raft/types.js';
 import type { FormRequest, FormResponse, Hello, SnapshotChunk } from '../../../src/replica/types.js';
@@ -30,10 +29,10 @@ import {
 import { decodeMessage } from '../../../src/wire/peer/message-decode.js';
 import { encodeMessage } from '../../../src/wire/peer/message-encode.js';
 
-/** Something under way: reads what arrived. */
+/** A value in transit. The receiver calls it to get the value. */
 export type Carried<T> = () => T;
 
-/** Packs each kind of thing; see the head of the file. */
+/** Packs the values that peers exchange. With codecs a value travels as bytes, and each delivery decodes it again. */
 export interface Carriage {
   message(message: Message): Carried<Message>;
   call(call: ForwardedCall): Carried<ForwardedCall>;
@@ -46,7 +45,7 @@ export interface Carriage {
   formResponse(response: FormResponse): Carried<FormResponse>;
 }
 
-/** With the codecs of production, or without any. */
+/** Returns the production codecs if `codecs` is true. Otherwise values travel as objects. */
 export function createCarriage(codecs: boolean): Carriage {
   return codecs ? CODED : PLAIN;
 }
@@ -96,7 +95,7 @@ function coded<T>(encode: (value: T) => Uint8Array, decode: (bytes: Uint8Array) 
   };
 }
 
-/** As {@link coded}, as the one part of a frame. */
+/** Like {@link coded}, but wraps the value as the only part of a frame. */
 function framed<T>(encode: (value: T) => Uint8Array, decode: (bytes: Uint8Array) => T): (value: T) => Carried<T> {
   return coded(
     (value) => partFrame(encode(value)),
@@ -106,6 +105,6 @@ function framed<T>(encode: (value: T) => Uint8Array, decode: (bytes: Uint8Array)
 
 function only<T>(values: readonly (T | undefined)[]): T {
   const [value] = values;
-  assert(value !== undefined && values.length === 1, 'a frame carries one part');
+  assert(value !== undefined && values.length === 1, 'a simulated frame must carry exactly one part');
   return value;
 }

@@ -1,4 +1,4 @@
-/** Opening a stream: what a dialler gets, and what it must listen to. */
+/** The interfaces for opening a stream to a peer. */
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Message } from '../../../src/raft/types.js';
 import type { FormRequest, FormResponse, Hello } from '../../../src/replica/types.js';
@@ -10,41 +10,41 @@ import type { SimProcess } from './process.js';
 import type { Stream } from './stream.js';
 import type { Wire } from './wire.js';
 
-/** What reaches the end that dialled. */
+/** The callbacks of the end that dialled. */
 export interface DialOwner {
-  /** The other end admitted the stream and says who it is. */
+  /** The peer has admitted the stream and sent its hello. */
   answered(hello: Carried<Hello>): void;
-  /** Over a control stream: an answer of a member that has no stream of its own to this one. */
+  /** On a control stream: a Raft reply from a peer that has no open stream of its own to this node. */
   message?(message: Carried<Message>): void;
-  /** Over a forward stream. */
+  /** On a forward stream: the result of a forwarded call. */
   result?(result: Carried<ForwardedResult>): void;
-  /** Over a snapshot stream: that request is done. */
+  /** On a snapshot stream: the transfer with this request number is complete. */
   done?(request: Carried<number>): void;
-  /** Over a snapshot stream: the other end has read one more chunk. */
+  /** On a snapshot stream: the peer has read one more chunk. */
   read?(): void;
-  /** The other end asks whether this process is alive. */
+  /** The peer asks whether this process is alive. */
   lifeAsked?(): void;
-  /** The stream is over, or was never admitted. */
+  /** The stream has ended, or was never admitted. */
   lost(reason: string): void;
 }
 
 /** A stream that was dialled. */
 export interface Dialled {
   readonly stream: Stream;
-  /** Sends a part, under the chances that core messages have. */
+  /** Sends a part. Raft messages are subject to loss, duplication and reordering. */
   send(part: Part): void;
 }
 
-/** How a connect ended, as the one who connects sees it; a machine that says nothing gives none. */
+/** The result of a connect. An unreachable machine produces no result. */
 export type Knock = 'refused' | 'accepted';
 
-/** What the parts of the network need of it. */
+/** The operations that the network's components need from it. */
 export interface Network {
   readonly wire: Wire;
   readonly carriage: Carriage;
   /** Opens a stream. `owner` is never called before this returns. */
   dial(process: SimProcess, to: NodeId, kind: IncomingKind, owner: DialOwner): Dialled;
-  /** Asks who forms, or has formed, at `to`; `done` gets undefined when it could not be asked. */
+  /** Sends a bootstrap request. `done` gets undefined if no response arrives. Returns a function that cancels it. */
   ask(
     from: NodeId,
     to: NodeId,
@@ -52,8 +52,8 @@ export interface Network {
     timeoutMs: number,
     done: (response: FormResponse | undefined) => void,
   ): () => void;
-  /** Connects and closes again. `answered` is never called when nothing comes back. */
+  /** Connects and disconnects again. `done` is never called if the machine is unreachable. */
   knock(from: NodeId, to: NodeId, answered: (answer: Knock) => void): void;
-  /** A defect that came up in a promise: ends the run. */
+  /** Ends the run with an internal error that was caught in a promise. */
   raise(error: Error): void;
 }

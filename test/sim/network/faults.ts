@@ -1,35 +1,37 @@
-/** Shapes of partitions and other faults of a network, made of its directed cuts. */
 import type { NodeId } from '../../../src/base/ids.js';
 import { nextInt } from '../../../src/base/random.js';
 import type { Surroundings } from '../ports.js';
 import type { SimNetwork } from './network.js';
 
-/** See the head of the file. Each lasts until {@link SimNetwork.heal}, or as long as it says, and adds to those before. */
+/**
+ * Builds partitions of various shapes from blocked directed links. Faults add up. Each lasts until
+ * {@link SimNetwork.heal}, unless it takes a duration.
+ */
 export class NetworkFaults {
   readonly #surroundings: Surroundings;
   readonly #network: SimNetwork;
   readonly #nodes: readonly NodeId[];
 
-  /** `nodes`: all members. */
+  /** `nodes` lists all members. */
   constructor(surroundings: Surroundings, network: SimNetwork, nodes: readonly NodeId[]) {
     this.#surroundings = surroundings;
     this.#network = network;
     this.#nodes = nodes;
   }
 
-  /** Nothing gets from one to the other; the way back stays open. */
+  /** Blocks the link from `from` to `to`. The reverse direction stays open. */
   oneWay(from: NodeId, to: NodeId): void {
     this.#count('link cut one way');
     this.#network.cut(from, to);
   }
 
-  /** One random link, one way. */
+  /** Blocks one random link in one direction. */
   anyOneWay(): void {
     const [from, to] = this.#shuffled();
     if (from !== undefined && to !== undefined) this.oneWay(from, to);
   }
 
-  /** Two groups that do not hear each other: a random split, each group at least one node. */
+  /** Splits the nodes into two random, non-empty groups that cannot reach each other. */
   halves(): void {
     this.#count('partition halves');
     const nodes = this.#shuffled();
@@ -37,7 +39,7 @@ export class NetworkFaults {
     this.#part(nodes.slice(0, middle), nodes.slice(middle));
   }
 
-  /** One node that nobody hears and that hears nobody. */
+  /** Partitions one node from all others, in both directions. */
   isolate(node: NodeId): void {
     this.#count('isolated node');
     this.#part(
@@ -46,13 +48,13 @@ export class NetworkFaults {
     );
   }
 
-  /** As {@link isolate}, of the node that leads. */
+  /** Like {@link isolate}, but also counts that the leader was isolated. */
   isolateLeader(leader: NodeId): void {
     this.#count('isolated leader');
     this.isolate(leader);
   }
 
-  /** Two groups that do not hear each other, and one node that hears both. */
+  /** Splits the nodes into two groups that cannot reach each other, and one node that reaches both. */
   bridge(): void {
     this.#count('partition bridge');
     const [, ...others] = this.#shuffled();
@@ -60,7 +62,7 @@ export class NetworkFaults {
     this.#part(others.slice(0, middle), others.slice(middle));
   }
 
-  /** One node hears all; the others hear that one only. */
+  /** Leaves only the links to and from `middle` open. */
   star(middle: NodeId): void {
     this.#count('partition star');
     for (const node of this.#nodes)
@@ -70,7 +72,7 @@ export class NetworkFaults {
       );
   }
 
-  /** Each node hears its two neighbours only; of three nodes, each hears the one before it only. */
+  /** Leaves only the links between neighbours in a random ring open. A ring of three nodes runs one way. */
   ring(): void {
     this.#count('partition ring');
     const nodes = this.#shuffled();
@@ -84,7 +86,7 @@ export class NetworkFaults {
     });
   }
 
-  /** Each direction of each link is cut with this chance, per mille. */
+  /** Blocks each direction of each link with a probability of `chance` per mille. */
   randomGraph(chance: number): void {
     this.#count('partition random graph');
     for (const from of this.#nodes)
@@ -92,7 +94,7 @@ export class NetworkFaults {
         if (from !== to && nextInt(this.#surroundings.random, 0, 999) < chance) this.#network.cut(from, to);
   }
 
-  /** The links of one node are cut one after another and mended one after another, each at a random time within `ms`. */
+  /** Blocks the links of one node at random times in the first half of `ms`, and heals them in the second half. */
   swizzle(node: NodeId, ms: number): void {
     this.#count('swizzle');
     const { scheduler, random } = this.#surroundings;
@@ -109,7 +111,7 @@ export class NetworkFaults {
     }
   }
 
-  /** One random link delivers nothing for so long, one way, and then all of it. */
+  /** Stalls one direction of a random link for `ms`. The delayed messages then all arrive. */
   clog(ms: number): void {
     const [from, to] = this.#shuffled();
     if (from !== undefined && to !== undefined) this.#network.clog(from, to, ms);

@@ -1,4 +1,4 @@
-/** Forward lanes tell what the real ones do: see test/transport/forward.test.ts. */
+/** Simulated forward streams report the same events as the real ones; see `test/transport/forward.test.ts`. */
 import { describe, expect, test } from 'vitest';
 import type { AcquireCall, ForwardableCall } from '../../../src/base/api.js';
 import { failure } from '../../../src/base/errors.js';

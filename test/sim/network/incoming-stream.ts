@@ -1,19 +1,18 @@
-/** A stream that another process opened, as the process at this end has it. */
 import type { Hello } from '../../../src/replica/types.js';
 import type { IncomingKind } from '../../../src/transport/incoming.js';
 import type { DialOwner } from './dialling.js';
 import type { Part } from './part.js';
 import type { Stream } from './stream.js';
 
-/** One stream that was opened to this process. */
+/** A stream that a peer opened, as the accepting process sees it. */
 export class Incoming {
   readonly kind: IncomingKind;
   readonly hello: Hello;
   readonly stream: Stream;
   readonly owner: DialOwner;
-  /** Parts that have come since it was admitted. */
+  /** The number of parts received since the stream was admitted. */
   frames = 0;
-  /** Undefined until it is admitted. */
+  /** Undefined until the stream is admitted. */
   handler: StreamHandler | undefined;
   over = false;
 
@@ -24,15 +23,15 @@ export class Incoming {
     this.owner = owner;
   }
 
-  /** Sends something back to who dialled. */
+  /** Sends a message back to the dialler. `task` runs in the dialler's process when it arrives. */
   back(task: () => void): void {
     this.stream.send('acceptor', task);
   }
 }
 
-/** What becomes of an admitted stream. */
+/** Handles the parts and the end of an admitted stream. */
 export interface StreamHandler {
   frame(part: Part): void;
-  /** `replaced`: the same process has opened a newer one of the same kind. Called once. */
+  /** Is called once. `replaced` is true if the same process has opened a newer stream of the same kind. */
   ended(replaced: boolean): void;
 }

@@ -1,4 +1,3 @@
-/** Streams that others opened to a process: the twin of `transport/peer-server.ts` and of the handlers behind it. */
 import { assert } from '../../../src/base/assert.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Message } from '../../../src/raft/types.js';
@@ -12,19 +11,19 @@ import type { SimProcess } from './process.js';
 import { SnapshotReceiver } from './receiver.js';
 import type { Stream } from './stream.js';
 
-/** How often, and how many times, the streams of an older process are looked at after they were asked for a sign of life. */
+/** The interval and the number of the checks for a sign of life from a node's older process. */
 const CHALLENGE_STEP_MS = 50;
 const CHALLENGE_STEPS = 10;
 
-/** See the head of the file. */
+/** The streams that peers have opened to one process. Simulates `src/transport/peer-server.ts` and its handlers. */
 export class IncomingStreams {
   readonly receivers = new Map<NodeId, SnapshotReceiver>();
   readonly #network: Network;
   readonly #process: SimProcess;
-  /** A node dialled: whoever waits to dial it need not any more. */
+  /** Is called when a node dials this process, so that the links to that node can end their backoff. */
   readonly #wake: (node: NodeId) => void;
   readonly #admitted = new Map<Stream, Incoming>();
-  /** The control streams of other nodes: the way back for answers to those that are not reached otherwise. */
+  /** The control stream of each peer. It carries Raft replies to a peer that this process has no open stream to. */
   readonly #callers = new Map<NodeId, Incoming>();
   readonly #forwarded = new Map<NodeId, ForwardedStream>();
 
@@ -34,7 +33,7 @@ export class IncomingStreams {
     this.#wake = wake;
   }
 
-  /** A connection was accepted and its hello has come. */
+  /** Handles the hello on an accepted connection. */
   greeted(stream: Stream, hello: Carried<Hello>, owner: DialOwner): void {
     if (!stream.isOpen('acceptor')) return;
     const incoming = new Incoming(stream, hello(), owner);
@@ -47,7 +46,7 @@ export class IncomingStreams {
     this.#judge(incoming);
   }
 
-  /** A part came over a stream; nothing happens when that one is over or not admitted. */
+  /** Handles a part. It is ignored if the stream has ended or has not been admitted. */
   take(stream: Stream, part: Part): void {
     const incoming = this.#admitted.get(stream);
     if (incoming === undefined) return;
@@ -55,12 +54,12 @@ export class IncomingStreams {
     incoming.handler?.frame(part);
   }
 
-  /** Hands the result of a forwarded call back. */
+  /** Sends the result of a forwarded call back. */
   answer(to: NodeId, id: CallId, result: CallResult): void {
     this.#forwarded.get(to)?.answer(id, result);
   }
 
-  /** Sends an answer over the stream that its receiver opened; false when there is none. */
+  /** Sends a Raft reply over the control stream that its recipient opened. Returns false if there is no such stream. */
   answerMessage(message: Message): boolean {
     const caller = this.#callers.get(message.to.node);
     if (caller === undefined) return false;
@@ -72,7 +71,7 @@ export class IncomingStreams {
     return true;
   }
 
-  /** Ends a stream; its handler is told. */
+  /** Ends a stream and notifies its handler. */
   end(incoming: Incoming, reason: string, replaced = false): void {
     if (incoming.over) return;
     incoming.stream.close('acceptor', 'flushed', reason);
@@ -95,7 +94,10 @@ export class IncomingStreams {
     return [...this.#admitted.values()].filter(({ hello }) => hello.node === node);
   }
 
-  /** Two processes of one node (S7): the older one stays when it gives a sign of life, else the newcomer takes its place. */
+  /**
+   * Decides between two processes that claim to be the same node. Admitting both could let one voter vote twice. The
+   * older process stays if it shows a sign of life; otherwise the new one replaces it.
+   */
   #challenge(incoming: Incoming, rivals: readonly Incoming[]): void {
     const before = rivals.map(({ frames }) => frames);
     for (const rival of rivals) if (rival.kind !== 'snapshot') rival.back(() => rival.owner.lifeAsked?.());
@@ -112,12 +114,12 @@ export class IncomingStreams {
       const { coverage } = this.#network.wire.surroundings;
       if (answered) {
         coverage.count('second process refused');
-        this.end(incoming, 'two processes run as one node');
+        this.end(incoming, 'another process is already running as this node');
         return;
       }
       if (!gone) coverage.count('silent process replaced');
-      for (const rival of rivals) this.end(rival, 'silent, and replaced by a newer process of this node');
-      // Another newcomer may have been admitted meanwhile.
+      for (const rival of rivals) this.end(rival, 'did not respond, and was replaced by a newer process of this node');
+      // Another new process may have been admitted meanwhile.
       this.#judge(incoming);
     };
     this.#process.after(CHALLENGE_STEP_MS, look);
@@ -183,7 +185,7 @@ export class IncomingStreams {
   }
 }
 
-/** Core messages, each of which comes from whom the hello named. */
+/** Returns the handler for Raft messages. Each message must come from the member that the hello named. */
 function messageStream(process: SimProcess, hello: Hello): StreamHandler {
   return {
     frame(part) {
@@ -193,9 +195,9 @@ function messageStream(process: SimProcess, hello: Hello): StreamHandler {
       assert(
         from.node === hello.node && from.directory === hello.directory && to.node === process.node,
         () =>
-          `a message from ${from.node}/${from.directory} to ${to.node} came from ${hello.node}/${hello.directory} to ${process.node}`,
+          `a message from ${from.node}/${from.directory} to ${to.node} arrived on the stream from ${hello.node}/${hello.directory} to ${process.node}`,
       );
-      assert(type !== 'installSnapshot', 'a snapshot comes over its own connection, in chunks');
+      assert(type !== 'installSnapshot', 'a snapshot must arrive in chunks on its own connection');
       process.emit({ type: 'message', message });
     },
     ended(replaced) {
@@ -204,13 +206,13 @@ function messageStream(process: SimProcess, hello: Hello): StreamHandler {
   };
 }
 
-/** Calls that a peer took, and the way back for their results. */
+/** Receives the calls that a peer forwards, and returns their results. */
 class ForwardedStream implements StreamHandler {
   readonly #network: Network;
   readonly #process: SimProcess;
   readonly #incoming: Incoming;
   readonly #over: () => void;
-  /** Calls of this stream without a result: an id of an older stream must not be answered here. */
+  /** The calls on this stream that await a result. The result of a call from an older stream must not be sent here. */
   readonly #open = new Set<CallId>();
 
   constructor(network: Network, process: SimProcess, incoming: Incoming, over: () => void) {
@@ -237,7 +239,7 @@ class ForwardedStream implements StreamHandler {
     this.#process.emit({ type: 'forwarderLost', node: this.#incoming.hello.node });
   }
 
-  /** Sends a result back; nothing happens when the call is not of this stream, or was cancelled. */
+  /** Sends a result back. Does nothing if the call came on another stream or was cancelled. */
   answer(id: CallId, result: CallResult): void {
     if (!this.#open.delete(id)) return;
     const carried = this.#network.carriage.result({ id, result });

@@ -1,4 +1,4 @@
-/** A simulated network with processes that only write down what they are told. */
+/** Test fixtures: a simulated network whose processes only record their events. */
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';
 import { createRandom } from '../../../src/base/random.js';
@@ -12,7 +12,7 @@ import { Scheduler } from '../scheduler.js';
 import { SimNetwork } from './network.js';
 import type { NetworkParameters } from './parameters.js';
 
-/** Nothing goes wrong, and everything is encoded. */
+/** A network without faults that uses the production codecs. */
 export const QUIET: NetworkParameters = {
   latencyMs: [1, 2],
   spikeChance: 0,
@@ -29,13 +29,13 @@ export const QUIET: NetworkParameters = {
 
 const hex = (n: number): string => n.toString(16).padStart(32, '0');
 
-/** The member called `name`; `directory` tells several of one name apart. */
+/** Returns the member called `name`. `directory` distinguishes members with the same name. */
 export const member = (name: string, directory = 1): Member => ({
   node: name as NodeId,
   directory: hex(directory) as DirectoryId,
 });
 
-/** The history of these members. */
+/** Returns a Genesis with these members. */
 export function genesisOf(names: readonly string[]): Genesis {
   return {
     incarnation: 'a'.repeat(32) as Incarnation,
@@ -51,7 +51,7 @@ export function genesisOf(names: readonly string[]): Genesis {
 
 type Of<T extends Event['type']> = Extract<Event, { readonly type: T }>;
 
-/** One process and everything that it was told. */
+/** A process that records every event that it receives. */
 export class TestProcess implements Endpoint {
   readonly member: Member;
   readonly boot: BootId;
@@ -61,7 +61,7 @@ export class TestProcess implements Endpoint {
   readonly #world: TestWorld;
   onEvent: (event: Event) => void = () => undefined;
   snapshot: () => SnapshotReader = () => {
-    throw new Error('has no snapshot');
+    throw new Error('the test has not given this process a snapshot');
   };
 
   constructor(world: TestWorld, self: Member, boot: number, genesis: Genesis) {
@@ -104,7 +104,7 @@ export class TestProcess implements Endpoint {
     this.peers.perform({ type: 'send', message: this.heartbeat(to.member, round) });
   }
 
-  /** What it was told since there were `from` events, without messages, as types. */
+  /** Returns the types of the events from index `from` on, without Raft messages. */
   typesSince(from: number): string[] {
     return this.events
       .slice(from)
@@ -118,7 +118,7 @@ export class TestWorld {
   readonly scheduler = new Scheduler();
   readonly coverage = new Coverage();
   readonly lines: string[] = [];
-  /** Time, process and type of every event. */
+  /** The time, node and type of every event. */
   readonly told: string[] = [];
   readonly surroundings: Surroundings;
   readonly network: SimNetwork;
@@ -141,14 +141,14 @@ export class TestWorld {
     return new TestProcess(this, member(name, directory), ++this.#boots, genesis);
   }
 
-  /** Runs for so many milliseconds of true time, and lets promises settle between any two tasks. */
+  /** Runs for `ms` of true time, and lets promises settle between tasks. */
   async run(ms: number): Promise<void> {
     const end = this.scheduler.now + ms;
     while (this.scheduler.runNext(end)) await new Promise(setImmediate);
     await new Promise(setImmediate);
   }
 
-  /** Processes of these members that have all their lanes open. */
+  /** Starts a process for each member, and waits until all their streams are open. */
   async cluster(...names: string[]): Promise<TestProcess[]> {
     const processes = names.map((name) => this.start(name));
     await this.run(500);

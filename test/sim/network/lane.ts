@@ -1,7 +1,3 @@
-/**
- * One outgoing stream to one peer, kept open as long as the process lives: the twin of `transport/peer-link.ts`, whose
- * states it shares. Reports what that one reports.
- */
 import { assert } from '../../../src/base/assert.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Event } from '../../../src/replica/types.js';
@@ -15,14 +11,17 @@ import type { Dialled, Network } from './dialling.js';
 import type { Part } from './part.js';
 import type { SimProcess } from './process.js';
 
-/** See the head of the file. */
+/**
+ * Keeps one outgoing stream to one peer open, and redials it when it ends. Simulates `src/transport/peer-link.ts`, with
+ * the same state machine and the same events.
+ */
 export class Lane {
   readonly #network: Network;
   readonly #process: SimProcess;
   readonly #to: NodeId;
   readonly #kind: LaneKind;
   readonly #lost: Event;
-  /** Of the forward lane. */
+  /** Only the forward link uses these ids. */
   readonly forwarded: ForwardIds;
   #phase: LinkPhase = { type: 'idle' };
   #dial: Dialled | undefined;
@@ -39,27 +38,26 @@ export class Lane {
     this.#lost = kind === 'forward' ? { type: 'forwardLost', node: to } : { type: 'unreachable', node: to };
   }
 
-  /** Begins to dial. */
+  /** Starts dialling. */
   start(): void {
     this.#signal('start');
   }
 
-  /** Leaves the stream, and with it what is under way, and dials no more until the next start. */
+  /** Closes the stream, drops the pending parts, and stops dialling until the next {@link start}. */
   rest(): void {
     this.#signal('rest');
   }
 
-  /** The stream is open. */
   get isOpen(): boolean {
     return this.#phase.type === 'open';
   }
 
-  /** The peer has just dialled this process: no need to wait any longer before dialling it. */
+  /** Ends the backoff early, because the peer has just dialled this process. */
   wake(): void {
     this.#signal('wake');
   }
 
-  /** Queues a part; false when it was dropped for lack of room. Without a stream it waits for the dial under way. */
+  /** Queues a part until the stream is open and has room. Returns false if the link is idle or the queue is full. */
   send(part: Part): boolean {
     if (this.#phase.type === 'idle') return false;
     if (this.#waiting.length >= this.#network.wire.parameters.room) {
@@ -89,11 +87,11 @@ export class Lane {
     }
   }
 
-  /** Leaves the stream behind, and with it what waited, unless this is the end of a pause: that waits for the new dial. */
+  /** Closes the stream and drops the queued parts. At the end of a backoff, they are kept for the new dial instead. */
   #drop(wasOpen: boolean): void {
     const dial = this.#dial;
     this.#dial = undefined;
-    dial?.stream.close('dialer', 'reset', 'left by its dialler');
+    dial?.stream.close('dialer', 'reset', 'closed by the dialler');
     if (dial === undefined && this.#phase.type === 'connecting') return;
     const waiting = this.#dropped || this.#waiting.length > 0;
     this.#waiting = [];
@@ -136,7 +134,7 @@ export class Lane {
   }
 
   #take(carried: Carried<ForwardedResult>): void {
-    assert(this.#kind === 'forward', () => `a result came over the ${this.#kind} lane`);
+    assert(this.#kind === 'forward', () => `the result of a forwarded call arrived on the ${this.#kind} stream`);
     const { id: number, result } = carried();
     const id = this.forwarded.returned(number);
     if (id !== undefined) this.#process.emit({ type: 'forwardResult', from: this.#to, id, result });
@@ -154,7 +152,7 @@ export class Lane {
     if (sent > 0) this.#waiting = this.#waiting.slice(sent);
     if (this.#waiting.length > 0 || !this.#dropped) return;
     this.#dropped = false;
-    // A forwarded call that found no room was answered then and there.
+    // A forwarded call that did not fit has already failed with OVERLOADED.
     if (this.#kind !== 'forward') this.#process.emit(this.#lost);
   }
 }

@@ -1,4 +1,4 @@
-/** The lanes report what the real transport does: see test/transport (kill, link, hello, messages). */
+/** Simulated peer links report the same events as the real transport; see the tests in `test/transport`. */
 import { describe, expect, test } from 'vitest';
 import { type TestProcess, TestWorld } from './kit.js';
 

@@ -1,4 +1,4 @@
-/** Chances, faults, questions while forming; and one seed fixes everything. */
+/** Random message faults, partitions, bootstrap requests and determinism of the simulated network. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { FormRequest, FormResponse } from '../../../src/replica/types.js';

@@ -1,8 +1,3 @@
-/**
- * The network between the members of a simulated cluster. It tells every process exactly what the real transport would
- * (`src/transport`): each process opens three lanes to every other node that its configuration lists, and whoever is at their other
- * end is told of hellos, messages and endings. What the network does to them is its parameters' and its faults' matter.
- */
 import type { BootId, NodeId } from '../../../src/base/ids.js';
 import type { Message } from '../../../src/raft/types.js';
 import type { PeerPort } from '../../../src/replica/ports.js';
@@ -23,26 +18,33 @@ import { Pipe, Wire } from './wire.js';
 /** A process at a member's peer address. */
 interface Resident {
   readonly boot: BootId;
-  /** Answers those that form, if it does. */
+  /** The handler of bootstrap requests, once the process listens. */
   forming: FormingEndpoint | undefined;
-  /** Undefined before it has a history. */
+  /** Undefined until the process has joined an incarnation. */
   peers: SimPeers | undefined;
 }
 
-/** What is at a member's peer address. */
+/** The machine at a member's peer address. */
 interface Host {
-  /** The oldest process answers; another one is of a copied directory, which dials but cannot be reached. */
+  /** The oldest process accepts connections. Any other runs on a cloned directory; it dials but cannot be reached. */
   readonly residents: Resident[];
-  /** The machine has no power: it says nothing at all. */
+  /** The machine has no power, so connects get no response. */
   dark: boolean;
-  /** Whatever is there, connects to it are refused. */
+  /** Connections are refused even if a process is listening. */
   refusing: boolean;
 }
 
-/** How a process ended: `stopped` sends what it was handed first; `closed` by its kernel; `power` says nothing. */
+/**
+ * How a process ended. `stopped` flushes its streams first. `closed` means that the kernel resets its connections.
+ * After `power`, the peers get no notice.
+ */
 export type Ending = 'stopped' | 'closed' | 'power';
 
-/** See the head of the file. */
+/**
+ * The network between the members of a simulated cluster. Each process gets the same events as from the production
+ * transport (`src/transport`). It opens three streams (control, append and forward) to every other node in its
+ * configuration. The parameters and the injected faults decide how those streams misbehave.
+ */
 export class SimNetwork implements Network {
   readonly wire: Wire;
   readonly carriage: Carriage;
@@ -56,12 +58,12 @@ export class SimNetwork implements Network {
     this.#noise = new Noise(this.wire);
   }
 
-  /** The peer listener of a process stands, before {@link attach}: it answers members that form, for as long as it lives. */
+  /** Opens a process's peer listener, before {@link attach}. It serves bootstrap requests until {@link detach}. */
   listen(node: NodeId, boot: BootId, forming: FormingEndpoint): void {
     this.#resident(node, boot).forming = forming;
   }
 
-  /** A process begins to speak with the other members of its history. Nothing is dispatched before this returns. */
+  /** Connects a process to the other members of its incarnation. No event is dispatched before this returns. */
   attach(endpoint: Endpoint): PeerPort {
     const process = new SimProcess(this.wire.surroundings, endpoint);
     const resident = this.#resident(process.node, endpoint.boot);
@@ -69,7 +71,7 @@ export class SimNetwork implements Network {
     return resident.peers;
   }
 
-  /** A process is gone, whether it only listened or was attached too. Nothing happens when it was neither. */
+  /** Removes a process that has ended. Does nothing if it neither listened nor was attached. */
   detach(node: NodeId, boot: BootId, how: Ending): void {
     const host = this.#host(node);
     const at = host.residents.findIndex((each) => each.boot === boot);
@@ -86,7 +88,7 @@ export class SimNetwork implements Network {
     }
   }
 
-  /** A process stands still (stopped, or its machine sleeps): the kernel still accepts connections, and nobody answers. */
+  /** Pauses a process, as SIGSTOP or a suspend does. The kernel still accepts connections, but nothing responds. */
   pause(node: NodeId, boot: BootId): void {
     const process = this.#processOf(node, boot);
     if (process === undefined) return;
@@ -94,12 +96,12 @@ export class SimNetwork implements Network {
     for (const stream of this.#streams) if (stream.sideOf(process) !== undefined) this.#giveUp(stream, lasts);
   }
 
-  /** It goes on, and notices what came meanwhile. */
+  /** Resumes a paused process, which then handles its deferred events. */
   resume(node: NodeId, boot: BootId): void {
     this.#processOf(node, boot)?.resume();
   }
 
-  /** Asks a member that forms, or has formed; `done` gets undefined when it could not be asked. The result gives the question up. */
+  /** Sends a bootstrap request. `done` gets undefined if no response arrives. Returns a function that cancels it. */
   ask(
     from: NodeId,
     to: NodeId,
@@ -111,7 +113,7 @@ export class SimNetwork implements Network {
     return ask(this, { from, to, request, timeoutMs, done, forming: () => target.residents[0]?.forming });
   }
 
-  /** Nothing gets from one machine to the other; its streams stay open until both ends have waited long enough. */
+  /** Blocks the link from `from` to `to`. Streams between the two stay open until each end's keepalive times out. */
   cut(from: NodeId, to: NodeId): void {
     const lasts = this.wire.cut(from, to);
     if (lasts === undefined) return;
@@ -119,21 +121,21 @@ export class SimNetwork implements Network {
     for (const stream of this.#streams) if (stream.joins(from, to)) this.#giveUp(stream, lasts);
   }
 
-  /** Ends a cut. */
+  /** Unblocks the link from `from` to `to`. */
   mend(from: NodeId, to: NodeId): void {
     if (!this.wire.isCut(from, to)) return;
     this.wire.surroundings.trace(`mend ${from}>${to}`);
     this.wire.mend(from, to);
   }
 
-  /** For so many milliseconds nothing that leaves arrives; then all of it does. */
+  /** Stalls the link for `ms`. Everything that is sent meanwhile arrives afterwards. */
   clog(from: NodeId, to: NodeId, ms: number): void {
     this.#count('clog');
     this.wire.surroundings.trace(`clog ${from}>${to} ${ms.toFixed(0)}`);
     this.wire.clog(from, to, ms);
   }
 
-  /** While `on`, connects to this machine are refused though its process runs; the streams that there are end. */
+  /** While `on`, the machine refuses connections although its process runs. Its existing streams are reset. */
   refuse(node: NodeId, on: boolean): void {
     const host = this.#host(node);
     if (host.refusing === on) return;
@@ -141,30 +143,30 @@ export class SimNetwork implements Network {
     this.wire.surroundings.trace(`${on ? 'refuse' : 'accept'} ${node}`);
     if (!on) return;
     this.#count('refused but alive');
-    for (const stream of this.#streams) if (stream.touches(node)) stream.breakOff('reset on the way');
+    for (const stream of this.#streams) if (stream.touches(node)) stream.breakOff('reset by the network');
   }
 
-  /** Somebody in between ends all connections of this machine: both ends are told at once, what is under way is lost. */
+  /** Breaks all connections of a machine. Both ends notice at once, and all data in flight is lost. */
   sever(node: NodeId): void {
     this.#count('connections severed');
     this.wire.surroundings.trace(`sever ${node}`);
-    for (const stream of [...this.#streams]) if (stream.touches(node)) stream.sever('severed on the way');
+    for (const stream of [...this.#streams]) if (stream.touches(node)) stream.sever('severed by the network');
   }
 
-  /** A message that was sent before arrives now, whatever is cut: the lane that it is on stood still. */
+  /** Delivers an earlier message now, despite any partition, as if its stream had stalled. */
   deliverLate(message: Message): void {
     const { to } = message;
     this.#host(to.node).residents[0]?.peers?.process.emit({ type: 'message', message });
   }
 
-  /** Ends every cut, clog and refusal. */
+  /** Ends all partitions and stalls, and lets every machine accept connections again. */
   heal(): void {
     this.wire.surroundings.trace('heal');
     for (const host of this.#hosts.values()) host.refusing = false;
     this.wire.mendAll();
   }
 
-  /** From now on core messages arrive once, in order and without spikes. */
+  /** Ends the random faults. From now on Raft messages arrive once, in order and without latency spikes. */
   calm(): void {
     this.wire.parameters = {
       ...this.wire.parameters,
@@ -190,7 +192,7 @@ export class SimNetwork implements Network {
       if (host.dark) return;
       acceptor = host.residents[0]?.peers;
       if (isRefusing(host) || acceptor === undefined) {
-        stream.refuse(isRefusing(host) ? 'connect refused' : 'not formed yet');
+        stream.refuse(isRefusing(host) ? 'connection refused' : 'not bootstrapped yet');
         return;
       }
       const { incoming, process: target } = acceptor;
@@ -238,7 +240,7 @@ export class SimNetwork implements Network {
     return host;
   }
 
-  /** The process of that boot, which is new when it is not known: then its machine has power. */
+  /** Returns the process with this boot id. An unknown id adds a process and powers the machine on. */
   #resident(node: NodeId, boot: BootId): Resident {
     const host = this.#host(node);
     let resident = host.residents.find((each) => each.boot === boot);
@@ -254,7 +256,7 @@ export class SimNetwork implements Network {
     return this.#host(node).residents.find((each) => each.boot === boot)?.peers?.process;
   }
 
-  /** Each end of `stream` closes when it has heard nothing for too long, unless the silence has ended before. */
+  /** Closes each end of `stream` after its keepalive timeout, if `lasts` reports that the outage still continues. */
   #giveUp(stream: Stream, lasts: () => boolean): void {
     for (const side of ['dialer', 'acceptor'] as const) {
       this.wire.surroundings.scheduler.after(this.wire.patience(), () => {
@@ -263,7 +265,7 @@ export class SimNetwork implements Network {
     }
   }
 
-  /** The machine is up: what others still send to the process that it had meets a reset. */
+  /** Powers the machine on. Peers that still have a stream to its previous process get a reset. */
   #power(node: NodeId, host: Host): void {
     host.dark = false;
     for (const stream of [...this.#streams]) {
@@ -277,7 +279,7 @@ export class SimNetwork implements Network {
   }
 }
 
-/** Nobody listens there, or somebody in between says so. */
+/** A connection is refused if no process listens, or if that fault is injected. */
 function isRefusing(host: Host): boolean {
   return host.refusing || host.residents.length === 0;
 }

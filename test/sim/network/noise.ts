@@ -1,30 +1,29 @@
-/** What becomes of core messages on a stream: lost, doubled, overtaken, or followed by one of long ago. */
 import { nextInt } from '../../../src/base/random.js';
 import type { MessagePart, Part } from './part.js';
 import type { Stream } from './stream.js';
 import { messageLine } from './trace.js';
 import type { Manner, Wire } from './wire.js';
 
-/** How many messages between two are remembered, to come again. */
+/** The number of messages from one member to another that are kept for replay. */
 const REMEMBERED = 64;
-/** Of how many messages one is remembered: so that those of minutes ago are among them. */
+/** Only one in this many messages is kept, so that the kept ones include some that are minutes old. */
 const REMEMBER_ONE_OF = 8;
-/** A second copy leaves at most so many greatest latencies after the first. */
+/** A duplicate is sent at most this many times the maximum latency after the original. */
 const LATE_FACTOR = 10;
 
 type Deliver = (part: Part, manner: Manner) => void;
 
-/** See the head of the file. */
+/** Loses, duplicates, reorders and replays the Raft messages on a stream. It also duplicates snapshot chunks. */
 export class Noise {
   readonly #wire: Wire;
-  /** By sender (with its directory) and receiver, within one history. */
+  /** The messages kept for replay, by incarnation, sender, sender's directory and recipient. */
   readonly #remembered = new Map<string, MessagePart[]>();
 
   constructor(wire: Wire) {
     this.#wire = wire;
   }
 
-  /** Puts a part from the dialler of `stream` on its way; `take` gets what arrives. `history` is its incarnation. */
+  /** Sends a part from the dialler of `stream`, which belongs to `incarnation`. `take` receives each delivery. */
   send(stream: Stream, history: string, part: Part, take: (part: Part) => void): void {
     const deliver: Deliver = (each, manner) => {
       stream.send(

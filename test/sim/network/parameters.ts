@@ -1,29 +1,29 @@
-/** What a simulated network does by itself, apart from the faults that a run injects. */
-
 /**
- * Chances are per mille and concern core messages only, unless they say otherwise: everything else travels over streams
- * that keep what they carry.
+ * The background behaviour of a simulated network, apart from the faults that a run injects.
+ *
+ * Probabilities are per mille. They apply only to Raft messages unless stated otherwise; all other traffic is reliable
+ * and ordered within its stream.
  */
 export interface NetworkParameters {
-  /** Milliseconds that anything is under way, at least and at most. */
+  /** The range of one-way latencies for all traffic, in milliseconds. */
   readonly latencyMs: readonly [number, number];
-  /** Chance that something takes {@link SPIKE_FACTOR} times as long. */
+  /** The probability that any packet takes {@link SPIKE_FACTOR} times as long. */
   readonly spikeChance: number;
   readonly loss: number;
   readonly duplicate: number;
-  /** With each message, the chance that an earlier one between the same two comes again. */
+  /** The probability that a message is followed by a replay of an earlier one with the same sender and recipient. */
   readonly replay: number;
-  /** Core messages overtake one another. */
+  /** Whether Raft messages may overtake each other. */
   readonly reorder: boolean;
-  /** Chance that a chunk of a snapshot, but the last, comes twice: no transport does that, a sender with a mistake might. */
+  /** The probability that a snapshot chunk other than the last arrives twice. Only a buggy sender would cause that. */
   readonly chunkTwice: number;
-  /** A stream whose other end is silent for so long is given up, by each end for itself, not before half of it. */
+  /** The keepalive timeout. Each end closes an unresponsive stream by itself, after 50 to 100 % of this time. */
   readonly keepAliveMs: number;
-  /** About how many bytes of records a snapshot chunk carries. */
+  /** The approximate size of the records in a snapshot chunk, in bytes. */
   readonly chunkBytes: number;
-  /** Parts that may be under way on a lane, and as many that may wait behind them; more are dropped. */
+  /** A peer link allows this many parts in flight, and as many queued behind them. Further parts are dropped. */
   readonly room: number;
-  /** Everything is encoded and decoded on its way, as in production. Otherwise objects are passed on as they are. */
+  /** Whether all traffic passes through the production codecs. Otherwise it travels as objects. */
   readonly codecs: boolean;
 }
 

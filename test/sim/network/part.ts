@@ -1,18 +1,17 @@
-/** What streams carry from the end that dialled. */
 import type { Message } from '../../../src/raft/types.js';
 import type { SnapshotChunk } from '../../../src/replica/types.js';
 import type { ForwardedCall } from '../../../src/wire/peer/forward.js';
 import type { Carried } from './carriage.js';
 
-/** A core message. */
+/** A Raft message in transit. */
 export interface MessagePart {
   readonly type: 'message';
   readonly carried: Carried<Message>;
-  /** As it was sent, for the trace. */
+  /** The original message, for the trace and for replay. */
   readonly sent: Message;
 }
 
-/** One part of a frame, on its way to the other end's handler. `nothing` answers a question for a sign of life. */
+/** One part of a frame from the dialler of a stream. `nothing` is the response to a request for a sign of life. */
 export type Part =
   | MessagePart
   | { readonly type: 'call'; readonly carried: Carried<ForwardedCall> }
@@ -20,7 +19,7 @@ export type Part =
   | { readonly type: 'chunk'; readonly carried: Carried<SnapshotChunk> }
   | { readonly type: 'nothing' };
 
-/** A core message on its way. */
+/** Wraps a Raft message as a part. */
 export function messagePart(sent: Message, carried: Carried<Message>): MessagePart {
   return { type: 'message', carried, sent };
 }

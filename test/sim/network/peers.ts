@@ -1,4 +1,3 @@
-/** The peer port of one process: the twin of `transport/transport.ts` and `transport/peer.ts`. */
 import { failure } from '../../../src/base/errors.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Member, Message } from '../../../src/raft/types.js';
@@ -14,23 +13,23 @@ import { messagePart } from './part.js';
 import type { SimProcess } from './process.js';
 import { SnapshotSender } from './sender.js';
 
-/** How long a process gets to say who it is, in milliseconds. */
+/** The timeout of an identity request, in milliseconds. */
 const IDENTIFY_TIMEOUT_MS = 2_000;
-/** After this long without an answer a probe counts as `other`, in milliseconds. */
+/** A probe with no response after this many milliseconds has the outcome `other`. */
 const PROBE_TIMEOUT_MS = 300;
 
 type Lanes = Readonly<Record<LaneKind, Lane>>;
 type Of<T extends PeerEffect['type']> = Extract<PeerEffect, { readonly type: T }>;
 
-/** See the head of the file. */
+/** The peer port of one process. Simulates `src/transport/transport.ts` and `src/transport/peer.ts`. */
 export class SimPeers implements PeerPort {
   readonly process: SimProcess;
   readonly incoming: IncomingStreams;
   readonly #network: Network;
-  /** Whom this process dials. */
+  /** The nodes that this process dials. */
   #listed: ReadonlySet<NodeId> = new Set();
   readonly #lanes = new Map<NodeId, Lanes>();
-  /** The transfer under way to each follower. */
+  /** The snapshot transfer in progress to each follower. */
   readonly #senders = new Map<NodeId, SnapshotSender>();
 
   constructor(network: Network, process: SimProcess) {
@@ -86,7 +85,7 @@ export class SimPeers implements PeerPort {
     for (const receiver of this.incoming.receivers.values()) receiver.staged(request, sequence);
   }
 
-  /** The nodes to hold streams with. Where they are is no matter here: a node is found by its name. */
+  /** Sets the nodes to keep streams to. The simulator finds a node by its name and ignores addresses. */
   #dial(nodes: ReadonlySet<NodeId>): void {
     this.#listed = nodes;
     const lane = (node: NodeId, kind: LaneKind): Lane => new Lane(this.#network, this.process, node, kind);
@@ -137,8 +136,8 @@ export class SimPeers implements PeerPort {
     if (lane?.send({ type: 'call', carried }) === true) return;
     lane?.forwarded.take(id);
     const fault = !this.#listed.has(to)
-      ? failure('NO_LEADER', `node ${to} leads, and this node does not know yet where it is`)
-      : failure('OVERLOADED', `too many calls wait to be forwarded to node ${to}`);
+      ? failure('NO_LEADER', `node ${to} is the leader, but this node does not know its address yet`)
+      : failure('OVERLOADED', `too many calls are waiting to be forwarded to node ${to}`);
     this.#report({ type: 'forwardResult', from: to, id, result: { type: 'failure', failure: fault } });
   }
 
@@ -146,7 +145,7 @@ export class SimPeers implements PeerPort {
     const request = identityRequest(this.process.hello, 0);
     this.#network.ask(this.process.node, node, request, IDENTIFY_TIMEOUT_MS, (response) => {
       const outcome =
-        response === undefined ? ({ type: 'failed', reason: 'no answer' } as const) : identityOf(response);
+        response === undefined ? ({ type: 'failed', reason: 'no response' } as const) : identityOf(response);
       this.process.emit({ type: 'identified', node, peerAddress, outcome });
     });
   }
@@ -200,7 +199,7 @@ export class SimPeers implements PeerPort {
     return receiver?.from.directory === from.directory ? receiver : undefined;
   }
 
-  /** Reports after the effect under way, never from within it. */
+  /** Emits an event in a later task, never from within the effect that is being performed. */
   #report(event: Event): void {
     this.process.after(0, () => {
       this.process.emit(event);
@@ -208,7 +207,7 @@ export class SimPeers implements PeerPort {
   }
 }
 
-/** Entries go where bulk may stand in the way; everything that keeps a leader in office does not. */
+/** Entries use their own stream, so that bulk data never delays votes and heartbeats. */
 function laneOf({ type }: Message): 'control' | 'append' {
   return type === 'append' || type === 'installSnapshot' ? 'append' : 'control';
 }

@@ -1,18 +1,20 @@
-/** A process as the network knows it: whether it lives and runs, and what it is told. */
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Event, Hello } from '../../../src/replica/types.js';
 import { FORMAT } from '../../../src/wire/codec/schema.js';
 import type { Endpoint, Surroundings } from '../ports.js';
 
-/** See the head of the file. What a process does happens in {@link run}: never when it is gone, later when it stands still. */
+/**
+ * A member's process as the network sees it: running, paused or dead. All its work goes through {@link run}, which
+ * defers the work while the process is paused and drops it once the process is dead.
+ */
 export class SimProcess {
   readonly endpoint: Endpoint;
   readonly node: NodeId;
-  /** What it says of itself on every stream. */
+  /** The identity that the process sends on every stream. */
   readonly hello: Hello;
   readonly #surroundings: Surroundings;
   #alive = true;
-  /** Set while it stands still: what it will do when it goes on. */
+  /** The deferred tasks while the process is paused; otherwise undefined. */
   #held: (() => void)[] | undefined;
   #pauses = 0;
 
@@ -45,7 +47,7 @@ export class SimProcess {
     else task();
   }
 
-  /** A timer of the process. */
+  /** Sets a timer whose task goes through {@link run}. Returns a function that cancels it. */
   after(ms: number, task: () => void): () => void {
     let cancelled = false;
     const cancel = this.#surroundings.scheduler.after(ms, () => {
@@ -59,34 +61,34 @@ export class SimProcess {
     };
   }
 
-  /** Resolves when the process runs; never, when it is gone. */
+  /** Resolves as soon as the process is not paused. Never resolves if the process is dead. */
   running(): Promise<void> {
     return new Promise((resolve) => {
       this.run(resolve);
     });
   }
 
-  /** Tells its executor. */
+  /** Dispatches an event to the process's executor. */
   emit(event: Event): void {
     if (!this.#alive) return;
     this.endpoint.dispatch(event);
   }
 
-  /** Stands still from now on. Returns what tells whether it has done so ever since. */
+  /** Pauses the process. Returns a function that reports whether this same pause still lasts. */
   pause(): () => boolean {
     this.#held ??= [];
     const pause = ++this.#pauses;
     return () => this.#held !== undefined && this.#pauses === pause;
   }
 
-  /** Does what came meanwhile, in order. */
+  /** Resumes the process and runs the deferred tasks in order. */
   resume(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
     for (const task of held) this.run(task);
   }
 
-  /** Nothing happens in it any more. */
+  /** Kills the process and drops the deferred tasks. */
   die(): void {
     this.#alive = false;
     this.#held = undefined;

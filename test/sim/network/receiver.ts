@@ -1,4 +1,3 @@
-/** The receiving end of a snapshot: the twin of `transport/snapshot-receiver.ts`. Reads on when a chunk is durable. */
 import { assert } from '../../../src/base/assert.js';
 import type { Member } from '../../../src/raft/types.js';
 import type { SnapshotChunk } from '../../../src/replica/types.js';
@@ -7,7 +6,10 @@ import type { Incoming, StreamHandler } from './incoming-stream.js';
 import type { Part } from './part.js';
 import type { SimProcess } from './process.js';
 
-/** See the head of the file. */
+/**
+ * The receiving end of a snapshot transfer. Simulates `src/transport/snapshot-receiver.ts`. It reads the next chunk
+ * only when the previous one is durable.
+ */
 export class SnapshotReceiver implements StreamHandler {
   readonly from: Member;
   readonly #network: Network;
@@ -15,14 +17,14 @@ export class SnapshotReceiver implements StreamHandler {
   readonly #incoming: Incoming;
   readonly #end: (reason: string) => void;
   readonly #over: () => void;
-  /** Chunks that have come and were not read. */
+  /** The chunks that have arrived but have not been read. */
   readonly #buffer: SnapshotChunk[] = [];
   #awaiting: SnapshotChunk | undefined;
-  /** The request whose last chunk was read. */
+  /** The request number of the transfer, once its last chunk has been read. */
   #complete: number | undefined;
   #settled = false;
 
-  /** `end` ends the stream, with {@link ended}; `over` is called once it has. */
+  /** `end` closes the stream, which calls {@link ended}. `onEnd` is called once the stream has ended. */
   constructor(
     network: Network,
     process: SimProcess,
@@ -40,7 +42,7 @@ export class SnapshotReceiver implements StreamHandler {
   }
 
   frame(part: Part): void {
-    assert(part.type === 'chunk', () => `a ${part.type} came over a snapshot connection`);
+    assert(part.type === 'chunk', () => `a part of type ${part.type} arrived on a snapshot connection`);
     this.#buffer.push(part.carried());
     this.#read();
   }
@@ -53,14 +55,14 @@ export class SnapshotReceiver implements StreamHandler {
     this.#process.emit({ type: 'chunksEnded', from: this.from });
   }
 
-  /** This chunk is durable: reads on if it is the one that is waited for. */
+  /** Handles the report that a chunk is durable. If the receiver was waiting for that chunk, it reads the next. */
   staged(request: number, sequence: number): void {
     if (this.#awaiting?.request !== request || this.#awaiting.sequence !== sequence) return;
     this.#awaiting = undefined;
     this.#read();
   }
 
-  /** Everything is staged and decided: tells the sender, if this is that transfer. */
+  /** Tells the sender that the node has finished with the snapshot. Does nothing if `request` is another transfer. */
   done(request: number): void {
     if (this.#complete !== request) return;
     this.#settled = true;
@@ -71,7 +73,7 @@ export class SnapshotReceiver implements StreamHandler {
     this.#end('done');
   }
 
-  /** Not wanted. No `chunksEnded` follows. */
+  /** Rejects the transfer. No `chunksEnded` event follows. */
   refuse(reason: string): void {
     this.#settled = true;
     this.#network.wire.surroundings.coverage.count('snapshot transfer refused');
@@ -82,7 +84,7 @@ export class SnapshotReceiver implements StreamHandler {
     if (this.#awaiting !== undefined || this.#incoming.over) return;
     const chunk = this.#buffer.shift();
     if (chunk === undefined) return;
-    assert(this.#complete === undefined, 'a chunk came after the last one');
+    assert(this.#complete === undefined, 'a chunk arrived after the last chunk of the snapshot');
     this.#awaiting = chunk;
     if (chunk.total !== undefined) this.#complete = chunk.request;
     this.#incoming.back(() => this.#incoming.owner.read?.());

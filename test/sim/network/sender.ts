@@ -1,7 +1,3 @@
-/**
- * Sends one snapshot to one follower over a connection of its own: the twin of `transport/snapshot-sender.ts`. It reads
- * the store as production does, by promises; nothing of it goes on when its process is gone.
- */
 import { AssertionFailed } from '../../../src/base/assert.js';
 import type { Member } from '../../../src/raft/types.js';
 import { CONNECT_TIMEOUT_MS } from '../../../src/transport/channel.js';
@@ -9,7 +5,7 @@ import { helloFault } from '../../../src/transport/handshake.js';
 import type { Dialled, Network } from './dialling.js';
 import type { SimProcess } from './process.js';
 
-/** Chunks that may be under way, or come and not read. */
+/** The maximum number of chunks that have been sent but not read. */
 const WINDOW = 3;
 
 /** One transfer. */
@@ -19,13 +15,16 @@ export interface SnapshotJob {
   readonly request: number;
 }
 
-/** How a transfer ended; `index` is that of the snapshot, 0 when none of it was read. */
+/** How a transfer ended. `index` is the snapshot's index, or 0 if no chunk was read from the store. */
 export interface SnapshotOutcome {
   readonly type: 'done' | 'failed' | 'aborted';
   readonly index: number;
 }
 
-/** See the head of the file. */
+/**
+ * Sends one snapshot to one follower over a dedicated connection. Simulates `src/transport/snapshot-sender.ts`, and
+ * reads the store through promises as that module does. The transfer stops when its process ends.
+ */
 export class SnapshotSender {
   readonly #network: Network;
   readonly #process: SimProcess;
@@ -36,11 +35,11 @@ export class SnapshotSender {
   #failed = false;
   #done = false;
   #index = 0;
-  /** Chunks that were sent and not read. */
+  /** The number of chunks that have been sent but not read. */
   #unread = 0;
   #wake: (() => void) | undefined;
 
-  /** Begins at once; `over` is called once, later, when the transfer has ended; never when its process is gone. */
+  /** Starts the transfer. `onEnd` is called once, asynchronously, when it ends, unless the process has died. */
   constructor(network: Network, process: SimProcess, job: SnapshotJob, over: (outcome: SnapshotOutcome) => void) {
     this.#network = network;
     this.#process = process;
@@ -50,7 +49,7 @@ export class SnapshotSender {
       answered: (carried) => {
         const other = carried();
         const fits = helloFault(process.hello, other, job.to.node) === undefined;
-        if (!fits || other.directory !== job.to.directory) this.#end('not whom the snapshot is for');
+        if (!fits || other.directory !== job.to.directory) this.#end('the peer is not the intended recipient');
         else if (this.#phase === 'greeting') this.#phase = 'sending';
         this.#wake?.();
       },
@@ -84,10 +83,10 @@ export class SnapshotSender {
 
   /** Ends the transfer as failed. */
   fail(): void {
-    this.#end('the node is listed there no more');
+    this.#end('the node is no longer a peer');
   }
 
-  /** Ends the transfer. */
+  /** Ends the transfer as aborted. */
   abort(): void {
     this.#aborted = true;
     this.#end('aborted');
@@ -95,7 +94,7 @@ export class SnapshotSender {
 
   async #run(): Promise<void> {
     const cancelWatchdog = this.#process.after(CONNECT_TIMEOUT_MS, () => {
-      this.#end('no answer');
+      this.#end('no response');
     });
     try {
       await this.#until(() => this.#phase === 'sending');
@@ -133,7 +132,7 @@ export class SnapshotSender {
     }
   }
 
-  /** Waits for `condition`, which only what comes over the stream changes, or for the end of the transfer. */
+  /** Waits until `condition` holds or the transfer fails. Only events on the stream may change `condition`. */
   async #until(condition: () => boolean): Promise<void> {
     while (!condition() && !this.#failed) {
       await new Promise<void>((resolve) => {
@@ -142,12 +141,12 @@ export class SnapshotSender {
     }
   }
 
-  /** Apart, because a wait may have come between two looks at it. */
+  /** This is a method because TypeScript would keep `#failed` narrowed across an `await`. */
   #isOver(): boolean {
     return this.#failed;
   }
 
-  /** No more is sent. A transfer that is done stays done. */
+  /** Stops sending and closes the stream. The transfer fails unless it was already done. */
   #end(reason: string): void {
     if (this.#phase === 'ended') return;
     this.#phase = 'ended';

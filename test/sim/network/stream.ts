@@ -1,4 +1,3 @@
-/** One connection between two processes, with one stream on it, as both its ends see it. */
 import type { NodeId } from '../../../src/base/ids.js';
 import type { IncomingKind } from '../../../src/transport/incoming.js';
 import type { SimProcess } from './process.js';
@@ -7,25 +6,25 @@ import { type Manner, Pipe, type Wire } from './wire.js';
 /** The two ends of a stream. */
 export type Side = 'dialer' | 'acceptor';
 
-/** What an end needs. */
+/** One end of a stream. */
 export interface End {
   readonly process: SimProcess;
-  /** The other end has gone, or seems to. Called at most once, by the process, and never after this end closed. */
+  /** Reports that the other end has gone, or seems to have. Runs at most once, and never after a local close. */
   readonly lost: (reason: string) => void;
 }
 
-/** See the head of the file. */
+/** One connection between two processes, which carries one stream. Holds the state of both ends. */
 export class Stream {
   readonly kind: IncomingKind;
   readonly #wire: Wire;
   readonly #over: (stream: Stream) => void;
   readonly #nodes: Readonly<Record<Side, NodeId>>;
-  /** From each side to the other. */
+  /** The outgoing pipe of each side. */
   readonly #pipes: Readonly<Record<Side, Pipe>>;
-  /** The ends that are open. A process that lost its power keeps its end until the other one has noticed. */
+  /** The open ends. A process that lost power keeps its end until the other end has noticed. */
   readonly #ends: Record<Side, End | undefined>;
 
-  /** `over` is called once both ends are closed. */
+  /** `onClosed` is called once both ends are closed. */
   constructor(wire: Wire, kind: IncomingKind, dialer: End, acceptor: NodeId, over: (stream: Stream) => void) {
     this.kind = kind;
     this.#wire = wire;
@@ -38,62 +37,62 @@ export class Stream {
     this.#ends = { dialer, acceptor: undefined };
   }
 
-  /** Whether this end has not closed and not been told of the other's end. */
+  /** Whether this end has neither closed nor learned that the other end has. */
   isOpen(side: Side): boolean {
     return this.#ends[side] !== undefined;
   }
 
-  /** How many parcels from this side have not arrived. */
+  /** Returns the number of packets from this side that have not arrived. */
   underWay(side: Side): number {
     return this.#pipes[side].underWay;
   }
 
-  /** Calls `drained` whenever a parcel from this side has arrived. */
+  /** Calls `drained` whenever a packet from this side has arrived. */
   whenDrained(side: Side, drained: () => void): void {
     this.#pipes[side].drained = drained;
   }
 
-  /** True when it joins these two machines. */
+  /** Whether the stream connects these two machines, in either direction. */
   joins(left: NodeId, right: NodeId): boolean {
     return this.#pipes.dialer.joins(left, right);
   }
 
-  /** The side at which this process is, if it is at one. */
+  /** Returns the side at which `process` has an open end, if any. */
   sideOf(process: SimProcess): Side | undefined {
     if (this.#ends.dialer?.process === process) return 'dialer';
     return this.#ends.acceptor?.process === process ? 'acceptor' : undefined;
   }
 
-  /** The side on this machine whose process lost its power. */
+  /** Returns the side on this machine whose process lost power, if any. */
   deadSide(node: NodeId): Side | undefined {
     for (const side of ['dialer', 'acceptor'] as const)
       if (this.#nodes[side] === node && this.#ends[side]?.process.alive === false) return side;
     return undefined;
   }
 
-  /** True when one of its ends is on this machine. */
+  /** Whether either side is on this machine. */
   touches(node: NodeId): boolean {
     return this.#nodes.dialer === node || this.#nodes.acceptor === node;
   }
 
-  /** The connect: `arrived` is called at the other machine, before any process there knows of it. */
+  /** Sends the connect. `arrived` is called when it reaches the other machine, before any process there sees it. */
   connect(arrived: () => void): void {
     this.#pipes.dialer.send(arrived, 'connect');
   }
 
-  /** A process takes the connection. */
+  /** Attaches the accepting process. */
   accept(end: End): void {
     this.#ends.acceptor = end;
   }
 
-  /** The other machine refuses the connection. */
+  /** Makes the accepting machine refuse the connection. */
   refuse(reason: string): void {
     this.#pipes.acceptor.send(() => {
       this.#lose('dialer', reason);
     });
   }
 
-  /** Runs `task` in the process at the other end when it has arrived, if that end is still open then. */
+  /** Sends a packet. On arrival `task` runs in the process at the other end, if that end is still open. */
   send(from: Side, task: () => void, manner: Manner = 'inOrder'): void {
     const to = otherSide(from);
     this.#pipes[from].send(() => {
@@ -101,7 +100,7 @@ export class Stream {
     }, manner);
   }
 
-  /** This end closes, and the other is told on the way. `reset`: what is under way may or may not arrive before. */
+  /** Closes this end and notifies the other. After a `reset`, packets in flight may be lost. */
   close(side: Side, how: 'flushed' | 'reset', reason: string): void {
     if (this.#ends[side] === undefined) return;
     this.#ends[side] = undefined;
@@ -109,35 +108,35 @@ export class Stream {
     this.#settle();
   }
 
-  /** Tells the end opposite of `side` that the stream is over. */
+  /** Sends the end opposite `side` a notice that the stream has ended. */
   tell(side: Side, how: 'flushed' | 'reset', reason: string): void {
     const other = otherSide(side);
     if (this.#ends[other] === undefined) return;
     const lose = (): void => {
       this.#lose(other, reason);
     };
-    // A reset that overtakes what is under way is what loses it.
+    // A reset may overtake packets in flight, which are then lost.
     this.#pipes[side].send(lose, how === 'reset' && this.#wire.between(0, 1) < 0.5 ? 'past' : 'inOrder');
   }
 
-  /** Somebody in between ends the connection: both ends are told. */
+  /** Resets the connection from outside. Both ends are notified after the usual latency. */
   breakOff(reason: string): void {
     this.tell('dialer', 'reset', reason);
     this.tell('acceptor', 'reset', reason);
   }
 
-  /** Likewise at once, and what is under way is lost. */
+  /** Like {@link reset}, but both ends are notified at once and all packets in flight are lost. */
   sever(reason: string): void {
     this.#lose('dialer', reason);
     this.#lose('acceptor', reason);
   }
 
-  /** This end has heard nothing for too long: it closes by itself. */
+  /** Closes this end because its keepalive has timed out. */
   giveUp(side: Side): void {
     this.#inside(side, (end) => {
       this.#wire.surroundings.coverage.count('stream ended by keep-alive');
       this.#ends[side] = undefined;
-      this.tell(side, 'reset', 'the other end gave up');
+      this.tell(side, 'reset', 'the keepalive of the other end timed out');
       end.lost('keep-alive');
       this.#settle();
     });
@@ -168,7 +167,7 @@ export class Stream {
   }
 }
 
-/** The side opposite. */
+/** Returns the opposite side. */
 export function otherSide(side: Side): Side {
   return side === 'dialer' ? 'acceptor' : 'dialer';
 }

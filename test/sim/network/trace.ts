@@ -1,8 +1,8 @@
-/** What the network tells the trace, in the notation of scenario files with node ids for names. */
+/** Formats Raft messages for the trace, in the notation of the scenario files but with node ids as names. */
 import type { Entry, Message } from '../../../src/raft/types.js';
 import { KINDS, positionText } from '../../scenario/harness/text.js';
 
-/** `n1>n2 AE t3 prev 4@2 [2 3] commit 4`: of entries the terms only. */
+/** Returns a line such as `n1>n2 AE t3 prev 4@2 [2 3] commit 4`. Entries are shown by their terms. */
 export function messageLine(message: Message): string {
   return `${message.from.node}>${message.to.node} ${KINDS[message.type]} t${message.term}${bodyText(message)}`;
 }

@@ -1,4 +1,4 @@
-/** Snapshot transfers report what the real ones do: see test/transport/snapshot.test.ts. */
+/** Simulated snapshot transfers report the same events as the real ones; see `test/transport/snapshot.test.ts`. */
 import { describe, expect, test } from 'vitest';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';

@@ -1,19 +1,18 @@
-/** The links between machines: how long things take, what is cut or clogged, and the pipes that carry them. */
 import type { NodeId } from '../../../src/base/ids.js';
 import { nextInt, nextUint32 } from '../../../src/base/random.js';
 import type { Surroundings } from '../ports.js';
 import { type NetworkParameters, SPIKE_FACTOR } from './parameters.js';
 
-/** See the head of the file. Links are directed. */
+/** The directed links between machines, with their latency, partitions and stalls. */
 export class Wire {
   readonly surroundings: Surroundings;
   parameters: NetworkParameters;
-  /** `from>to`, with a number of its own for every cut. */
+  /** The blocked links, keyed `from>to`. Each partition of a link gets a unique number. */
   readonly #cuts = new Map<string, number>();
   #lastCut = 0;
-  /** `from>to`: until when nothing arrives. */
+  /** The time at which each stalled link recovers, keyed `from>to`. */
   readonly #clogged = new Map<string, number>();
-  /** Pipes with parcels that met a cut, in the order in which they first did. */
+  /** The pipes that hold blocked packets, in the order in which they were first blocked. */
   readonly #waiting = new Set<Pipe>();
 
   constructor(surroundings: Surroundings, parameters: NetworkParameters) {
@@ -21,17 +20,17 @@ export class Wire {
     this.parameters = parameters;
   }
 
-  /** True with that chance, per mille. */
+  /** Returns true with a probability of `perMille` / 1000. */
   chance(perMille: number): boolean {
     return perMille > 0 && nextInt(this.surroundings.random, 0, 999) < perMille;
   }
 
-  /** Uniform between the two. */
+  /** Draws a number uniformly from the range. */
   between(low: number, high: number): number {
     return low + (nextUint32(this.surroundings.random) / 2 ** 32) * (high - low);
   }
 
-  /** Milliseconds that something which leaves now is under way. */
+  /** Draws the delay of a packet that is sent now, in milliseconds. */
   delay(from: NodeId, to: NodeId): number {
     const [low, high] = this.parameters.latencyMs;
     const ms = this.between(low, high) * (this.chance(this.parameters.spikeChance) ? SPIKE_FACTOR : 1);
@@ -40,7 +39,7 @@ export class Wire {
     return ms + Math.max(0, clogged);
   }
 
-  /** Milliseconds after which one end notices that the other is silent. */
+  /** Draws the time that one end needs to notice an unresponsive peer, in milliseconds. */
   patience(): number {
     const { keepAliveMs } = this.parameters;
     return this.between(keepAliveMs / 2, keepAliveMs);
@@ -50,7 +49,10 @@ export class Wire {
     return this.#cuts.size > 0 && this.#cuts.has(`${from}>${to}`);
   }
 
-  /** Nothing arrives any more. Returns what tells whether that has been so ever since; undefined when it was cut already. */
+  /**
+   * Blocks a link. Returns a function that reports whether this same partition still lasts, or undefined if the link
+   * was already blocked.
+   */
   cut(from: NodeId, to: NodeId): (() => boolean) | undefined {
     const link = `${from}>${to}`;
     if (this.#cuts.has(link)) return undefined;
@@ -59,25 +61,25 @@ export class Wire {
     return () => this.#cuts.get(link) === cut;
   }
 
-  /** Ends a cut: what TCP repeats arrives now. */
+  /** Unblocks a link. The blocked packets are sent again, as TCP would retransmit them. */
   mend(from: NodeId, to: NodeId): void {
     if (!this.#cuts.delete(`${from}>${to}`)) return;
     for (const pipe of [...this.#waiting]) if (pipe.joins(from, to)) pipe.release();
   }
 
-  /** Ends every cut and every clog. */
+  /** Ends all partitions and stalls. */
   mendAll(): void {
     this.#cuts.clear();
     this.#clogged.clear();
     for (const pipe of [...this.#waiting]) pipe.release();
   }
 
-  /** What leaves within `ms` arrives after that only. */
+  /** Stalls a link for `ms`. Packets that are sent meanwhile arrive afterwards. */
   clog(from: NodeId, to: NodeId, ms: number): void {
     this.#clogged.set(`${from}>${to}`, this.surroundings.scheduler.now + ms);
   }
 
-  /** A pipe has something that waits for a link; or nothing any more. */
+  /** Records whether a pipe holds blocked packets. */
   waits(pipe: Pipe, waiting: boolean): void {
     if (waiting) this.#waiting.add(pipe);
     else this.#waiting.delete(pipe);
@@ -86,26 +88,30 @@ export class Wire {
 
 interface Parcel {
   readonly arrive: () => void;
-  /** A connect: it needs an answer to get anywhere. */
+  /** True for a connect, which needs both directions of the link. */
   readonly connect: boolean;
 }
 
 /**
- * How a parcel travels: behind all before it; on its own (a datagram would), which counts as reordered when it comes
- * before an earlier one; past all before it, perhaps; or as the connect that opens the pipe.
+ * How a packet is delivered:
+ *
+ * - `inOrder`: after all earlier ordered packets.
+ * - `alone`: independently, like a datagram. It counts as reordered if it overtakes an earlier packet.
+ * - `past`: independently, without being counted and without delaying later packets.
+ * - `connect`: in order, as the packet that opens the pipe.
  */
 export type Manner = 'inOrder' | 'alone' | 'past' | 'connect';
 
-/** One direction of a connection. What meets a cut waits, as TCP repeats it, until the cut ends or the pipe is closed. */
+/** One direction of a connection. As with TCP, a blocked packet waits until the partition ends or the pipe closes. */
 export class Pipe {
-  /** How many parcels have left and not arrived. */
+  /** The number of packets that have been sent but have not arrived. */
   underWay = 0;
-  /** Called when something has arrived: there may be room. */
+  /** Is called after each arrival, when the sender may have room again. */
   drained: (() => void) | undefined;
   readonly #wire: Wire;
   readonly #from: NodeId;
   readonly #to: NodeId;
-  /** Those in order, on their way. Whichever of their tasks comes first delivers the first: rounding changes no order. */
+  /** The ordered packets in flight. Each timer delivers the first one, so rounding of times cannot reorder them. */
   readonly #queue: Parcel[] = [];
   #held: Parcel[] = [];
   #lastAt = 0;
@@ -117,7 +123,7 @@ export class Pipe {
     this.#to = to;
   }
 
-  /** Calls `arrive` when a parcel that leaves now has arrived. */
+  /** Sends a packet, and calls `arrive` when it has arrived. */
   send(arrive: () => void, manner: Manner = 'inOrder'): void {
     if (this.#closed) return;
     const { scheduler, coverage } = this.#wire.surroundings;
@@ -142,12 +148,12 @@ export class Pipe {
     });
   }
 
-  /** True when it joins these two machines, in either direction. */
+  /** Whether the pipe connects these two machines, in either direction. */
   joins(left: NodeId, right: NodeId): boolean {
     return (this.#from === left && this.#to === right) || (this.#from === right && this.#to === left);
   }
 
-  /** What met a cut leaves once more. */
+  /** Sends the blocked packets again. */
   release(): void {
     this.#wire.waits(this, false);
     const held = this.#held;
@@ -158,7 +164,7 @@ export class Pipe {
     }
   }
 
-  /** Nothing arrives any more. */
+  /** Drops all packets, including any that are sent later. */
   close(): void {
     this.#closed = true;
     this.#held = [];
@@ -168,7 +174,7 @@ export class Pipe {
 
   #arrived(parcel: Parcel): void {
     if (this.#closed) return;
-    // The end of a cut releases all that waits: nothing comes past it here.
+    // The end of a partition releases all blocked packets at once, so this packet cannot overtake one that is held.
     if (this.#isBlocked(parcel)) {
       this.#held.push(parcel);
       this.#wire.waits(this, true);
