@@ -13,7 +13,7 @@ export interface NodeState extends Pick<Status, 'cluster' | 'incarnation' | 'bas
 
 /** The contents of the three data directories. */
 export interface ClusterManifest {
-  /** The state in each directory's snapshot. The members are those after the tail: Raft uses a change once it is logged. */
+  /** The state in each snapshot. The members are those after the tail, because Raft uses a change once logged. */
   readonly snapshot: { readonly revision: string; readonly state: NodeState };
   /** The state after the log tail, which ends at `revision`. */
   readonly tail: { readonly revision: string; readonly state: NodeState };

@@ -1,4 +1,4 @@
-// Preloaded into a node with `--import=redirect.mjs?FROM=TO&…`. Outgoing connections to port FROM go to port TO instead.
+// Preloaded into a node with `--import=redirect.mjs?FROM=TO&…`. Outgoing connections to port FROM go to port TO.
 //
 // A data directory stores the members' addresses, and those ports may be taken when a test runs. The redirection works
 // like NAT, below the code under test: a node must still read the stored address correctly to reach its peer.

@@ -1,6 +1,7 @@
 /**
- * One cluster in containers suffers one fault after the other, under load. Each test shows that its fault took effect;
- * after each all three serve again, clients inside and outside get on, and the judge has found nothing.
+ * Injects one fault after another into a container cluster under load. Each test shows that its fault took effect.
+ * After each fault, all three nodes must serve again, both workers must make progress, and the checker must have found
+ * no violation.
  */
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -53,14 +54,14 @@ afterAll(async () => {
   else await rm(load.home, { recursive: true, force: true });
 });
 
-/** The two others elect one of them, and it grants to both workers. */
+/** Waits until one of the other two nodes is the leader and has granted a lease to both workers. */
 async function untilSucceeded(old: GetStatusAnswer): Promise<void> {
   const next = await cluster.untilLeader(others(old.node));
   expect(next.term).toBeGreaterThan(old.term);
   await load.untilGrantedAbove(next.lastRevision);
 }
 
-/** All three follow one leader, and apply what it grants to both workers from now on. */
+/** Waits until all three nodes follow one leader and apply its new grants to both workers. */
 async function untilWhole(): Promise<void> {
   const { lastRevision } = await cluster.untilLeader();
   await load.untilGrantedAbove(lastRevision);
@@ -77,13 +78,13 @@ async function lead(node: string): Promise<void> {
   });
 }
 
-/** A lease by the command line in a container; nobody renews it. */
+/** Acquires a lease with the command line in a container. The lease is not renewed. */
 async function acquire(words: string): Promise<{ readonly token: string }> {
   const line = `fencepost acquire ${words} --json --endpoints ${cluster.inside.join(',')}`;
   return (JSON.parse(await cluster.exec('inside', line)) as { lease: { token: string } }).lease;
 }
 
-/** What the fenced resource says to a write under a lease. */
+/** Writes to the fenced resource under a lease and returns the response. */
 async function write(lease: object, incarnation: string | undefined): Promise<unknown> {
   const body = JSON.stringify({ ...lease, cluster: 'attacked', incarnation });
   return (await fetch(`${load.resource}/write`, { method: 'POST', body })).json();
@@ -186,7 +187,7 @@ describe('under load', () => {
       alarms.join().includes('less than the floor'),
     );
     let asked = 0;
-    // On a busy machine another may take over at any time, and that one has room.
+    // On a busy machine another node may become the leader at any time, and that node has free space.
     await until('DISK_FULL', async () => {
       await lead(SMALL);
       return acquire(`full/${asked++}`).then(
@@ -234,7 +235,7 @@ describe('under load', () => {
     expect(seat(await cluster.untilLeader(others('n2')))).toBe(lost);
     await cluster.exec('n1', printed());
     expect([lost, undefined]).not.toContain(seat(await cluster.untilLeader()));
-    // Without n1 nothing is granted unless the new one counts.
+    // Without n1, a grant is possible only if the replacement node votes.
     await cluster.order('kill', 'n1');
     await load.untilGrantedAbove((await cluster.untilLeader(others('n1'))).lastRevision);
     await cluster.order('start', 'n1');
@@ -254,6 +255,6 @@ it('in the end the whole history is sound, and all states are equal', async () =
     expect(new Set(states.map((state) => state?.hash)).size).toBe(1);
     return true;
   });
-  // No volume was set back, so what was acknowledged and is gone was never durable.
+  // No volume was restored from a copy, so a lost acknowledged entry would mean that it was never durable.
   for (const node of NODES) expect(cluster.log(node)).not.toContain('although it acknowledged');
 });

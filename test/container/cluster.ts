@@ -1,4 +1,3 @@
-/** Three nodes in containers, each with a volume, which find each other by name. */
 import { spawnSync } from 'node:child_process';
 import type { Answer, Call, GetStatusAnswer } from '../../src/base/api.js';
 import { StockChannels } from '../chaos/stock-channel.js';
@@ -6,24 +5,27 @@ import { until } from '../process/cluster.js';
 import { docker, inspect } from './engine.js';
 import type { Network } from './network.js';
 
-/** The members. */
+/** The node ids. */
 export const NODES: readonly string[] = ['n1', 'n2', 'n3'];
-/** The one whose volume is a small tmpfs; the others write to the engine's disk. */
+/** The node whose volume is a small tmpfs, so that a test can fill it. The others write to the engine's disk. */
 export const SMALL = 'n3';
-/** `diskFloorBytes` of all. */
+/** The `diskFloorBytes` setting of every node. */
 export const FLOOR_BYTES = 32 * 2 ** 20;
 const DATA = '/var/lib/fencepost';
 
-/** The members but one. */
+/** Returns all nodes except `node`. */
 export function others(node: string): string[] {
   return NODES.filter((each) => each !== node);
 }
 
-/** See the head of the file. It ends with its network. */
+/**
+ * Three nodes in containers. Each node has its own volume and finds its peers by host name. Disposing of the network
+ * removes the containers.
+ */
 export class ContainerCluster {
   /** Client addresses for programs in containers. */
   readonly inside: readonly string[];
-  /** Client addresses for programs of the machine, from {@link start} on. */
+  /** Client addresses for programs on the host. Empty until {@link start} has run. */
   readonly outside: string[] = [];
   readonly #network: Network;
   readonly #channels = new StockChannels(this.outside);
@@ -33,12 +35,12 @@ export class ContainerCluster {
     this.inside = NODES.map((node) => `${network.full(node)}:7101`);
   }
 
-  /** Forms the cluster. */
+  /** Starts the containers and waits until the cluster has bootstrapped and elected a leader. */
   async start(): Promise<void> {
     const volume = this.#network.full(SMALL);
     const tmpfs = ['type=tmpfs', 'device=tmpfs', 'o=size=128m,uid=65532,gid=65532'];
     await docker('volume', 'create', ...tmpfs.flatMap((option) => ['--opt', option]), volume);
-    // A tmpfs is emptied when the last container that has it stops.
+    // A tmpfs is emptied when the last container that mounts it stops, so a second container keeps it mounted.
     const neighbour = this.#network.container('neighbour');
     await neighbour
       .withEntrypoint(['node', '--eval', 'setTimeout(() => {}, 3_600_000)'])
@@ -49,13 +51,13 @@ export class ContainerCluster {
     await this.untilLeader();
   }
 
-  /** A command of `docker` that takes containers. */
+  /** Runs a `docker` command on the containers of these nodes. */
   async order(command: 'kill' | 'stop' | 'start' | 'pause' | 'unpause', ...nodes: string[]): Promise<void> {
     await docker(command, ...nodes.map((node) => this.#network.full(node)));
     if (command === 'start') await Promise.all(nodes.map((node) => this.#network.locate(node)));
   }
 
-  /** Waits for a node's container to end; its exit code. */
+  /** Waits for a node's container to exit and returns the exit code. */
   async exitCode(node: string): Promise<number> {
     const container = this.#network.full(node);
     await until(`${node} to end`, async () => (await inspect(container, '.State.Status')) === 'exited');
@@ -70,7 +72,7 @@ export class ContainerCluster {
     await this.#network.locate(node);
   }
 
-  /** Another program takes all of the volume of {@link SMALL} but so many bytes. */
+  /** Fills the volume of {@link SMALL} from another container, until only `leftBytes` are free. */
   async fillVolume(leftBytes: number): Promise<void> {
     await this.#asNeighbour(`
       const { bavail, bsize } = fs.statfsSync('.');
@@ -78,28 +80,28 @@ export class ContainerCluster {
       catch (error) { if (error.code !== 'ENOSPC') throw error; }`);
   }
 
-  /** It gives the room back. */
+  /** Deletes the file that {@link fillVolume} wrote. */
   async freeVolume(): Promise<void> {
     await this.#asNeighbour(`fs.rmSync('ballast')`);
   }
 
-  /** Runs a command line in a container of the network; what it prints. */
+  /** Runs a command line in a container of the network and returns its standard output. */
   exec(node: string, line: string): Promise<string> {
     return docker('exec', this.#network.full(node), ...line.split(' '));
   }
 
-  /** What a node's container has written since it was created. */
+  /** Returns everything that a node's container has written to standard error since it was created. */
   log(node: string): string {
     return spawnSync('docker', ['logs', this.#network.full(node)], { encoding: 'utf8', maxBuffer: 2 ** 28 }).stderr;
   }
 
-  /** A node's own answer; undefined when it gives none within two seconds. */
+  /** Sends one call to one node. Returns undefined if the call fails or takes more than two seconds. */
   async ask<T extends Call>(node: string, call: T): Promise<Extract<Answer, { type: T['type'] }> | undefined> {
     const reply = await this.#channels.send(NODES.indexOf(node), call, 2_000);
     return reply.type === 'answer' ? (reply.answer as Extract<Answer, { type: T['type'] }>) : undefined;
   }
 
-  /** Waits until a node's status is as `wanted`, and returns it. */
+  /** Waits until a node's status satisfies `wanted`, and returns that status. */
   async untilStatus(
     node: string,
     what: string,
@@ -108,7 +110,7 @@ export class ContainerCluster {
     return this.#untilSeen([node], `${node}: ${what}`, (seen) => seen.find(wanted));
   }
 
-  /** Waits until one of `among` leads and the rest of them follow it; the leader's status. */
+  /** Waits until one of `among` is the leader and the rest follow it. Returns the leader's status. */
   untilLeader(among = NODES): Promise<GetStatusAnswer> {
     return this.#untilSeen(among, `a leader among ${among.join(', ')}`, (seen) =>
       seen.find(({ role, node }) => role === 'leader' && seen.every(({ leader }) => leader === node)),

@@ -1,4 +1,5 @@
-# All that the tests add to the compose files: no resolver outside is asked for the name of a node that is down.
+# The only change that the tests make to the compose files. Without it, the name of a stopped node would be sent to an
+# external DNS resolver.
 services:
   n1: { dns: 127.0.0.1 }
   n2: { dns: 127.0.0.1 }

@@ -1,4 +1,4 @@
-/** The image and the compose files, used as `docs/operations/deploy.md` says, on free ports. */
+/** Tests the image and the compose files as `docs/operations/deploy.md` describes them, but on free ports. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
@@ -33,7 +33,7 @@ function leaseIn(json: string): { readonly token: string; readonly holder: strin
   return (JSON.parse(json) as { lease: { token: string; holder: string } }).lease;
 }
 
-/** A compose project of `compose.yaml` and more files; nothing runs yet. */
+/** Prepares a compose project from `compose.yaml` and the files in `more`, without starting it. */
 async function project({ program, words }: NonNullable<typeof COMPOSE>, more: string[] = [], variables = {}) {
   const ports = await freePorts(6);
   const names = ['CLIENT', 'HTTP'].flatMap((kind) => NODES.map((node) => `${node.toUpperCase()}_${kind}_PORT`));
@@ -48,7 +48,7 @@ async function project({ program, words }: NonNullable<typeof COMPOSE>, more: st
   ]);
   const compose = (...args: string[]) => output(program, [...words, '-p', PROJECT, ...files, ...args], environment);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
-  /** Until all are healthy; their ids. */
+  /** Starts the containers, waits until all are healthy, and returns their ids. */
   const up = async (): Promise<string[]> => {
     await compose('up', '-d');
     const containers = (await compose('ps', '-q')).split('\n');

@@ -1,9 +1,8 @@
-/** Containers started by testcontainers. */
 import { GenericContainer, Wait } from 'testcontainers';
 
 /**
- * A container of a local image, not yet started, which is on `network` alone and known there by `name`. Its start waits
- * for nothing but the process: a node is not ready before the others run.
+ * Prepares a container of a local image. It is attached only to `network`, where its host name is `name`.
+ * Starting it waits only for the process, because a node cannot become ready before its peers run.
  */
 export function containerOn(network: string, image: string, name: string): GenericContainer {
   // See support/containers.setup.ts.
@@ -11,11 +10,11 @@ export function containerOn(network: string, image: string, name: string): Gener
   class Enclosed extends GenericContainer {
     constructor() {
       super(image);
-      // The engine would ask the machine's resolver for the name of a container that is down.
+      // Otherwise the engine would ask the host's resolver for the name of a stopped container.
       this.hostConfig.Dns = ['127.0.0.1'];
       this.createOpts.Healthcheck = { Test: ['NONE'] };
     }
   }
-  // No alias: with one, testcontainers joins the default bridge too, which has a way out.
+  // No alias is set. With an alias, testcontainers also joins the default bridge, which has a route to the outside.
   return new Enclosed().withName(name).withNetworkMode(network).withWaitStrategy(Wait.forAll([]));
 }

@@ -1,7 +1,3 @@
-/**
- * The workers, the fenced resource and the judge of the chaos suite: one worker is a process of the machine, the other
- * and the resource are in containers. All read the monotone clock of one kernel, so their notes make one history.
- */
 import { randomInt } from 'node:crypto';
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -20,23 +16,27 @@ import { docker, inspect, ROOT } from './engine.js';
 import type { Network } from './network.js';
 
 const WORKERS = ['inside', 'outside'];
-/** Where the image has the package. */
+/** The package's path in the image. */
 const PACKAGE = '/opt/fencepost';
 const RESOURCE_PORT = 8000;
 const END_SECONDS = 120;
 
-/** See the head of the file. */
+/**
+ * Runs the workers, the fenced resource and the checker of the chaos suite against a container cluster. One worker runs
+ * on the host. The other worker and the resource run in containers. All three read the monotonic clock of the same
+ * kernel, so their events merge into one history.
+ */
 export class Load {
-  /** The folder of notebooks and logs; whoever made the load deletes it. */
+  /** The folder for event files and logs. The caller must delete it. */
   readonly home = mkdtempSync(join(tmpdir(), 'fencepost-containers-'));
-  /** URL of the resource for programs of the machine, from {@link start} on. */
+  /** The resource's URL for programs on the host. Empty until {@link start} has run. */
   resource = '';
   readonly #network: Network;
   readonly #judge = new Judge();
   readonly #tail = new Tail<ClientEvent | Applied>(this.home);
-  /** By worker, the greatest token that it was granted. */
+  /** For each worker, the highest token that it was granted. */
   readonly #granted = new Map<string, number>();
-  /** By worker, when its last write that the resource applied began. */
+  /** For each worker, the start time of its latest write that the resource applied. */
   readonly #wroteAt = new Map<string, number>();
   #programs: string | undefined;
   #outside: Program | undefined;
@@ -83,35 +83,35 @@ export class Load {
     await this.#outside.start();
   }
 
-  /** Waits until each worker was granted a token above a revision. */
+  /** Waits until each worker has been granted a token above `revision`. */
   untilGrantedAbove(revision: number): Promise<void> {
     return this.#untilAbove(`each worker to get a token above ${revision}`, this.#granted, revision);
   }
 
-  /** Waits until each worker has written to the resource once more, under a lease of the client library. */
+  /** Waits until each worker has made a new write to the resource, under a lease from the client library. */
   untilWritten(): Promise<void> {
     return this.#untilAbove('each worker to write to the resource', this.#wroteAt, now());
   }
 
-  /** What must not be, of all that has happened so far. */
+  /** Returns the violations found so far. */
   violations(): string[] {
     this.#read();
-    // No domain counts as over before the end: the search of its history would hold the entrances up.
+    // No domain is treated as finished yet. Searching its history would block this process and so the TCP proxies.
     this.#judge.look(-Infinity);
     return [...this.#judge.violations, ...(this.#outside?.violations ?? [])];
   }
 
-  /** Lets the workers end what they do, and judges the history of every domain as a whole. */
+  /** Lets the workers finish their operations, then checks the whole history of every domain. */
   async finish(): Promise<void> {
     const inside = this.#network.full('inside');
     await Promise.all([this.#outside?.end(END_SECONDS * 1_000), docker('stop', '-t', String(END_SECONDS), inside)]);
     const code = await inspect(inside, '.State.ExitCode');
-    if (code !== '0') this.#judge.violations.add(`the worker inside ended with ${code}`);
+    if (code !== '0') this.#judge.violations.add(`the worker in the container exited with ${code}`);
     this.#read();
     this.#judge.look(Infinity);
   }
 
-  /** Ends what runs outside; the containers end with their network. */
+  /** Stops the worker on the host. The containers are removed with their network. */
   async close(): Promise<void> {
     await this.#outside?.kill();
     this.#tail.close();
@@ -136,7 +136,7 @@ export class Load {
   }
 
   async #runInside(name: string, programs: string, file: string, order: WorkerOrder | ResourceOrder): Promise<void> {
-    // From there the bundle finds the packages and the proto files of the image.
+    // From this path the bundle resolves the image's packages and proto files.
     const target = `${PACKAGE}/node_modules/.programs`;
     const container = this.#network.container(name);
     await container
@@ -145,14 +145,14 @@ export class Load {
         { source: programs, target, mode: 'ro' },
         { source: this.home, target: this.home },
       ])
-      // It cannot tell when its test was killed, so it ends by itself after an hour.
+      // The container cannot detect that its test was killed, so it exits by itself after an hour.
       .withEntrypoint(['node', '--import', 'data:text/javascript,setTimeout(process.exit,3600000,1)'])
       .withCommand([`${target}/${file}`, JSON.stringify(order)])
       .start();
   }
 }
 
-/** `id` begins with the name of its worker. */
+/** Raises a worker's entry to at least `value`. `id` starts with the worker's name and a slash. */
 function raise(byWorker: Map<string, number>, id: string, value: number): void {
   const [worker = ''] = id.split('/');
   byWorker.set(worker, Math.max(byWorker.get(worker) ?? 0, value));

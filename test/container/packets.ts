@@ -1,4 +1,4 @@
-/** Loses and delays the packets of one container. All is done in its network namespace, and is gone with it. */
+/** Drops and delays the packets of one container. All changes are made in its network namespace and vanish with it. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { until } from '../process/cluster.js';
 import { inspect, output, works } from './engine.js';
 
-/** Why that cannot be done here; undefined when it can. */
+/** The reason why packet faults cannot be injected on this machine, or undefined if they can. */
 export const PACKETS_MISSING = missing();
 
 function missing(): string | undefined {
-  if (process.getuid?.() !== 0) return 'no nsenter: not root';
+  if (process.getuid?.() !== 0) return 'nsenter needs root';
   const there = ['nsenter', 'nft', 'ip', 'vde_switch', 'wirefilter'].every((name) =>
     works('sh', '-c', `command -v ${name}`),
   );
@@ -21,11 +21,11 @@ function missing(): string | undefined {
 
 /** Packets are dropped until this is disposed of. */
 export interface Dropping extends AsyncDisposable {
-  /** How many were so far, by the kernel's count. */
+  /** Returns the kernel's count of packets dropped so far. */
   count(): Promise<number>;
 }
 
-/** Drops what arrives (`input`) or leaves (`output`) and fits `match`, an expression of nftables. */
+/** Drops incoming (`input`) or outgoing (`output`) packets that satisfy `match`, an nftables expression. */
 export async function drop(container: string, hook: 'input' | 'output', match: string): Promise<Dropping> {
   const namespace = await namespaceOf(container);
   const nft = (script: string): Promise<string> => output('nsenter', [namespace, 'nft', script]);
@@ -43,14 +43,14 @@ export async function drop(container: string, hook: 'input' | 'output', match: s
 
 /**
  * Delays every packet by `ms` ± `jitterMs` in each direction, until the result is disposed of. Not every kernel has
- * netem, so the container's addresses move to a tap device behind a program that does it:
+ * netem, so the container's addresses move to a tap device behind `wirefilter`, which adds the delay:
  *
  *     eth0 - bridge - tap "far" - vde_switch - wirefilter - tap "near"
  */
 export async function delay(container: string, ms: number, jitterMs: number): Promise<AsyncDisposable> {
   const namespace = await namespaceOf(container);
   const ip = (line: string): Promise<string> => output('nsenter', [namespace, 'ip', ...line.split(' ')]);
-  // Not always eth0: each connect to a network takes the next number.
+  // The interface is not always eth0, because each connect to a network takes the next number.
   const [, eth, mac, address] = /(eth\d+).*?ether (\S+).*?inet (\S+)/s.exec(await ip('address show type veth')) ?? [];
   if (eth === undefined || mac === undefined || address === undefined) throw new Error(`${container} has no address`);
 
@@ -63,7 +63,7 @@ export async function delay(container: string, ms: number, jitterMs: number): Pr
     await ip(line);
     undo.push(() => ip(back));
   };
-  // Both programs end with their standard input, so neither outlives this process.
+  // Both programs exit when their standard input closes, so neither outlives this process.
   const run = (...command: string[]): void => {
     const child = spawn('nsenter', [namespace, ...command], { stdio: ['pipe', 'ignore', 'ignore'] });
     const exited = once(child, 'exit');
@@ -92,7 +92,7 @@ export async function delay(container: string, ms: number, jitterMs: number): Pr
   return { [Symbol.asyncDispose]: end };
 }
 
-/** The flag by which `nsenter` gets there. */
+/** Returns the `nsenter` flag that enters the container's network namespace. */
 async function namespaceOf(container: string): Promise<string> {
   return `--net=/proc/${await inspect(container, '.State.Pid')}/ns/net`;
 }

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 
-/** Removes every container, network and volume that has `prefix` in its name. Blocks, so that it works at exit. */
+/** Removes every container, network and volume with `prefix` in its name. It is synchronous, so it works at exit. */
 export function sweep(prefix: string): void {
   const kinds = [
     { kind: 'container', list: ['--all'], remove: ['--force', '--volumes'] },

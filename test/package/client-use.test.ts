@@ -64,7 +64,7 @@ it('leases, results and errors survive JSON.stringify, with tokens as strings', 
 it('an error says when the client is blocked by its own lease, and only then', async () => {
   const [client, twin] = [clientOf({ holder: 'same' }), clientOf({ holder: 'same' })];
   await client.acquire('nested', LONG);
-  await expect(client.acquire('nested')).rejects.toThrow('this client holds it itself');
+  await expect(client.acquire('nested')).rejects.toThrow('this client already holds it');
   await expect(client.acquire('nested', { waitMs: 50 })).rejects.toThrow('not re-entrant');
   await expect(twin.acquire('nested')).rejects.toThrow('it is held by "same"');
 });

@@ -1,6 +1,6 @@
 /**
- * What `npm pack` gives, installed into an empty project: its command, its exports, and the code in the README, which is
- * right as TypeScript, and as JavaScript runs as it stands.
+ * Installs the output of `npm pack` into an empty project. Tests its command, its exports and the code blocks of
+ * `docs/client.md`, which must type-check as TypeScript and run unchanged as JavaScript.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { snippetsIn, TARBALL, UserProject } from '../support/snippets.js';
 
 /** The addresses of `npm start`. */
 const ADDRESSES = /\['127\.0\.0\.1:7101', [^\]]*\]/g;
-/** What each block prints: nobody takes one out of the README unseen, and none ends before its end. */
+/** The output of each code block. It detects a block that was removed from the page or that exits early. */
 const PRINTS = [
   /^applied\n$/,
   /^the report is mine, under token \d{16}\njob 1, .*\njob 2, .*\njob 3, .*\nworking on gpu#0\n$/,
@@ -57,7 +57,7 @@ afterAll(async () => {
   await project[Symbol.asyncDispose]();
 });
 
-/** What a program prints in the user's folder; rejects with that when it fails. */
+/** Runs a program in the user's project and returns its standard output. Rejects with the output if it fails. */
 async function output(program: string, ...args: string[]): Promise<string> {
   return (await promisify(execFile)(program, args, { cwd: project.home })).stdout;
 }

@@ -1,4 +1,4 @@
-/** `fencepost/testing`, as the tests of a user's program use it: nothing but the package's exports. */
+/** Tests `fencepost/testing` as a user's tests would use it, through the package's exports only. */
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ import { startTestServer, type TestServer } from 'fencepost/testing';
 import { Level } from 'level';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-/** The least that a cluster allows: a holder hears of its loss within a second. */
+/** The lowest TTL that a cluster allows. A holder then learns of a loss within a second. */
 const TTL = 3_000;
 
 let server: TestServer;
@@ -89,8 +89,8 @@ describe('expire', () => {
   });
 
   it('rejects when nobody holds the domain', async () => {
-    await expect(server.expire('nobody')).rejects.toThrow('expire: nobody holds nobody.');
-    await expect(server.expire('a//b')).rejects.toThrow('nobody holds a//b');
+    await expect(server.expire('nobody')).rejects.toThrow('expire: nobody is not held.');
+    await expect(server.expire('a//b')).rejects.toThrow('a//b is not held');
   });
 });
 
@@ -127,7 +127,7 @@ describe('supersede', () => {
   });
 
   it('rejects, and ends nothing, when it could not hold the domain itself', async () => {
-    await expect(server.supersede('nobody')).rejects.toThrow('nobody holds nobody');
+    await expect(server.supersede('nobody')).rejects.toThrow('nobody is not held');
     const slot = await client.slots('cpu', 2).acquire();
     await expect(server.supersede('cpu#0')).rejects.toThrow('cpu#0 is a slot');
     const lease = await client.acquire('wanted');
@@ -135,7 +135,9 @@ describe('supersede', () => {
     const waiting = client.acquire('wanted', { waitMs: 30_000, signal: abort.signal });
     const given = expect(waiting).rejects.toMatchObject({ code: 'ABORTED' });
     await expect.poll(async () => (await client.get('wanted')).queueLength).toBe(1);
-    await expect(server.supersede('wanted')).rejects.toThrow('somebody waits for wanted; expire hands it over');
+    await expect(server.supersede('wanted')).rejects.toThrow(
+      'wanted has waiters; use expire to hand it to the next one',
+    );
     abort.abort();
     await given;
     expect(await client.verify('wanted', lease.token)).toMatchObject({ current: true });

@@ -75,7 +75,7 @@ describe('nodes that are gone', () => {
     }
     cluster.start(two);
     await cluster.untilLeader();
-    // What was refused was never granted: the domain is free, or an attempt of unknown outcome holds it for its TTL only.
+    // The cluster grants again. A rejected attempt with an unknown outcome can hold its domain for one TTL at most.
     expect(await grantedAt(cluster, one, 'after')).toBeGreaterThan(0);
   });
 });
@@ -89,7 +89,7 @@ describe('disks that are not what they should be', () => {
     await cluster.kill(victim);
     await cluster.wipe(victim);
     cluster.start(victim);
-    const next = `run \\"fencepost member replace ${victim.name}\\" at any living member`;
+    const next = `run \\"fencepost member replace ${victim.name}\\" against any running member`;
     await until('the victim to say what it waits for', () => victim.log.includes(next));
     expect(victim.log).toMatch(/the disk was wiped or replaced/);
     expect(await grantedAt(cluster, leader, 'goes-on')).toBeGreaterThan(0);
@@ -125,7 +125,7 @@ describe('disks that are not what they should be', () => {
     await cp(one.dataDir, clone.dataDir, { recursive: true });
     cluster.start(one);
     await cluster.untilAllServe();
-    // To a member, the first process is the one that it admitted first.
+    // A member treats the process that it admitted first as the original.
     await until('both others have admitted the first', () =>
       others.every(({ name }) => new RegExp(`"peer":"${name}".*connected to a peer`).test(one.log)),
     );
@@ -134,8 +134,8 @@ describe('disks that are not what they should be', () => {
     try {
       const alarm = 'two processes run with the data directory';
       await until('a member raises the alarm', () => others.some(({ log }) => log.includes(alarm)));
-      // Who is refused is told why. The first loses its place only if it stalls for half a second, and is told that too.
-      const stalled = (): boolean => one.log.includes('silent, and replaced by a newer process');
+      // The rejected process logs the reason. The original is replaced only if it stalls for half a second.
+      const stalled = (): boolean => one.log.includes('unresponsive, and replaced by a newer process');
       await until('the copy is refused', () => clone.log.includes(alarm) || stalled());
       expect(one.log.includes(alarm) && !stalled(), one.log).toBe(false);
       const { answer } = await cluster.answered(one, acquireOf('beside-a-clone'));
@@ -169,12 +169,12 @@ describe('clocks that disagree', () => {
       const [one, two, three] = cluster.nodes;
       if (one === undefined || two === undefined || three === undefined) throw new Error('three nodes expected');
       expect(await two.exited, two.log).toBe(1);
-      // Whoever meets the clock that is behind refuses too; who comes later meets nobody and waits.
+      // A node that reaches the slow clock also exits. A node that starts later finds no peer and waits.
       expect(await Promise.race([one.exited, three.exited])).toBe(1);
-      const refusal = /wall clocks of n\d and of this node are (59|60|61) s apart/;
+      const refusal = /wall clocks of n\d and this node are (59|60|61) s apart/;
       expect(two.log).toMatch(refusal);
       expect(one.log + three.log).toMatch(refusal);
-      for (const { log } of cluster.nodes) expect(log).not.toContain('member of a history');
+      for (const { log } of cluster.nodes) expect(log).not.toContain('started as a cluster member');
     },
   );
 });
@@ -264,7 +264,7 @@ describe('disks that are full', () => {
         const { answer } = await cluster.call(entry, { type: 'renew', leases });
         expect(answer.results.every(({ type }) => type === 'live')).toBe(true);
         expect(leader).toBeDefined();
-        // With room again it comes back and catches up.
+        // With free space again, the node restarts and catches up.
         await run('mount', ['-o', 'remount,size=200m', victim.dataDir]);
         cluster.start(victim);
         await until('the member to be back', async () => {
@@ -293,7 +293,7 @@ async function restartAll(cluster: ProcessCluster, more: Readonly<Record<string,
   await cluster.untilLeader();
 }
 
-/** The state hash of a node; undefined while it cannot tell. */
+/** Returns a node's state hash, or undefined if the call fails. */
 async function hashOf(cluster: ProcessCluster, node: ProcessNode): Promise<string | undefined> {
   try {
     return (await cluster.call(node, { type: 'getStateHash' })).answer.hash;

@@ -1,4 +1,7 @@
-/** Holders that cannot know: a silent network, a stopped process, a busy loop; and clients that begin among such nodes. */
+/**
+ * Tests holders that cannot reach the cluster because of a partition, a paused process or a blocked event loop. Also
+ * tests new clients that start with an unresponsive endpoint.
+ */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -12,13 +15,13 @@ import { WatchedClient } from './watched-client.js';
 const TTL_MS = 3_000;
 const WAIT_MS = 60_000;
 
-/** By the clock that is ahead: one that was read a moment later than another may be. */
+/** Returns the longest elapsed time of the three clocks, which differ because they are read one after another. */
 function elapsedMs(from: Reading, to: Reading): number {
   const clocks = ['monotonicMs', 'uptimeMs', 'wallMs'] as const;
   return Math.max(...clocks.map((clock) => to[clock] - from[clock]));
 }
 
-/** Nothing here harms a node, so one cluster serves all at once. */
+/** No test here harms a node, so all of them share one cluster. */
 describe.concurrent('a holder that hears nothing', () => {
   let cluster: ProcessCluster;
   let stage: HolderStage;
@@ -53,7 +56,7 @@ describe.concurrent('a holder that hears nothing', () => {
     await until('the loss', () => lease.signal.aborted);
     expect(lease.signal.reason).toMatchObject({ code: 'LEASE_LOST', domain: 'silent', ended: undefined });
     expect(lease.signal.reason).toBeInstanceOf(LeaseLostError);
-    // When the clocks were looked at is up to the machine; for when it was planned is the client's own doing.
+    // The machine decides when the clocks are read. The client decides only when the reading is scheduled.
     expect(looksBefore).toHaveLength(1);
     const since = holder.confirmedAt(lease);
     const over = holder.looks.slice(0, looksBefore[0]).find(({ read }) => elapsedMs(since, read) >= safeMs(TTL_MS));
@@ -65,7 +68,7 @@ describe.concurrent('a holder that hears nothing', () => {
     const lease = await holder.client.acquire('passed-on', { ttlMs: TTL_MS });
     holder.cut();
     const next = await rival.acquire('passed-on', { waitMs: WAIT_MS });
-    // Before anything else runs here.
+    // This check is synchronous, so no timer of the client has run since the grant.
     expect(lease.isHeld()).toBe(false);
     expect(lease.state).toBe('lost');
     expect(next.token).toBeGreaterThan(lease.token);
@@ -79,7 +82,7 @@ describe.concurrent('a holder that hears nothing', () => {
     holder.signal('SIGSTOP');
     const next = await rival.acquire('stopped', { waitMs: WAIT_MS });
     expect(await open(next)).toBe('applied');
-    // A signal takes its time; only the rival's grant shows that the holder stands still.
+    // Signals are asynchronous. Only the rival's grant proves that the holder is paused.
     const stoppedAt = performance.now();
     await until('a stop of more than the TTL', () => performance.now() - stoppedAt > TTL_MS);
     holder.signal('SIGCONT');
@@ -126,7 +129,7 @@ describe.concurrent('a holder that hears nothing', () => {
     expect(leases.map(({ domain }) => domain)).toEqual(names);
     expect(new Set(leases.map(({ token }) => token)).size).toBe(100);
     expect(leases.every((lease) => lease.isHeld())).toBe(true);
-    // The id of each was made with a revision that this client had seen.
+    // Every acquire carries a revision that this client had already seen.
     const acquires = client.callsOf('acquire');
     expect(acquires.every(({ call }) => call.seenRevision > 0)).toBe(true);
     await Promise.all(leases.map((lease) => lease.release()));

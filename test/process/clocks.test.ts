@@ -1,4 +1,4 @@
-/** Clocks that jump: those of the client, in this process and under a whole process of its own, and those of the nodes. */
+/** Tests clock jumps in a client in this process, in a client in its own process, and in the nodes. */
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,11 +11,11 @@ import { WatchedClient } from './watched-client.js';
 
 const HOUR_MS = 3_600_000;
 const WAIT_MS = 60_000;
-/** Long where nothing may be lost: a busy machine has time to renew. */
+/** The TTL of leases that must not be lost. It gives a busy machine time to renew. */
 const LONG_MS = 20_000;
 const SHORT_MS = 3_000;
 
-/** Nothing here harms a node, so one cluster serves all at once. */
+/** No test here harms a node, so all of them share one cluster. */
 describe.concurrent('a wall clock that jumps under a holder', () => {
   let cluster: ProcessCluster;
   let rival: Client;
@@ -28,7 +28,7 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
     await cluster[Symbol.asyncDispose]();
   });
 
-  /** Until it is the holder without doubt, by a call that was sent after now. */
+  /** Waits until a call sent from now on has confirmed the lease. */
   async function untilConfirmed(watched: WatchedClient, lease: Lease): Promise<void> {
     const since = watched.last.monotonicMs;
     const confirmed = (): boolean => lease.isHeld() && watched.confirmedAt(lease).monotonicMs > since;
@@ -43,7 +43,7 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
       watched.offset.wallMs -= stepMs;
       expect(['held', 'jeopardy']).toContain(lease.state);
     }
-    // As much as that casts doubt on the clocks: it renews before it goes on.
+    // A jump of this size makes the client distrust its clocks, so it renews before it reports `held` again.
     expect(lease.state).toBe('jeopardy');
     await untilConfirmed(watched, lease);
     expect((await rival.get('back')).lease?.token).toBe(lease.token);
@@ -68,21 +68,21 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
     );
     if (lease === undefined || unseen === undefined) throw new Error('two leases expected');
     expect(lease.isHeld()).toBe(true);
-    // By a little more: the wall clock has whole milliseconds only.
+    // The extra 10 ms cover the wall clock's rounding to whole milliseconds.
     watched.offset.wallMs += watched.safeUntilMs(lease) - watched.last.monotonicMs + 10;
     expect(lease.isHeld()).toBe(false);
     expect(lease.state).toBe('lost');
     expect(lease.signal.reason).toMatchObject({ code: 'LEASE_LOST', ended: undefined });
-    // Where nobody looks, the client does.
+    // The client also detects the loss of a lease that the application never checks.
     watched.offset.wallMs += LONG_MS;
     await until('the loss', () => unseen.signal.aborted);
-    // The next one need not wait for the TTL.
+    // The next holder need not wait for the TTL.
     for (const { domain, token } of [lease, unseen]) {
       const next = await rival.acquire(domain, { ttlMs: LONG_MS, waitMs: WAIT_MS });
       expect(await rival.verify(domain, token)).toMatchObject({ current: false, ended: { reason: 'released' } });
       await next.release();
     }
-    // A later jump back brings nothing back.
+    // A later jump back does not revive the lease.
     watched.offset.wallMs -= HOUR_MS;
     expect(lease.state).toBe('lost');
   });
@@ -91,7 +91,7 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
     await using watched = await WatchedClient.of(cluster.nodes);
     const lease = await watched.client.acquire('suspended', { ttlMs: LONG_MS });
     expect(lease.isHeld()).toBe(true);
-    // The uptime alone tells: a time service has set the wall clock back in the same moment.
+    // Only the uptime reveals the suspension, because a time service set the wall clock back at the same moment.
     watched.offset.uptimeMs += LONG_MS;
     watched.offset.wallMs -= HOUR_MS;
     expect(lease.state).toBe('lost');
@@ -103,12 +103,12 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
     watched.cut();
     const next = rival.acquire('again', { ttlMs: LONG_MS, waitMs: WAIT_MS }).then((granted) => ({
       granted,
-      // Before anything else runs here.
+      // This check is synchronous, so no timer of the client has run since the grant.
       heldStill: lease.isHeld(),
     }));
     const untilMs = watched.confirmedAt(lease).monotonicMs + SHORT_MS;
     const late: number[] = [];
-    // In all by more than the cluster waits after the deadline, and by too little for the client to have doubts.
+    // The steps add up to more than the cluster's margin after the deadline, but too little to cause jeopardy.
     let backMs = 0;
     while (!lease.signal.aborted) {
       const stepMs = backMs < SHORT_MS / 4 ? 50 : 0;
@@ -129,7 +129,7 @@ const FAKETIME = ['x86_64', 'aarch64']
   .map((machine) => `/usr/lib/${machine}-linux-gnu/faketime/libfaketime.so.1`)
   .find((path) => existsSync(path));
 
-/** The wall clock of a process follows what the file says, the monotonic one does not. */
+/** Returns an environment in which the wall clock follows the offset in `file`. The monotonic clock is unaffected. */
 function clockFrom(file: string): Readonly<Record<string, string>> {
   return {
     LD_PRELOAD: FAKETIME ?? '',
@@ -148,7 +148,7 @@ describe.skipIf(FAKETIME === undefined)('a wall clock that jumps under a whole p
     await stage[Symbol.asyncDispose]();
   });
 
-  /** Its answer once its wall clock is ahead of ours by more than half of `ms`, or behind. */
+  /** Waits until the holder's wall clock is offset from ours by about `ms`, and returns its lease's state. */
   async function looked(
     holder: HolderProcess,
     ms: number,

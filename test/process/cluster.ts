@@ -1,4 +1,3 @@
-/** Real node processes of the built package, on free ports of 127.0.0.1, with data in a temporary folder. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
@@ -13,10 +12,10 @@ import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 import { freePorts } from '../support/ports.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
-/** Only a broken run waits for so long, on the busiest machine, in milliseconds. */
+/** The default limit for a wait. Even on a very busy machine, only a broken run reaches it. */
 const LIMIT_MS = 90_000;
 
-/** Without the variables that steer the tests, which a node would warn about. */
+/** The nodes' environment. It omits the tests' own `FENCEPOST_` variables, which a node would warn about. */
 const ENVIRONMENT = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('FENCEPOST_')));
 
 /** One node of a {@link ProcessCluster}. */
@@ -26,35 +25,38 @@ export interface ProcessNode {
   readonly peerAddress: string;
   readonly httpAddress: string;
   readonly dataDir: string;
-  /** The root of the package that it runs from its next start on. */
+  /** The root of the package that the node runs. A change takes effect at the next start. */
   package: string;
   child: ChildProcess | undefined;
-  /** Resolves with the exit code, or the signal that ended it. */
+  /** Resolves with the exit code, or with the signal that killed the process. */
   exited: Promise<number | string>;
-  /** What it wrote to standard error since its last start. */
+  /** The node's standard error since its last start. */
   log: string;
 }
 
-/** What a test may set. */
+/** Options of a {@link ProcessCluster}. */
 export interface ProcessSettings {
   readonly nodes?: number;
-  /** The package to run: a copy made by {@link patchedPackage}; the repository itself by default. */
+  /** The package to run, such as a copy made by {@link patchedPackage}. The default is the repository itself. */
   readonly package?: string;
-  /** The open-file limit of each node; that of the tests by default. */
+  /** The open-file limit of each node. By default a node inherits the limit of the test process. */
   readonly openFiles?: number;
-  /** More fields of each node's configuration file. */
+  /** Extra settings for each node's configuration file. */
   readonly config?: Readonly<Record<string, unknown>>;
-  /** More variables for one node's environment, by its name. */
+  /** Extra environment variables, by node name. */
   readonly environment?: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
-/** What a node answered. */
+/** A node's response to a call. */
 export interface Reply<T extends Call> {
   readonly header: Header | undefined;
   readonly answer: Extract<Answer, { type: T['type'] }>;
 }
 
-/** See the head of the file. Use with `await using`. */
+/**
+ * Node processes of the built package, on free ports of 127.0.0.1, with their data in a temporary folder.
+ * Use with `await using`.
+ */
 export class ProcessCluster implements AsyncDisposable {
   readonly nodes: readonly ProcessNode[];
   readonly #home: string;
@@ -67,7 +69,7 @@ export class ProcessCluster implements AsyncDisposable {
     this.#settings = settings;
   }
 
-  /** Makes the folders and files; nothing runs yet. */
+  /** Creates the folders and configuration files, but starts no node. */
   static async create(settings: ProcessSettings = {}): Promise<ProcessCluster> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-'));
     const count = settings.nodes ?? 3;
@@ -104,7 +106,7 @@ export class ProcessCluster implements AsyncDisposable {
     }
   }
 
-  /** Writes a node's configuration file, with `more` on top. */
+  /** Writes a node's configuration file. `more` overrides the other settings. */
   async configure(node: ProcessNode, more: Readonly<Record<string, unknown>> = {}): Promise<void> {
     const { name, clientAddress, peerAddress, httpAddress, dataDir } = node;
     const members = this.nodes.map((each) => ({ nodeId: each.name, peerAddress: each.peerAddress }));
@@ -123,7 +125,7 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   start(node: ProcessNode, ...flags: string[]): void {
-    if (node.child !== undefined) throw new Error(`${node.name} runs already`);
+    if (node.child !== undefined) throw new Error(`${node.name} is already running`);
     const main = commandOf(node.package);
     const { openFiles } = this.#settings;
     const words = [main, 'start', '--config', this.#configFile(node), ...flags];
@@ -145,24 +147,24 @@ export class ProcessCluster implements AsyncDisposable {
     });
   }
 
-  /** Sends a signal; returns at once. */
+  /** Sends a signal without waiting for its effect. */
   signal(node: ProcessNode, signal: NodeJS.Signals): void {
     node.child?.kill(signal);
   }
 
-  /** Kills and waits until the process is gone. */
+  /** Kills the nodes and waits until their processes have exited. */
   async kill(...nodes: ProcessNode[]): Promise<void> {
     for (const node of nodes) this.signal(node, 'SIGKILL');
     await Promise.all(nodes.map((node) => node.exited));
   }
 
-  /** Deletes a stopped node's disk. */
+  /** Deletes a stopped node's data directory. */
   async wipe(node: ProcessNode): Promise<void> {
-    if (node.child !== undefined) throw new Error(`${node.name} runs`);
+    if (node.child !== undefined) throw new Error(`${node.name} is still running`);
     await rm(node.dataDir, { recursive: true, force: true });
   }
 
-  /** One call to one node by a stock gRPC client that retries nothing. */
+  /** Sends one call to one node with a stock gRPC client, without retries. */
   call<T extends Call>(node: ProcessNode, call: T, timeoutMs = 10_000): Promise<Reply<T>> {
     let client = this.#clients.get(node.name);
     if (client === undefined) {
@@ -187,14 +189,14 @@ export class ProcessCluster implements AsyncDisposable {
         { deadline: Date.now() + timeoutMs },
         (error: ServiceError | null, response?: PublicResponse) => {
           if (error !== null || response === undefined) fail(error ?? new Error('no response'));
-          // The method of a call answers with the answer of that call.
+          // Each method returns the response type of its own call, so the cast is safe.
           else done({ header: response.header, answer: response.answer as Extract<Answer, { type: T['type'] }> });
         },
       );
     });
   }
 
-  /** As {@link call}, with the same call again and again until it is answered: for calls that may be repeated. */
+  /** Like {@link call}, but retries until the call succeeds. Use it only for calls that are safe to repeat. */
   async answered<T extends Call>(node: ProcessNode, call: T): Promise<Reply<T>> {
     let reply: Reply<T> | undefined;
     let last: unknown;
@@ -206,8 +208,8 @@ export class ProcessCluster implements AsyncDisposable {
       }
       return reply !== undefined;
     };
-    await until(`${node.name} to answer ${call.type}`, answers, LIMIT_MS, () => `${String(last)}\n${this.logs()}`);
-    if (reply === undefined) throw new Error('no answer');
+    await until(`${node.name} to respond to ${call.type}`, answers, LIMIT_MS, () => `${String(last)}\n${this.logs()}`);
+    if (reply === undefined) throw new Error('no response');
     return reply;
   }
 
@@ -215,7 +217,7 @@ export class ProcessCluster implements AsyncDisposable {
     return (await this.call(node, { type: 'getStatus' }, 2_000)).answer;
   }
 
-  /** The node that says it leads and that a majority follows. */
+  /** Returns the leader with the highest term, if a majority of the nodes follows it. */
   async leader(): Promise<ProcessNode | undefined> {
     const running = this.nodes.filter((node) => node.child !== undefined);
     const seen = await Promise.all(running.map((node) => this.status(node).catch(() => undefined)));
@@ -238,12 +240,12 @@ export class ProcessCluster implements AsyncDisposable {
     return found;
   }
 
-  /** Waits until every node runs, has a state, and knows the leader: so that it takes any call. */
+  /** Waits until every node is running and knows the current leader, so that any node can serve any call. */
   async untilAllServe(): Promise<void> {
     await until(
       'every node to know the leader',
       async () => {
-        // Asked again each time, because an election may replace the leader during the wait.
+        // The leader is looked up on every poll, because an election may replace it during the wait.
         const leader = await this.leader();
         if (leader === undefined) return false;
         const seen = await Promise.all(this.nodes.map((node) => this.status(node).catch(() => undefined)));
@@ -254,12 +256,12 @@ export class ProcessCluster implements AsyncDisposable {
     );
   }
 
-  /** Nodes other than `node`. */
+  /** Returns all nodes except `node`. */
   others(node: ProcessNode): ProcessNode[] {
     return this.nodes.filter((each) => each !== node);
   }
 
-  /** The end of every node's log, for a failing test. */
+  /** Returns the end of every node's log, for the message of a failing test. */
   logs(): string {
     return this.nodes.map(({ name, log }) => `--- ${name}\n${log.slice(-2_000)}`).join('\n');
   }
@@ -275,13 +277,13 @@ export class ProcessCluster implements AsyncDisposable {
   }
 }
 
-/** The file behind the `fencepost` command of the package in `root`. */
+/** Returns the script behind the `fencepost` command of the package in `root`. */
 export function commandOf(root: string): string {
   const { bin } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { bin: { fencepost: string } };
   return join(root, bin.fencepost);
 }
 
-/** Waits for a condition; throws with what was waited for and `more()`. */
+/** Polls until `condition` holds. After `limitMs`, throws an error that contains `what` and the result of `more()`. */
 export async function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
@@ -290,27 +292,27 @@ export async function until(
 ): Promise<void> {
   const end = Date.now() + limitMs;
   while (!(await condition())) {
-    if (Date.now() > end) throw new Error(`not within ${limitMs} ms: ${what}\n${more()}`);
+    if (Date.now() > end) throw new Error(`timed out after ${limitMs} ms waiting for ${what}\n${more()}`);
     await sleep(20);
   }
 }
 
-/** A source text to replace in a built file; must be there exactly once. */
+/** A text replacement in a built file. `text` must occur in the file exactly once. */
 export interface Patch {
-  /** Below `dist`. */
+  /** The path relative to `dist`. */
   readonly file: string;
   readonly text: string;
   readonly replacement: string;
 }
 
-/** Every write waits a moment before it is issued, as behind a busy disk: what is in memory only stays so for longer. */
+/** Delays every disk write by 30 ms, as a busy disk would. This widens the window in which data is only in memory. */
 export const SLOW_DISK: Patch = {
   file: 'storage/queue.js',
   text: 'await Promise.resolve();',
   replacement: 'await new Promise((resolve) => setTimeout(resolve, 30));',
 };
 
-/** A copy of the built package with one rule removed, to show that a check notices. */
+/** Copies the built package and applies the patches, usually to remove a rule and show that a check detects it. */
 export async function patchedPackage(...patches: Patch[]): Promise<{ readonly path: string } & AsyncDisposable> {
   const path = await mkdtemp(join(tmpdir(), 'fencepost-patched-'));
   await cp(join(ROOT, 'dist'), join(path, 'dist'), { recursive: true });
@@ -319,7 +321,7 @@ export async function patchedPackage(...patches: Patch[]): Promise<{ readonly pa
     const target = join(path, 'dist', file);
     const source = await readFile(target, 'utf8');
     const parts = source.split(text);
-    if (parts.length !== 2) throw new Error(`${file} has ${parts.length - 1} times: ${text}`);
+    if (parts.length !== 2) throw new Error(`expected 1 match in ${file}, found ${parts.length - 1}: ${text}`);
     await writeFile(target, parts.join(replacement));
   }
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };

@@ -1,7 +1,7 @@
 /**
- * One story for every guard of a database server: three nodes, the database, and two workers as processes; the first is
- * stopped for longer than its TTL, once between its read and its write and once inside an open transaction. With the guard the
- * data is right; without it the same shows the damage.
+ * The stale-holder scenario for the guards of database servers. It runs three nodes, the database and two worker
+ * processes. The first worker is paused for longer than its TTL, either between its read and its write or inside an
+ * open transaction. With the guard, the data stays correct. Without the guard, the same steps corrupt it.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ interface News {
   readonly code?: string;
 }
 
-/** One worker and what it has said. */
+/** A worker process and the reports that it has printed. */
 class Worker {
   readonly child: ChildProcess;
   readonly news: News[] = [];
@@ -31,7 +31,7 @@ class Worker {
 
   async said(type: News['type']): Promise<News> {
     await until(`${type}, after ${JSON.stringify(this.news)}`, () => {
-      if (this.child.exitCode !== null && !this.find(type)) throw new Error(`ended without ${type}`);
+      if (this.child.exitCode !== null && !this.find(type)) throw new Error(`exited without reporting ${type}`);
       return this.find(type) !== undefined;
     });
     return this.find(type) ?? { type };
@@ -53,19 +53,19 @@ class Worker {
   }
 }
 
-/** A database with the table `stock`, which has one row: its quantity, and who wrote last. */
+/** A database with the table `stock`. Its single row holds a quantity and the token of the last writer. */
 export interface Stock extends AsyncDisposable {
-  /** For the worker, as JSON. */
+  /** The worker's connection options. They must be serialisable as JSON. */
   readonly connection: object;
-  /** Makes the table anew, with a quantity of 10 and nobody. */
+  /** Recreates the table, with a quantity of 10 and no last writer. */
   fill(): unknown;
-  /** What is committed. */
+  /** Reads the committed row. */
   read(): Promise<{ readonly qty: number; readonly by: string | null }>;
 }
 
 /**
- * Registers the story of one kind of database. `worker`: its program in this folder. `lockTimeout`: the code with which the
- * database refuses who waits too long for a lock.
+ * Registers the scenario's tests for one kind of database. `worker` is the worker's program in this folder.
+ * `lockTimeout` is the database's error code for a lock wait that timed out.
  */
 export function describeStoppedWorker(worker: string, lockTimeout: string, start: () => Promise<Stock>): void {
   describe('a worker that is stopped for longer than its TTL', () => {
@@ -92,7 +92,10 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
       workers.push(one);
       return one;
     };
-    /** The first stops at `pauseAt`; the second gets the lease when the TTL is over, and does its work; the first goes on. */
+    /**
+     * Pauses the first worker at `pauseAt`. The second worker gets the lease when it expires and does its work. Then
+     * the first worker resumes.
+     */
     const paused = async (guard: string, pauseAt: string) => {
       const first = started(guard, pauseAt);
       await first.said('pause');
@@ -121,7 +124,7 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
     it('between its read and its write, without a guard: it undoes what its successor did', async () => {
       const { successor, late, after, tokens } = await paused('none', 'read');
       expect([successor.status, late.status]).toEqual(['applied', 'applied']);
-      // Two were taken away, and one is missing; the last word has the lower token.
+      // Two items were taken, but the quantity fell by only one. The last write has the lower token.
       expect(after).toEqual({ qty: 9, by: tokens.first });
     });
 

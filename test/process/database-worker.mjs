@@ -1,7 +1,7 @@
 /**
- * What the workers of `database-guards.ts` have in common: each acquires the lease of `stock`, takes one away from the stock,
- * and says what became of it, one line of JSON each. It never asks whether it still holds the lease: that is what the guard is
- * for. After each `pause` it waits for a line on standard input, and a test stops it there.
+ * Shared code of the workers of `database-guards.ts`. A worker acquires the lease on `stock`, decrements the quantity,
+ * and reports each step as a line of JSON. It never checks whether it still holds the lease, because that is the
+ * guard's job. After reporting `pause`, it waits for a line on standard input, so that the test can stop it there.
  */
 import { once } from 'node:events';
 import process from 'node:process';
@@ -10,14 +10,14 @@ import { connect } from '../../dist/client/index.js';
 
 export const read = 'select qty from stock where id = 1';
 
-/** What the test has ordered. */
+/** The options that the test passed. */
 export const order = JSON.parse(process.argv[2] ?? '');
 
 const lines = createInterface({ input: process.stdin });
 const say = (/** @type {object} */ news) => process.stdout.write(`${JSON.stringify(news)}\n`);
 
 /**
- * Stops here if that was ordered.
+ * Waits for the test if `at` is the requested pause point.
  * @param {string} at
  */
 export async function pause(at) {
@@ -28,8 +28,9 @@ export async function pause(at) {
 }
 
 /**
- * @param {Readonly<Record<string, (lease: any, by: string) => Promise<{ status: string }>>>} guards each opens, reads, and
- *   writes by what it has read
+ * Acquires the lease, runs the requested variant of the work, reports the result and exits.
+ * @param {Readonly<Record<string, (lease: any, by: string) => Promise<{ status: string }>>>} guards The variants. Each
+ *   opens the guard, reads the quantity, and writes a value computed from it.
  * @param {{ end(): Promise<unknown> }} pool
  */
 export async function work(guards, pool) {
@@ -48,10 +49,10 @@ export async function work(guards, pool) {
 }
 
 /**
- * Through the guard that keeps the fences beside the data.
+ * Decrements through the guard that keeps fences in a separate table.
  * @param {any} fence
  * @param {any} lease
- * @param {string} write with two values: the new quantity, and the token
+ * @param {string} write A statement with two parameters: the new quantity and the token.
  */
 export async function inTransactions(fence, lease, write) {
   const opened = await fence.open(lease);
@@ -66,10 +67,10 @@ export async function inTransactions(fence, lease, write) {
 }
 
 /**
- * Through the guard that keeps the fence in the row.
+ * Decrements through the guard that keeps the fence in the row.
  * @param {any} rows
  * @param {any} lease
- * @param {string} set with two values: the new quantity, and the token
+ * @param {string} set A SET clause with two parameters: the new quantity and the token.
  */
 export async function inRows(rows, lease, set) {
   const opened = await rows.open(lease, 1);

@@ -1,11 +1,11 @@
-/** A user of the client library in a process of its own: acquires one lease, looks at it all the time, writes under it. */
+/** A process that acquires one lease with the client library, polls its state, and writes to a resource under it. */
 import { existsSync } from 'node:fs';
 import type * as library from '../../src/client/index.js';
 import { now } from '../chaos/clock.js';
 import { orderOf } from '../chaos/orders.js';
 import type { HolderNews, HolderOrder, HolderTask, Written } from './holder-process.js';
 
-/** Between two looks, in milliseconds. */
+/** The interval between two checks of the lease. */
 const LOOK_MS = 5;
 
 const order = orderOf() as HolderOrder;
@@ -18,7 +18,7 @@ say({ type: 'asking' });
 const { domain, ttlMs, waitMs, coolDownMs } = order;
 const lease = await client.acquire(domain, { ttlMs, waitMs, coolDownMs });
 const written = await write('open');
-// Before it says so: it may be stopped as soon as that is heard.
+// Read the clock before reporting `held`, because the test may pause this process as soon as the report arrives.
 let last = now();
 say({ type: 'held', token: lease.token.toString(), written });
 look();
@@ -41,9 +41,12 @@ function look(): void {
   setTimeout(look, LOOK_MS);
 }
 
-/** One look at the handle; the first one after the loop stood still for more than the TTL is told, with a write that does not care. */
+/**
+ * Checks the lease once. If the event loop was stalled for longer than the TTL, it reports the lease's state and
+ * writes to the resource regardless of that state.
+ */
 function check(): void {
-  // One reading ends this interval and begins the next: a stop between two readings would lie in neither.
+  // One clock reading ends this interval and begins the next. With two readings, a pause between them would be missed.
   const at = now();
   const stoodStillMs = at - last;
   last = at;
@@ -64,14 +67,14 @@ async function write(path: 'open' | 'write'): Promise<Written> {
   if (order.resource === '') return 'none';
   const { token, cluster, incarnation } = lease;
   const body = JSON.stringify({ domain, token: token.toString(), cluster, incarnation });
-  // A connection of its own: one that is kept would be over after a long stop.
+  // Each write uses a new connection, because the server would close a kept-alive one during a long pause.
   const headers = { connection: 'close' };
   const response = await fetch(`${order.resource}/${path}`, { method: 'POST', headers, body });
   if (!response.ok) throw new Error(await response.text());
   return ((await response.json()) as { status: Written }).status;
 }
 
-/** Nothing of this process runs meanwhile. */
+/** Blocks the event loop. */
 function sleep(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }

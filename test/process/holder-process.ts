@@ -1,4 +1,4 @@
-/** A holder in a process of its own (`holder-child.ts`), which a test stops, blocks or kills; and the resource it writes to. */
+/** Runs lease holders (`holder-child.ts`) that a test can pause, block or kill, and the resource that they write to. */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -9,7 +9,7 @@ import { bundle, TalkingChild } from './talking-child.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
-/** What the holder is started with. */
+/** The holder's start options. */
 export interface HolderOrder {
   readonly package: string;
   readonly endpoints: readonly string[];
@@ -17,19 +17,19 @@ export interface HolderOrder {
   readonly ttlMs: number;
   readonly waitMs: number;
   readonly coolDownMs: number;
-  /** URL of the resource; '' for none. */
+  /** The resource's URL, or '' for no resource. */
   readonly resource: string;
 }
 
-/** What the resource made of a write. */
+/** The resource's status for a write. It is 'none' if the holder has no resource. */
 export type Written = 'applied' | 'stale' | 'rejected' | 'none';
 
-/** What the holder says. */
+/** A message from the holder to the test. */
 export type HolderNews =
   | { readonly type: 'asking' }
-  /** It has the lease, and has opened its tenure at the resource. */
+  /** The holder has the lease and has opened its tenure at the resource. */
   | { readonly type: 'held'; readonly token: string; readonly written: Written }
-  /** Its loop stood still for more than the TTL; this is what its first look at the handle said, and a write after it. */
+  /** The event loop stalled for longer than the TTL. The fields are from the first check and write after the stall. */
   | {
       readonly type: 'woken';
       readonly stoodStillMs: number;
@@ -38,20 +38,20 @@ export type HolderNews =
       readonly aborted: boolean;
       readonly written: Written;
     }
-  /** Its clocks as it sees them, and its handle. */
+  /** The holder's wall clock and the state of its lease. */
   | { readonly type: 'looked'; readonly wallMs: number; readonly state: string; readonly aborted: boolean };
 
-/** What the holder is told. */
+/** A message from the test to the holder. */
 export type HolderTask =
-  /** Keep the loop busy for at least so long, and until this file exists. */
+  /** Block the event loop for at least `ms`, and until the file `until` exists. */
   | { readonly type: 'block'; readonly ms: number; readonly until: string }
-  /** Say how things look. */
+  /** Send a `looked` message. */
   | { readonly type: 'look' };
 
-/** One holder. */
+/** A running holder. */
 export type HolderProcess = TalkingChild<HolderNews, HolderTask>;
 
-/** Programs, bundled so that Node runs them as they stand, a resource, and a folder. Use with `await using`. */
+/** The bundled programs, a running resource and a scratch folder. Use with `await using`. */
 export class HolderStage implements AsyncDisposable {
   readonly home: string;
   readonly resource: string;
@@ -84,7 +84,7 @@ export class HolderStage implements AsyncDisposable {
     return stage;
   }
 
-  /** Starts a holder; it asks for its lease at once. */
+  /** Starts a holder, which requests its lease immediately. */
   start(
     order: Pick<HolderOrder, 'endpoints' | 'domain'> & Partial<HolderOrder>,
     environment: Readonly<Record<string, string>> = {},

@@ -1,7 +1,7 @@
-/** What a probe or a scraper sees of a node. */
+/** Reads a node's HTTP endpoints, as a health probe or a metrics scraper does. */
 import { type ProcessNode, until } from './cluster.js';
 
-/** Status and body of a page, as `503 quorum: …`; the error when nobody answers. */
+/** Returns the status and body of a page, such as `503 quorum: …`, or the error's text if the request fails. */
 export async function probe({ httpAddress }: Pick<ProcessNode, 'httpAddress'>, path: string): Promise<string> {
   try {
     const response = await fetch(`http://${httpAddress}${path}`, { headers: { connection: 'close' } });
@@ -11,11 +11,11 @@ export async function probe({ httpAddress }: Pick<ProcessNode, 'httpAddress'>, p
   }
 }
 
-/** Waits until `/readyz` says something that begins with `expected`. */
+/** Waits until the status and body of `/readyz` start with `expected`. */
 export async function untilReadyz(node: ProcessNode, expected = '200 ok'): Promise<void> {
   let last = '';
   await until(
-    `/readyz of ${node.name} to say ${expected}`,
+    `/readyz of ${node.name} to return ${expected}`,
     async () => (last = await probe(node, '/readyz')).startsWith(expected),
     undefined,
     () => `${last}\n${node.log}`,

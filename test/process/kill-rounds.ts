@@ -2,14 +2,14 @@
 import { type ProcessCluster, until } from './cluster.js';
 import { LeaseLoad } from './lease-load.js';
 
-/** Grants before each kill, so that the kill meets a cluster at work. */
+/** The number of grants before each kill, so that the kill hits a busy cluster. */
 const GRANTS_PER_ROUND = 50;
 
 interface Plan {
   readonly rounds: number;
   /** Every nth round kills all nodes at once. */
   readonly allEvery: number;
-  /** At the end all disks are deleted and the cluster is bootstrapped again. */
+  /** Whether to delete all data directories at the end and bootstrap the cluster again. */
   readonly wipe: boolean;
   /** Stops after the first round with a violation. */
   readonly untilNoticed?: boolean;

@@ -1,4 +1,4 @@
-/** A leader whose disk hangs in the middle of a write, while its network and its loop are well. */
+/** Tests a leader whose disk hangs during a write, while its network and event loop stay healthy. */
 import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,8 +13,8 @@ import { now } from '../chaos/clock.js';
 import { patchedPackage, ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 /**
- * A disk that can be made to hang: while the file in HANG exists, a log write does not end. It notes when the first such
- * write began, on the clock that all processes of the machine share.
+ * Makes log writes hang while the file named by HANG exists. The patch records when the first such write began, on the
+ * monotonic clock that all processes of the machine share.
  */
 const HANGING_DISK = {
   file: 'storage/queue.js',
@@ -27,11 +27,11 @@ const HANGING_DISK = {
     await performLogWrite(disk, job.write);`,
 };
 
-/** A renewal that a node answered. */
+/** A renewal that got a response. */
 interface Renewal {
-  /** Before it was sent, on the shared clock. */
+  /** The send time, on the shared clock. */
   readonly sentAt: number;
-  /** The node that took it says that it leads itself. */
+  /** Whether the node that received the renewal named itself as the leader. */
   readonly byItself: boolean;
   readonly live: boolean;
 }
@@ -90,7 +90,7 @@ describe('a leader stuck in fsync', () => {
       );
       const hang = hangOf(leader.name);
       await writeFile(hang, '');
-      // The write that hangs. Its entry is with the followers all the same, so the next leader grants it.
+      // This write hangs on the leader. The followers still receive the entry, so the next leader grants the lease.
       const waiting = client.acquire('hung/next');
       await until('the write to hang', () => existsSync(`${hang}.since`));
       await until('the leader to step down', async () => (await cluster.status(leader)).role !== 'leader');
@@ -106,7 +106,7 @@ describe('a leader stuck in fsync', () => {
       await rm(hang);
       await until('the disk to be well again', async () => (await cluster.status(leader)).alarms.length === 0);
       const since = Number(await readFile(`${hang}.since`, 'utf8')) / 1e6;
-      // Its disk is looked at in each tick, and an answer needs a round, which is at least one tick after the call came.
+      // The leader checks its disk on every tick. A response needs a ReadIndex round, at least one tick after the call.
       const overdue = renewals.answered.filter(({ sentAt }) => sentAt > since + ELECTION_MAX_MS + 2 * TICK_MS);
       expect(overdue.length).toBeGreaterThan(0);
       expect(overdue.filter(({ byItself }) => byItself)).toEqual([]);

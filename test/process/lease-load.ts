@@ -1,7 +1,7 @@
 /**
- * Load on a cluster while its nodes are killed, and the account of what was acknowledged: every lease that a client was
- * told it has must still be its own afterwards, every release must have happened, and in every domain each grant must
- * have a greater token than all before.
+ * Puts load on a cluster while its nodes are killed, and checks every acknowledged operation. An acknowledged lease
+ * must still be held afterwards. An acknowledged release must have freed its domain. Each grant must have a higher
+ * token than all earlier grants of its domain.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,20 +11,20 @@ import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { PLAIN } from '../support/answers.js';
 import type { ProcessCluster, ProcessNode } from './cluster.js';
 
-/** Long: whatever is lost in a minute was lost by us, not by time. */
+/** The TTL is longer than the test, so a lost lease is a bug and not an expiry. */
 const TTL_MS = 600_000;
 const WORKERS = 12;
-/** Every worker takes and gives back its hot domain, and keeps each so many-th lease of others. */
+/** Every nth acquire of a worker takes a new domain and keeps it. The others acquire and release its hot domain. */
 const KEEP_EVERY = 4;
 
 /** Twelve workers that acquire and release, and record every violation. */
 export class LeaseLoad {
-  /** Everything that should not have happened, in the order noticed. */
+  /** The violations, in the order of detection. */
   readonly violations: string[] = [];
-  /** Acknowledged and not given back. */
+  /** The leases that were acknowledged and not released. */
   readonly kept = new Map<Domain, Revision>();
   grants = 0;
-  /** Per domain: the greatest token acknowledged. */
+  /** The highest acknowledged token of each domain. */
   readonly #greatest = new Map<Domain, Revision>();
   readonly #cluster: ProcessCluster;
   readonly #running: Promise<void>[] = [];
@@ -41,13 +41,13 @@ export class LeaseLoad {
     for (let worker = 0; worker < WORKERS; worker++) this.#running.push(this.#work(worker));
   }
 
-  /** Lets what is under way end and begins nothing more. */
+  /** Waits for the operations in flight and starts no new ones. */
   async stop(): Promise<void> {
     this.#stop = true;
     await Promise.all(this.#running);
   }
 
-  /** As {@link stop}, until {@link resume}: acknowledged state does not change meanwhile. */
+  /** Like {@link stop}, but only until {@link resume}. The acknowledged state does not change during the pause. */
   async pause(): Promise<void> {
     this.#paused = true;
     while (this.#busy > 0) await sleep(5);
@@ -57,13 +57,13 @@ export class LeaseLoad {
     this.#paused = false;
   }
 
-  /** A new history begins: what was kept is gone, but no token may come again. */
+  /** Prepares for a new incarnation of the cluster. The leases are gone, but tokens must still increase. */
   forgetLeases(): void {
     this.kept.clear();
     this.#seen = ZERO_REVISION;
   }
 
-  /** Asks for every lease that was acknowledged and not given back. Call while paused or stopped. */
+  /** Renews every kept lease and records a violation for each lost one. Call it while paused or stopped. */
   async verifyKept(): Promise<void> {
     const leases: LeaseRef[] = [...this.kept].map(([domain, token]) => ({ domain, token }));
     for (let from = 0; from < leases.length; from += 1_000) {
@@ -80,7 +80,7 @@ export class LeaseLoad {
     }
   }
 
-  /** Takes every domain once more: each must come with a greater token. For the end. */
+  /** Acquires the last 300 domains again, unless they are kept. Each must get a higher token. Call it at the end. */
   async takeAllAgain(): Promise<void> {
     for (const domain of [...this.#greatest.keys()].slice(-300)) {
       if (!this.kept.has(domain)) await this.#acquire(domain);
@@ -147,7 +147,7 @@ export class LeaseLoad {
     this.kept.delete(lease.domain);
   }
 
-  /** As any client would: another node, the same request, until it is answered. */
+  /** Retries the same request on the running nodes in turn until it succeeds, as a client would. */
   async #repeat<T>(once: (node: ProcessNode) => Promise<T>): Promise<T> {
     let last: unknown;
     const end = Date.now() + 60_000;
@@ -164,6 +164,6 @@ export class LeaseLoad {
         }
       }
     }
-    throw new Error('no answer within 60 s', { cause: last });
+    throw new Error('no response within 60 s', { cause: last });
   }
 }

@@ -1,4 +1,4 @@
-/** What a lease goes through and outlives: its leader killed, replaced, stopped; all nodes restarted; answers lost on the way. */
+/** Tests that leases survive a killed, replaced or paused leader, a restart of all nodes, and lost responses. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { LeaseRef } from '../../src/base/api.js';
 import type { Domain } from '../../src/base/ids.js';
@@ -23,7 +23,7 @@ describe('a live lease', () => {
     await cluster[Symbol.asyncDispose]();
   });
 
-  /** Nothing is lost, in the eyes of the holder and in those of the cluster. */
+  /** Asserts that both the holder and the cluster consider these leases held. */
   async function expectKept(leases: readonly Lease[]): Promise<void> {
     for (const lease of leases) {
       expect(lease.signal.aborted, `${lease.domain}: ${String(lease.signal.reason)}\n${cluster.logs()}`).toBe(false);
@@ -75,7 +75,7 @@ describe('a live lease', () => {
     await cluster.untilAllServe();
     await using watched = await WatchedClient.of(cluster.nodes, { holder: 'through restarts' });
     const names = Array.from({ length: 20 }, (_, at) => `restart/${at}`);
-    // Long, because on a busy machine a start takes its time; the cluster would keep it for that long anyway.
+    // The TTL is long because a restart is slow on a busy machine.
     const leases = await Promise.all(names.map((name) => watched.client.acquire(name, { ttlMs: 30_000 })));
     await cluster.kill(...cluster.nodes);
     for (const node of cluster.nodes) cluster.start(node);
@@ -130,7 +130,7 @@ describe('a live lease', () => {
   it('is granted once though the answer is lost and the leader killed, and asked for again when it is over it is over', async () => {
     const leader = await cluster.untilLeader();
     await using watched = await WatchedClient.of(cluster.nodes);
-    // So that nothing but the acquire itself is on its way when answers are lost.
+    // This call opens the connection, so that only the acquire is in flight when responses are blocked.
     await watched.client.get('once');
     watched.loseAnswers();
     const asked = watched.client.acquire('once', { ttlMs: 30_000 });
@@ -175,14 +175,14 @@ describe('a live lease', () => {
     const last = releases.at(-1);
     expect(last?.sent.monotonicMs).toBeGreaterThan(since);
     expect(last?.reply).toMatchObject({ type: 'answer', answer: { released: true } });
-    // As often as anybody likes, at any node.
+    // The release can be repeated at any node.
     for (const node of cluster.nodes) expect(await releasedAt(node, old)).toBe(true);
     expect(await admin.verify('again', next.token)).toMatchObject({ current: true });
     await expectKept([next]);
     await next.release();
   });
 
-  /** The leader may have lost its place meanwhile, which is as good. */
+  /** Transfers leadership away from `leader`. It also succeeds if that node has lost its leadership otherwise. */
   async function handOver(leader: ProcessNode): Promise<void> {
     const call = { type: 'transferLeadership', to: undefined } as const;
     const leads = async (): Promise<boolean> =>
@@ -202,7 +202,7 @@ describe('a live lease', () => {
 
 const WORKERS = 8;
 
-/** Workers that take and give back a domain each, as fast as they can. */
+/** Workers that each acquire and release one domain as fast as they can. */
 class Load {
   readonly violations: string[] = [];
   grants = 0;
@@ -226,7 +226,7 @@ class Load {
   async #work(domain: string): Promise<void> {
     let greatest = 0n;
     while (!this.#stop) {
-      // A grant whose answer was lost with the leader is withdrawn behind the caller's back, so the domain may be held.
+      // The client withdraws a grant with a lost response in the background, so the domain may still be held.
       const lease = await this.#client.tryAcquire(domain, { waitMs: WAIT_MS });
       if (lease === undefined) this.violations.push(`${domain} was not granted`);
       else if (lease.token <= greatest) this.violations.push(`${domain}: ${lease.token} after ${greatest}`);

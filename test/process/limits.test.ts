@@ -1,4 +1,4 @@
-/** The replicated limits, set by an operator while the cluster runs. */
+/** Tests changes to the replicated limits while the cluster runs. */
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { ChangeLimitsAnswer } from '../../src/base/api.js';
@@ -9,9 +9,9 @@ import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const FIRST = { queueLimit: 2, leasesPerPrincipal: 2, waitersPerPrincipal: 9 };
 const NONE: SharedLimits = { ...FIRST, prefixQuotas: [] };
-const ALARM = 'this node is configured with other limits than the cluster has, which count';
+const ALARM = "the limits configured on this node differ from the cluster's, which take precedence";
 
-/** What an acquire of a lease of a minute comes to, or why it was refused. */
+/** Acquires a lease for a minute. Returns the outcome, or the reason or message of the rejection. */
 async function acquire(cluster: ProcessCluster, node: ProcessNode, domain: string, waitMs = 0): Promise<string> {
   const call = {
     type: 'acquire',
@@ -50,24 +50,24 @@ it('are raised, lowered below use and repeated at any node, and outlive restarts
   if (follower === undefined) throw new Error('two nodes follow');
   expect(await limitsOf(cluster, follower)).toEqual(NONE);
   for (const domain of ['a', 'b']) expect(await acquire(cluster, leader, domain)).toBe('granted');
-  expect(await acquire(cluster, leader, 'c')).toContain('as many leases and waiters as it may: 2');
+  expect(await acquire(cluster, leader, 'c')).toContain('reached its limit of leases and waiters: 2');
 
-  // Raised, through a follower: what was refused is granted.
+  // Raise the limit through a follower. The rejected acquire now succeeds.
   const raised = { ...NONE, leasesPerPrincipal: 3 };
   expect(await change(cluster, follower, { leasesPerPrincipal: 3 })).toMatchObject({ before: NONE, after: raised });
   expect(await acquire(cluster, leader, 'c')).toBe('granted');
-  // Lowered below what is held: all of it lives, nothing is added.
+  // Lower the limit below the current use. Existing leases stay, and new ones are rejected.
   const lowered = { ...raised, leasesPerPrincipal: 1, prefixQuotas: [{ prefix: 'x/', leases: 0, waiters: 0 }] };
   const lower = { leasesPerPrincipal: 1, prefixQuotas: lowered.prefixQuotas };
   expect(await change(cluster, leader, lower)).toMatchObject({ before: raised, after: lowered });
   expect(await change(cluster, follower, lower)).toMatchObject({ before: lowered, after: lowered });
   for (const domain of ['a', 'b', 'c']) expect(await acquire(cluster, leader, domain)).toBe('held');
-  expect(await acquire(cluster, leader, 'd')).toContain('as many leases and waiters as it may: 1');
+  expect(await acquire(cluster, leader, 'd')).toContain('reached its limit of leases and waiters: 1');
   await expect(change(cluster, follower, { leasesPerPrincipal: 0, queueLimit: 1_000_000_001 })).rejects.toThrow(
     /queue_limit is 1000000001; .*leases_per_principal is 0; it must be from 1/,
   );
 
-  // All say that they are configured otherwise; the leader says who did it.
+  // Every node reports that its configuration differs. The leader logs the caller that made the change.
   for (const node of cluster.nodes) {
     await until('the new limits everywhere', async () => (await limitsOf(cluster, node))?.leasesPerPrincipal === 1);
     const [alarm] = (await cluster.status(node)).alarms;
@@ -84,11 +84,11 @@ it('are raised, lowered below use and repeated at any node, and outlive restarts
     by: 'addr:127.0.0.1',
   });
 
-  // The next leader has them, and so have all after a restart.
+  // The limits survive a change of leader and a restart of all nodes.
   await cluster.kill(leader);
   const next = await cluster.untilLeader();
   expect(await limitsOf(cluster, next)).toEqual(lowered);
-  expect(await acquire(cluster, next, 'd')).toContain('as many leases and waiters as it may: 1');
+  expect(await acquire(cluster, next, 'd')).toContain('reached its limit of leases and waiters: 1');
   await cluster.kill(...cluster.others(leader));
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.untilAllServe();
@@ -96,8 +96,8 @@ it('are raised, lowered below use and repeated at any node, and outlive restarts
     await until('the limits after a restart', async () => (await limitsOf(cluster, node))?.leasesPerPrincipal === 1);
     expect(await limitsOf(cluster, node)).toEqual(lowered);
   }
-  expect(await acquire(cluster, next, 'd')).toContain('as many leases and waiters as it may: 1');
-  // Back to what is configured: nobody complains any more.
+  expect(await acquire(cluster, next, 'd')).toContain('reached its limit of leases and waiters: 1');
+  // Restoring the configured limits clears the alarms.
   expect(await change(cluster, next, { leasesPerPrincipal: 2, prefixQuotas: [] })).toMatchObject({ after: NONE });
   for (const node of cluster.nodes) {
     await until('no alarm', async () => (await cluster.status(node)).alarms.length === 0);

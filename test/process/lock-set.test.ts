@@ -1,6 +1,6 @@
 /**
- * A set under a lease, as Jepsen tests locks: workers read it and write it back with one element more. Whoever holds the lease is
- * stopped past its TTL, again and again, and leaders are killed meanwhile. Is each element that was added still there?
+ * Tests a set under a lease, as Jepsen tests locks. Workers read the set and write it back with one more element. The
+ * holder is repeatedly paused past its TTL while leaders are killed. Every acknowledged element must remain in the set.
  */
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -13,12 +13,12 @@ import { bundle, TalkingChild } from './talking-child.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const NAMES = ['a', 'b', 'c'];
-/** Of the runs that have seen it by chance at the first or second. */
+/** The limit on rounds. Without the guard, a run usually loses an element in the first or second round. */
 const MAX_ROUNDS = 12;
-/** Elements that are added before the guard may be said to have kept them. */
+/** The guarded run must add more elements than this for its result to mean anything. */
 const FEW = 10;
 
-// Its two versions differ in how they end what is stopped, which `postgres-guard.test.ts` is about.
+// One version is enough. They differ only in how they abort a paused transaction; see `postgres-guard.test.ts`.
 const kind = POSTGRES.find(({ bin }) => bin !== undefined);
 
 describe(kind?.name ?? POSTGRES.map(({ name }) => name).join('; '), () => {
@@ -48,7 +48,7 @@ describe(kind?.name ?? POSTGRES.map(({ name }) => name).join('; '), () => {
     const answers = (status: string) => db.one('select count(*)::int from answer where status = $1', [status]);
     const writer = async () => String(await db.one('select by from lock_set'));
 
-    /** Rounds of one stop and one kill until `enough`; the elements that were lost. */
+    /** Runs rounds of one pause and one leader kill until `enough`. Returns the number of lost elements. */
     async function play(guarded: boolean, enough: () => Promise<boolean>): Promise<number> {
       await db.pool.query(`
         truncate fencing.fence; drop table if exists lock_set, answer;

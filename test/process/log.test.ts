@@ -1,4 +1,4 @@
-/** Audit lines on a real pipe, whose reader is slow or stands still. */
+/** Tests audit lines on a real pipe whose reader is slow or stalled. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
@@ -36,7 +36,7 @@ it('a slow reader gets all lines, each whole, though others are written in betwe
 
 it('a reader that stands still does not hold up whoever logs', async () => {
   const child = logging(`
-    // The pipe holds less than that; whoever waits for it never gets here.
+    // This is more than the pipe holds, so a logger that waits for the pipe never finishes.
     for (let at = 0; at < 5_000; at++) log.audit('lease expired', { at, holder: 'h'.repeat(200) });
     await log.flush();
     process.stdout.write('on');

@@ -1,4 +1,4 @@
-/** What tests that change the members share: the command, and clients that must see no error. */
+/** Helpers for the membership tests: the `member` command, and a client load that must see no error. */
 import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -9,17 +9,17 @@ import { type ProcessNode, until } from './cluster.js';
 const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');
 const run = promisify(execFile);
 
-/** The arguments of Node for `fencepost member …`, asking these nodes. */
+/** Returns Node's arguments for `fencepost member …` with these nodes as endpoints. */
 export function memberCommand(nodes: readonly ProcessNode[], words: readonly string[]): string[] {
   return [MAIN, 'member', ...words, '--endpoints', nodes.map(({ clientAddress }) => clientAddress).join()];
 }
 
-/** Runs it; rejects unless it ends with 0. Gives what it showed. */
+/** Runs `fencepost member …` and returns its standard output. Rejects unless it exits with 0. */
 export async function member(nodes: readonly ProcessNode[], ...words: string[]): Promise<string> {
   return (await run(process.execPath, memberCommand(nodes, words))).stdout;
 }
 
-/** Leases that are kept, and domains that are taken and given back without a pause. A client must see no error. */
+/** A client that holds 20 leases while it continuously acquires and releases 8 other domains. */
 export class Work implements AsyncDisposable {
   readonly #client: Client;
   readonly #kept: Lease[] = [];
@@ -39,7 +39,7 @@ export class Work implements AsyncDisposable {
     return work;
   }
 
-  /** Nothing was lost, refused or granted with a lower token, and there was something to lose since the last look. */
+  /** Waits for more grants, then asserts that no lease was lost, no call failed and every token increased. */
   async expectWell(): Promise<void> {
     const before = this.#grants;
     await until('further grants', () => this.#grants > before + 8 || this.#faults.length > 0);

@@ -1,7 +1,7 @@
 /**
- * Members change while the leader is killed as soon as a step of the change shows, and the command is typed anew at the
- * other nodes: what was begun goes on, and clients notice no more than a delay. On slow disks, or a joint configuration
- * would be over before anybody sees it.
+ * Tests membership changes under leader kills. The leader is killed as soon as a step of the change is visible, and
+ * the command is run again against the other nodes. The change must continue, and clients must see only a delay. The
+ * disks are slowed down, because a joint configuration would otherwise end before the test could observe it.
  */
 import { spawn } from 'node:child_process';
 import { expect, it } from 'vitest';
@@ -9,10 +9,10 @@ import type { MemberView } from '../../src/base/api.js';
 import { patchedPackage, ProcessCluster, type ProcessNode, SLOW_DISK, until } from './cluster.js';
 import { member, memberCommand, Work } from './member-work.js';
 
-/** What shows of a change: the members as one of the other nodes lists them, or what the command says. */
+/** Detects a step of a change from a follower's member list or from the command's progress output. */
 type Shows = (members: readonly MemberView[], progress: string) => boolean;
 
-/** Types the command at nodes that follow, and kills the leader, and the command with it, once the step shows. The leader comes back. */
+/** Runs the command against the followers. When the step shows, kills it and the leader, then restarts the leader. */
 async function killAt(cluster: ProcessCluster, words: readonly string[], what: string, shows: Shows): Promise<void> {
   const leader = await cluster.untilLeader();
   const others = cluster.others(leader).filter(({ child }) => child !== undefined);
@@ -46,7 +46,9 @@ it('a disk is replaced although the leader is killed after each step', async () 
   await cluster.wipe(lost);
   const isNew = ({ directory }: MemberView): boolean => before.every((old) => old.directory !== directory);
   const replace = ['replace', lost.name];
-  await killAt(cluster, replace, 'the command to wait for the node', (_, told) => told.includes('nobody answers'));
+  await killAt(cluster, replace, 'the command to wait for the node', (_, told) =>
+    told.includes(`no response from ${lost.peerAddress}`),
+  );
   cluster.start(lost);
   await killAt(cluster, replace, 'the new disk to be listed', (members) => members.some(isNew));
   await killAt(cluster, replace, 'it to vote', (members) => members.some((each) => isNew(each) && each.voter));

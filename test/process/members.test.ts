@@ -1,4 +1,4 @@
-/** Members change on real processes, by the command an operator types, while clients hold leases and ask for more. */
+/** Tests membership changes on real processes with `fencepost member`, while clients hold and acquire leases. */
 import { expect, it } from 'vitest';
 import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 import { member, Work } from './member-work.js';
@@ -13,7 +13,7 @@ it('each disk of three is lost and replaced in turn, that of the leader first', 
     await cluster.kill(node);
     await cluster.wipe(node);
     cluster.start(node);
-    // The node itself says what is to be typed.
+    // The node logs the command that the operator must run.
     const command = `fencepost member replace ${node.name}`;
     await until(
       command,
@@ -44,7 +44,7 @@ it('three grow to five and shrink to three others, the leader among those who go
   const listOf = (nodes: readonly ProcessNode[]) =>
     nodes.map(({ name, peerAddress }) => ({ nodeId: name, peerAddress }));
   for (const node of initial) await cluster.configure(node, { members: listOf(initial) });
-  // Who comes later names itself; the others find it.
+  // A node that joins later lists only itself. The cluster connects to it.
   for (const node of [n4, n5]) await cluster.configure(node, { members: listOf([node]), form: false });
   for (const node of initial) cluster.start(node);
   await cluster.untilLeader();
@@ -64,7 +64,7 @@ it('three grow to five and shrink to three others, the leader among those who go
     if (node === undefined) throw new Error();
     await member(cluster.nodes, 'remove', node.name);
     await until('it to say that it is no member', async () =>
-      (await cluster.status(node)).alarms.join().includes('no member'),
+      (await cluster.status(node)).alarms.join().includes('is not a member'),
     );
     await work.expectWell();
     await cluster.kill(node);

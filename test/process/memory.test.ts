@@ -1,4 +1,4 @@
-/** Real heaps: a client that takes leases without end is rejected, and every member can still restart and catch up. */
+/** Tests the memory quota on real heaps. Endless acquires are rejected, and every node can restart and catch up. */
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import type { LeaseRef, Metadata } from '../../src/base/api.js';

@@ -1,4 +1,4 @@
-/** The story of `database-guards.ts` on MariaDB. */
+/** Runs the stale-holder scenario of `database-guards.ts` on MariaDB. */
 import { describe } from 'vitest';
 import { FencedDatabase } from '../guard/mysql/database.js';
 import { MARIADB } from '../servers/mariadb.js';

@@ -1,6 +1,7 @@
 /**
- * The mail that cannot be unsent: three nodes, a database, a mail server that takes each id once, and producers and dispatchers
- * as processes that are stopped for longer than their TTL, or killed, at the worst moment.
+ * Tests the outbox with a side effect that cannot be undone: sending a mail. It runs three nodes, a database, and a
+ * mail server that accepts each id once. Producer and dispatcher processes are killed, or paused past their TTL, at
+ * the worst moment.
  */
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -64,7 +65,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       children.push(child);
       return child;
     };
-    /** What was committed, and is to be sent. */
+    /** Commits a mail to the outbox. */
     const put = async (status: string): Promise<void> => {
       const sql = `begin; select fencing.advance('orders/8', 1);
         select fencing.outbox_put('mail', 'orders/8', '{"text": "order 8 is ${status}"}'); commit`;
@@ -72,7 +73,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     };
     const emptied = () =>
       until('an empty outbox', async () => (await db.one('select count(*)::int from fencing.outbox')) === 0);
-    /** Both producers have read; the second has cancelled the order while the first stood still; the first ships it. */
+    /** Both producers read the order. The second cancels it while the first is paused. Then the first ships it. */
     const shippedLate = async (guarded: boolean): Promise<string> => {
       const first = start('producer', 'first', guarded);
       await first.next('read');
@@ -126,7 +127,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       const second = start('dispatcher', 'second');
       expect(BigInt((await second.next('leads')).token)).toBeGreaterThan(BigInt(token));
       await until('the mail again', () => mails.arrivals.length === 2);
-      // The answer to the first lies ready when it wakes.
+      // The first dispatcher finds the mail server's response waiting when it resumes.
       mails.letGo('first');
       first.signal('SIGCONT');
       expect(await first.next('refused')).toMatchObject({ status: 'stale' });

@@ -1,4 +1,4 @@
-/** Streams of operations to real nodes whose leader is killed in the middle: each operation is accounted for, and none swapped. */
+/** Tests pipeline streams across a leader kill. Every operation gets exactly one result, and none is reordered. */
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { AcquireCall, AcquireAnswer, Answer, Call } from '../../src/base/api.js';
@@ -25,9 +25,9 @@ function acquireOf(domain: string, more: Partial<AcquireCall> = {}): AcquireCall
   };
 }
 
-/** Operations over one stream to a node; what it leaves open is repeated at the next node, as a client does. */
+/** Sends operations over one stream to a node. If the node does not respond, it retries at the next, like a client. */
 class Caller {
-  /** Every operation that was sent, and how it ended; 0 is left open in the end. */
+  /** The counts of operations by result. `open` counts those in flight and must end at 0. */
   open = 0;
   answered = 0;
   unknown = 0;
@@ -53,7 +53,7 @@ class Caller {
     });
   }
 
-  /** The answer, however often it takes. */
+  /** Retries the call until it succeeds, and returns the response. */
   async until<C extends Call>(call: C): Promise<Extract<Answer, { readonly type: C['type'] }>> {
     for (let tries = 0; tries < 200; tries++) {
       const at = this.#at;
@@ -83,8 +83,8 @@ function tokenOf({ outcome }: AcquireAnswer): number {
 }
 
 /**
- * Releases each of the acquires as soon as it is granted; returns their tokens, or undefined when one of them failed: it
- * lost its place then, and the others may have gone first.
+ * Releases each acquire's lease as soon as it is granted, and returns the tokens. Returns undefined if an acquire
+ * failed, because it then lost its queue position and the others may have overtaken it.
  */
 async function takeTurns(
   caller: Caller,
@@ -100,7 +100,7 @@ async function takeTurns(
       let answer = first?.type === 'answer' && first.answer.type === 'acquire' ? first.answer : undefined;
       failed.any ||= answer === undefined;
       while (answer?.outcome.type !== 'granted') {
-        // Of those that failed the first may find that another holds the domain.
+        // After a failure, the first acquire, which does not wait, may find the domain held.
         if (answer?.outcome.type === 'notGranted' && failed.any) return;
         answer = await caller.until(call);
       }
@@ -132,7 +132,7 @@ describe('a stream under load while the leader is killed', () => {
             expect(token).toBeGreaterThan(last.get(domain) ?? 0);
             last.set(domain, token);
             const lease = { domain: domain as Domain, token: token as Revision };
-            // Also when an earlier copy of it did.
+            // `released` is also true if an earlier attempt of this release succeeded.
             expect(await caller.until({ type: 'release', lease })).toMatchObject({ released: true });
             cycles++;
           }
@@ -146,7 +146,7 @@ describe('a stream under load while the leader is killed', () => {
       await work;
       expect(caller.open).toBe(0);
       expect(caller.answered).toBe(2 * cycles);
-      // At a follower a failover is a delay. At the leader what was under way is unknown, and nothing else is.
+      // At a follower, a failover is only a delay. At the leader, the operations in flight have an unknown outcome.
       if (to === 'a follower') expect([caller.unknown, caller.notDone]).toEqual([0, 0]);
       else expect(caller.unknown).toBeGreaterThan(0);
       const [entry] = others;

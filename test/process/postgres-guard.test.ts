@@ -1,4 +1,4 @@
-/** The story of `database-guards.ts` on PostgreSQL. */
+/** Runs the stale-holder scenario of `database-guards.ts` on PostgreSQL. */
 import { describe } from 'vitest';
 import { FencedDatabase } from '../guard/postgres/database.js';
 import { POSTGRES } from '../servers/postgres.js';

@@ -1,4 +1,4 @@
-/** Waiting on a real cluster: the order, places that outlive a node, callers that vanish, and cancels in the moment of the grant. */
+/** Tests wait queues on a real cluster: order, node failures, vanished callers, and cancels that race with a grant. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -13,10 +13,10 @@ import { HolderStage } from './holder-process.js';
 import { WatchedClient } from './watched-client.js';
 
 const WAIT_MS = 120_000;
-/** Nothing here ends by time that is not meant to. */
+/** The TTL of leases that must not expire during a test. */
 const LONG_MS = 60_000;
 const SHORT_MS = 3_000;
-/** A thousand cancels: so many domains at a time, rounds in each, and waiters that are given up in each round. */
+/** A thousand cancels: the concurrent domains, the rounds per domain, and the cancelled waiters per round. */
 const DOMAINS = 10;
 const ROUNDS = 10;
 const GIVEN_UP = 10;
@@ -41,7 +41,7 @@ describe('a queue', () => {
     await until(`${count} to wait for ${domain}`, async () => (await client.get(domain)).queueLength === count);
   }
 
-  /** Nobody holds it and nobody waits. */
+  /** Waits until the domain has no holder and no waiter. */
   async function untilFree(domain: string): Promise<void> {
     await until(`${domain} to be free`, async () => {
       const { lease, queueLength } = await client.get(domain);
@@ -69,7 +69,7 @@ describe('a queue', () => {
     await Promise.all(chain);
     expect(order).toEqual(Array.from({ length: 20 }, (_, at) => at + 1));
     await untilFree('chain');
-    // The entry that frees the domain hands it over: between two tokens there is no other entry, but where the leader changed.
+    // The entry that frees the domain also grants it, so tokens are consecutive unless the leader changed.
     const { term } = await cluster.status(await cluster.untilLeader());
     const steps = tokens.slice(1).map((token, at) => token - (tokens[at] ?? 0));
     expect(steps.filter((step) => step !== 1).length).toBeLessThanOrEqual(term - before.term);
@@ -77,7 +77,7 @@ describe('a queue', () => {
 
   const nodeOf = (at: number): ProcessNode => cluster.nodes[at % cluster.nodes.length] ?? fail('nodes expected');
 
-  /** Waits in calls that are held for 20 s. A caller that is between two calls may be passed over, so the order is certain only so. */
+  /** Waits with long polls of 20 s. A caller between two calls may be skipped, which would make the order uncertain. */
   async function waitInOneCall(domain: string, at: number): Promise<LeaseRef> {
     const call: AcquireCall = {
       type: 'acquire',
@@ -113,7 +113,7 @@ describe('a queue', () => {
       expect((await client.get('vanish')).waiters).toMatchObject([{ holder: 'direct' }]);
       await holder.release();
       const lease = await next;
-      // Nobody had it in between.
+      // No other caller held the domain in between.
       expect(await client.verify('vanish', holder.token)).toMatchObject({
         ended: { reason: 'released', currentToken: lease.token },
       });
@@ -142,29 +142,29 @@ describe('a queue', () => {
       const cancelled = (
         await Promise.all(domains.map((domain) => cancelInTheMoment(watched.client, domain, random)))
       ).reduce((sum, count) => sum + count);
-      // What the client gives back with nobody waiting has an end.
+      // The client's background withdrawals and releases must finish.
       await until('all leases and waiters to be gone', async () => (await namesBelow('cancel/')).length === 0);
-      // No id is left that holds a place or would be granted …
+      // No request id is still queued or could be granted.
       const calls = new Map(watched.callsOf('acquire').map(({ call }) => [call.requestId, call]));
       const ends: string[] = [];
       for (const batch of batches([...calls.values()], 100)) ends.push(...(await Promise.all(batch.map(endOf))));
       expect(ends.filter((end) => end === 'open')).toEqual([]);
       expect(await namesBelow('cancel/')).toEqual([]);
-      // … and those that were given up are over by that. They were in the moment: some had been granted, some had not.
+      // Only cancelled requests were withdrawn. Some had been granted and some had not, so the race did occur.
       const withdrawn = ends.filter((end) => end === 'withdrawn' || end === 'withdrawn after its grant');
       expect(withdrawn.length).toBeLessThanOrEqual(cancelled);
       expect(new Set(withdrawn).size).toBe(2);
     });
   });
 
-  /** Names of what is held or waited for. */
+  /** Returns the domains that have a holder or a waiter. */
   async function namesBelow(prefix: string): Promise<string[]> {
     const names: string[] = [];
     for await (const { domain } of client.list(prefix)) names.push(domain);
     return names;
   }
 
-  /** What the cluster says to one more call with an id. */
+  /** Repeats an acquire with its request id. Returns the reason why the request ended, or 'open'. */
   async function endOf(call: AcquireCall): Promise<string> {
     const { outcome } = (await cluster.answered(nodeOf(0), call)).answer;
     if (outcome.type !== 'ended') return 'open';
@@ -197,7 +197,7 @@ describe('a queue', () => {
         { holder: 'called a dead node' },
         { holder: 'direct' },
       ]);
-      // Which of them is called for in the very moment of the release gets it first, and passes it on.
+      // Either waiter may get the lease first, depending on which one has a call open at the release.
       const other = behind.then((lease) => lease.release());
       await holder.release();
       const lease = await waiting;
@@ -212,8 +212,8 @@ describe('a queue', () => {
 });
 
 /**
- * In each round waiters are given up in about the moment in which it is their turn, and whoever comes behind must get the
- * domain all the same. Gives how many were given up before their client had the lease.
+ * In each round, cancels waiters at about the moment of their grant. The waiter behind them must still get the domain.
+ * Returns the number of waiters that were cancelled before their client had the lease.
  */
 async function cancelInTheMoment(client: Client, domain: string, random: Random): Promise<number> {
   const patient = { ttlMs: LONG_MS, waitMs: WAIT_MS };
@@ -232,7 +232,7 @@ async function cancelInTheMoment(client: Client, domain: string, random: Random)
     const givenUp = aborts.map(giveUp);
     await until('the waiters', async () => (await client.get(domain)).queueLength === GIVEN_UP);
     const next = client.acquire(domain, patient);
-    // The first in the same turn as the release, the others while the domain is passed along.
+    // The first cancel races with the release. The others race with the handoffs along the queue.
     if (nextInt(random, 0, 1) === 0) aborts[0]?.abort();
     const released = holder.release();
     for (const abort of aborts) {

@@ -1,4 +1,4 @@
-/** Quotas from the configuration file to the client, and a node that is configured otherwise than its cluster. */
+/** Tests quotas from the configuration file to the client, and a node whose settings differ from the cluster's. */
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { Domain, RequestId } from '../../src/base/ids.js';
@@ -38,17 +38,21 @@ it('Genesis takes them; all members apply them, after a restart too, and one tha
   await using cluster = await ProcessCluster.started({ config: QUOTAS });
   let node = await cluster.untilLeader();
   const check = async (): Promise<void> => {
-    expect(await acquire(cluster, node, 'e')).toContain('addr:127.0.0.1 has as many leases and waiters as it may: 5');
+    expect(await acquire(cluster, node, 'e')).toContain(
+      'addr:127.0.0.1 has reached its limit of leases and waiters: 5',
+    );
   };
   expect(await acquire(cluster, node, 'small/a')).toBe('granted');
-  expect(await acquire(cluster, node, 'small/b')).toContain('prefix small/ has as many leases as it may: 1');
-  expect(await acquire(cluster, node, 'small/a', 60_000)).toContain('prefix small/ has as many waiters as it may: 0');
+  expect(await acquire(cluster, node, 'small/b')).toContain('prefix small/ has reached its limit of leases: 1');
+  expect(await acquire(cluster, node, 'small/a', 60_000)).toContain(
+    'prefix small/ has reached its limit of waiters: 0',
+  );
   for (const domain of ['a', 'b']) expect(await acquire(cluster, node, domain)).toBe('granted');
   expect(await acquire(cluster, node, 'a', 60_000)).toBe('queued');
   expect(await acquire(cluster, node, 'a', 60_000)).toBe('queue_full');
   expect(await acquire(cluster, node, 'c')).toBe('granted');
   await check();
-  // The waiter takes the place of a lease for as long as it waits; nobody calls for it, so it leaves.
+  // The waiter counts against the limit while it is queued. Its caller does not poll again, so it is removed.
   await until('room for another lease', async () => (await acquire(cluster, node, 'd')) === 'granted');
   await check();
   expect((await cluster.status(node)).alarms).toEqual([]);
@@ -61,9 +65,9 @@ it('Genesis takes them; all members apply them, after a restart too, and one tha
   node = await cluster.untilLeader();
   await check();
   const alarm =
-    'this node is configured with other limits than the cluster has, which count: queueLimit 7, not 1; ' +
+    "the limits configured on this node differ from the cluster's, which take precedence: queueLimit 7, not 1; " +
     'prefixQuotas none, not small/=1/0. ' +
-    "Correct its configuration, or the cluster's limits by fencepost limits set";
+    "Correct the node's configuration, or run fencepost limits set";
   await until('a log line', () => first.log.includes(alarm));
   expect((await cluster.status(first)).alarms).toEqual([alarm]);
   for (const other of cluster.others(first)) expect((await cluster.status(other)).alarms).toEqual([]);

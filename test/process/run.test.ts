@@ -1,4 +1,4 @@
-/** `fencepost run` as it is used: the built command, a real node, real commands. */
+/** Tests `fencepost run` with the built command, a real node and real child commands. */
 import { randomUUID } from 'node:crypto';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { freePorts } from '../support/ports.js';
 import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');
-/** Notices a loss after a third of it at the latest; the node allows three times its election time-out. */
+/** The client detects a loss within a third of this TTL. The node allows three election timeouts as the lowest TTL. */
 const TTL = '--ttl-ms 1500';
 
 let cluster: ProcessCluster;
@@ -68,7 +68,7 @@ function start(flags: string, ...command: string[]): Run {
 
 const sh = (flags: string, script: string): Run => start(flags, 'sh', '-c', `mkdir -p "$DIR"; ${script}`);
 
-/** What a script wrote, once it has. */
+/** Waits until a script has written the file, and returns its content. */
 async function file(name: string): Promise<string> {
   const path = join(folder, String(domains), name);
   await until(path, () => existsSync(path) && readFileSync(path, 'utf8') !== '');
@@ -79,7 +79,7 @@ async function held(): Promise<LeaseView | undefined> {
   return (await cluster.call(node, { type: 'get', domain, freshness: 'linearizable' })).answer.lease;
 }
 
-/** Somebody else gets the domain now. */
+/** Acquires the domain as another holder, which must succeed at once. */
 async function take(): Promise<void> {
   const { answer } = await cluster.call(node, {
     type: 'acquire',
@@ -151,7 +151,7 @@ describe('exit codes of its own', () => {
     await take();
     const run = sh('--wait-ms 1500', 'exit 0');
     expect(await run.code).toBe(123);
-    expect(run.err).toContain('the domain was held for as long as --wait-ms says');
+    expect(run.err).toContain('the domain did not become free within --wait-ms');
   });
 
   it('125 when no node answers', async () => {

@@ -1,4 +1,4 @@
-/** Names with several holders, and domains that stay closed after an expiry, on a real cluster whose leader dies. */
+/** Tests semaphores and cool-downs on a real cluster whose leader is killed. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type AcquireOptions, type Client, connect, type Lease, NotGrantedError } from '../../src/client/index.js';
 import { now } from '../chaos/clock.js';
@@ -10,7 +10,7 @@ const LONG_MS = 60_000;
 const SHORT_MS = 3_000;
 const COOL_DOWN_MS = 3_000;
 
-/** Nobody minds when the leader dies for another's sake; but it dies for one at a time. */
+/** Every test tolerates a leader kill by another test, but the kills run one at a time. */
 describe.concurrent('on a real cluster', () => {
   let killing: Promise<unknown> = Promise.resolve();
   let cluster: ProcessCluster;
@@ -30,7 +30,7 @@ describe.concurrent('on a real cluster', () => {
     throw new Error(`${domain} should not have been granted`, { cause: lease });
   }
 
-  /** The leader dies, and comes back when there is another. Gives a moment before it died, on our clock. */
+  /** Kills the leader and restarts it after the election. Returns a time just before the kill, on our clock. */
   function killLeader(): Promise<number> {
     const kill = async (): Promise<number> => {
       const leader = await cluster.untilLeader();
@@ -47,8 +47,8 @@ describe.concurrent('on a real cluster', () => {
   }
 
   /**
-   * A holder with a cool-down that falls silent. Gives the last moment, on our clock, at which the cluster was asked and
-   * said that its lease lives: the domain is closed for the cool-down from after that.
+   * Lets a lease with a cool-down expire by partitioning its holder. Returns the last time, on our clock, at which the
+   * cluster reported the lease as held. The cool-down starts after that time.
    */
   async function expire(domain: string, coolDownMs: number): Promise<number> {
     await using silent = await WatchedClient.of(cluster.nodes, { holder: 'silent' });

@@ -68,9 +68,7 @@ describe('fencepost dev', () => {
     const ended = await first.end('SIGINT');
     expect(ended.code).toBe(0);
     expect(ended.out.match(/^n[123] {2,}process \d+$/gm)).toHaveLength(3);
-    expect(ended.out).toContain(
-      `the data stays, and the next run goes on with it. To begin anew, delete ${data} after`,
-    );
+    expect(ended.out).toContain(`the data is kept for the next run. To start over, delete ${data} after`);
     expect(ended.out.match(/ended \(exit code 0\)/g)).toHaveLength(3);
 
     const second = startDev('--data-dir', data);
@@ -95,7 +93,7 @@ describe('fencepost dev', () => {
     expect((await fencepost(['acquire', 'a', '--endpoints', endpoints])).code).toBe(0);
     const [, data = ''] = await dev.says(/^data of n1 {2,}(\S+)$/m);
     expect(readFileSync(join(data, '..', 'config', 'n1.json'), 'utf8')).toContain('"nodeId": "n1"');
-    await dev.says(/the data is thrown away then/);
+    await dev.says(/the data is then deleted/);
     await dev.end('SIGTERM');
     expect(() => readFileSync(join(data, '..', 'config', 'n1.json'))).toThrow('ENOENT');
   });
@@ -130,7 +128,7 @@ describe('fencepost dev', () => {
     const dev = startDev('--data-dir', data);
     await dev.says(/^n2 {2}info {2}starting [^]*^n2 .*(not a directory|ENOTDIR)/m);
     await dev.says(/^n2 {2}ended \(exit code [1-9]/m);
-    await dev.says(/^n1 {2}info {2}forming waits for n2/m);
+    await dev.says(/^n1 {2}info {2}bootstrap is waiting for n2/m);
   });
 
   it('names every port that is taken in one message, exit code 2', async () => {
@@ -139,7 +137,7 @@ describe('fencepost dev', () => {
     const endpoints = await first.endpoints();
     const second = await fencepost(['dev', '--nodes', '1', '--data-dir', data]);
     expect(second.code).toBe(2);
-    expect(second.err).toContain('3 faults:');
+    expect(second.err).toContain('3 problems:');
     expect(second.err).toContain(`  - ${endpoints} is in use`);
   });
 
@@ -151,7 +149,9 @@ describe('fencepost dev', () => {
         readFileSync(join('cluster/local', name), 'utf8').replace(/"httpAddress".*/, ''),
       );
     const { code, err } = await fencepost(['dev', '--config-dir', configs]);
-    expect(err).toMatch(/httpAddress of its own.*7301 is that of \S+node1.json and of \S+node2.json/s);
+    expect(err).toMatch(
+      /its own clientAddress, peerAddress and httpAddress.*7301 appears in both \S+node1.json and \S+node2.json/s,
+    );
     expect(code).toBe(2);
   });
 
@@ -175,14 +175,14 @@ describe('fencepost start', () => {
     expect({ code, out }).toEqual({ code: 2, out: '' });
     for (const text of [
       'there is no flag --bogus',
-      'no setting is called port',
+      'unknown setting port',
       'dataDir is missing',
       'members is missing',
       'FENCEPOST_FORM: form must be true or false',
-      '--tick-ms: tickMs must be a whole number',
+      '--tick-ms: tickMs must be an integer',
     ])
       expect(err).toContain(text);
-    expect(err).toContain('6 faults:');
+    expect(err).toContain('6 problems:');
   });
 
   it('reports both listeners when both ports are taken, exit code 2', async () => {
@@ -197,11 +197,11 @@ describe('fencepost start', () => {
     expect(code).toBe(2);
     expect(err).toContain(client);
     expect(err).toContain(peer);
-    expect(err).toContain('2 faults:');
+    expect(err).toContain('2 problems:');
   });
 });
 
-/** A port on loopback that somebody listens on. */
+/** Occupies a loopback port. */
 async function taken() {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');

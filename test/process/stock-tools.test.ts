@@ -1,4 +1,4 @@
-/** A real node and a stock tool that has nothing of ours: it learns the service from the node itself. */
+/** Tests a real node with a stock tool that has no proto files and discovers the service by gRPC reflection. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clientOf, endAll, watchHealth } from '../server/kit.js';
 import { curl, curlCall } from '../server/stock-client.js';
@@ -50,7 +50,7 @@ describe('buf curl and a node', () => {
       granted: { domain: 'stock/tool', token, holder: 'a shell', metadata: { zone: 'eu' }, ttlMs: 60_000 },
     });
 
-    // The same request again is the same lease; another one is told who has it.
+    // A repeated request returns the same lease. A different request learns the current holder.
     expect(await call('LeaseService/Acquire', acquire)).toMatchObject({ granted: { token } });
     const other = { ...acquire, requestId: '00000000-0000-4000-8000-000000000001' };
     expect(await call('LeaseService/Acquire', other)).toMatchObject({

@@ -1,4 +1,7 @@
-/** SIGTERM: a node drains, hands over, answers what it took and exits. Times are reported, not asserted. */
+/**
+ * Tests SIGTERM: a node drains, transfers leadership, responds to the calls that it accepted, and exits. Durations are
+ * reported but have no upper bound.
+ */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -18,7 +21,7 @@ const ENDLESS_DRAIN = ['--drain-ms', '600000'];
 let cluster: ProcessCluster;
 
 beforeAll(async () => {
-  // A hand-over is given up after an election time-out: a slow machine needs more than the default.
+  // A leadership transfer is abandoned after an election timeout, and a slow machine needs more than the default.
   cluster = await ProcessCluster.create({ config: { electionMinMs: 1_300, electionMaxMs: 2_000 } });
 });
 beforeEach(async () => {
@@ -27,7 +30,7 @@ beforeEach(async () => {
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-/** Stops a node in order, reports how long that took, and returns it in milliseconds. */
+/** Stops a node gracefully. Prints and returns the duration in milliseconds. */
 async function stop(node: ProcessNode, what: string): Promise<number> {
   const from = performance.now();
   cluster.signal(node, 'SIGTERM');

@@ -1,4 +1,4 @@
-/** A storm of acquires that does not end: who holds a lease renews and releases it all the same (design 7). */
+/** Tests that holders can still renew and release their leases during a continuous flood of acquires. */
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { AcquireCall } from '../../src/base/api.js';
@@ -21,7 +21,7 @@ interface Ends {
   sent: number;
   granted: number;
   held: number;
-  /** Refused or unanswered, by reason. */
+  /** The acquires that were rejected or got no response, by reason. */
   readonly failed: Map<string, number>;
 }
 
@@ -38,7 +38,7 @@ function stormCall(n: number): AcquireCall {
   };
 }
 
-/** Sends an acquire for each that ended, until `over`; resolves when the last one has ended. */
+/** Replaces each finished acquire with a new one until `over()`. Resolves when the last one has finished. */
 function storm(channel: Channel, ends: Ends, over: () => boolean): Promise<void> {
   return new Promise((resolve) => {
     let open = 0;
@@ -96,7 +96,7 @@ it('holders keep their leases through it, and a release frees its domain for who
     expect(await holder.next('looked'), domains[at]).toMatchObject({ aborted: false });
     expect((await admin.get(domains[at] ?? '')).lease?.token.toString()).toBe(tokens[at]);
   }
-  // It was one, and every acquire of it ended; those that found no room or no leader may say so.
+  // The flood was large, and every acquire finished. Failures from overload or a missing leader are allowed.
   const failed = [...ends.failed.values()].reduce((sum, each) => sum + each, 0);
   expect(ends.granted + ends.held + failed).toBe(ends.sent);
   expect(ends.sent).toBeGreaterThan(10 * OPEN);

@@ -1,4 +1,4 @@
-/** Programs of this folder in processes of their own, which talk with their test. */
+/** Runs programs of this folder as child processes that exchange messages with their test. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { build } from 'vite';
@@ -7,11 +7,11 @@ import { until } from './cluster.js';
 const ROOT = resolve(import.meta.dirname, '../..');
 
 /**
- * Bundles programs, named relative to this folder, so that Node runs them as they stand; the folder with one `.mjs` for
- * each, to be deleted in the end. `name` tells those of several tests apart.
+ * Bundles programs so that plain Node can run them. Their paths are relative to this folder. Returns a folder with one
+ * `.mjs` file per program, which the caller must delete. `name` keeps the folders of different tests apart.
  */
 export async function bundle(name: string, ...programs: string[]): Promise<string> {
-  // Two folders below the root, as `src` and `dist` files are: the proto files are found from there.
+  // The folder is two levels below the root, because the bundled code finds the proto files relative to itself.
   const folder = join(ROOT, `node_modules/.fencepost-${name}-${process.pid}`);
   await build({
     root: ROOT,
@@ -30,17 +30,17 @@ export async function bundle(name: string, ...programs: string[]): Promise<strin
   return folder;
 }
 
-/** A process that says what it does, is told what to do, and is stopped, woken and killed. */
+/** A child process that sends reports and receives tasks over IPC. A test can pause, resume and kill it. */
 export class TalkingChild<News extends { readonly type: string }, Task extends object> {
   readonly #child: ChildProcess;
   readonly #news: News[] = [];
   readonly #exited: Promise<unknown>;
 
-  /** `order` is JSON in its first argument. */
+  /** Passes `order` to the program as JSON in its first argument. */
   constructor(program: string, order: object, environment: Readonly<Record<string, string>> = {}) {
     this.#child = fork(program, [JSON.stringify(order)], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-      // Not what the test runner was started with.
+      // The child must not inherit the test runner's Node flags.
       execArgv: [],
       env: { ...process.env, ...environment },
     });
@@ -50,9 +50,9 @@ export class TalkingChild<News extends { readonly type: string }, Task extends o
     this.#exited = new Promise((done) => this.#child.once('exit', done));
   }
 
-  /** Waits for the next news of this kind, and takes them. */
+  /** Waits for the next report of this type and removes it from the queue. */
   async next<T extends News['type']>(type: T): Promise<Extract<News, { readonly type: T }>> {
-    await until(`the process to say "${type}"`, () => this.#news.some((news) => news.type === type));
+    await until(`the process to report "${type}"`, () => this.#news.some((news) => news.type === type));
     const at = this.#news.findIndex((news) => news.type === type);
     const [news] = this.#news.splice(at, 1);
     return news as Extract<News, { readonly type: T }>;

@@ -1,4 +1,7 @@
-/** Three real nodes with mutual TLS on both ports, by the files of `fencepost cert`. The tests share them, in this order. */
+/**
+ * Tests three real nodes with mutual TLS on both ports, using certificates from `fencepost cert`. The tests share the
+ * nodes and depend on their order.
+ */
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -23,7 +26,7 @@ const EVERYBODY = '--node n1=127.0.0.1 --node n2=127.0.0.1 --node n3=127.0.0.1 -
 let home: string;
 let cluster: ProcessCluster;
 
-/** Below `home`: `live` is what nodes and clients read, and begins as a copy of `old`; `new` has other authorities. */
+/** Nodes and clients read `home/live`, which starts as a copy of `home/old`. `home/new` has different CAs. */
 const filesOf = (name: string, set = 'live') => ({
   caFile: join(home, 'live', name, 'ca.pem'),
   certFile: join(home, set, name, 'client.pem'),
@@ -47,7 +50,7 @@ function clientOf(options: Partial<ConnectOptions>): Client {
   return client;
 }
 
-/** One call over a new connection. On a busy machine connecting may take too long; then nothing has left. */
+/** Sends one call over a new connection. It retries a connect timeout, which is safe because nothing was sent. */
 async function send(address: string, tls: TlsOptions | undefined, call: Call, open = openGrpcChannel): Promise<Reply> {
   for (;;) {
     const channel = open(address, securityOf(tls));
@@ -145,14 +148,14 @@ describe('a cluster with mutual TLS', () => {
   });
 
   it.each([
-    ['no TLS', () => undefined, 'a node that demands TLS', 'speaks no TLS'],
+    ['no TLS', () => undefined, 'a node that requires TLS', 'does not use TLS'],
     [
       'no certificate',
       () => ({ caFile: filesOf('bob').caFile }),
-      /demands (a client certificate|TLS)/,
-      'showed no certificate',
+      /requires (a client certificate|TLS)/,
+      'presented no certificate',
     ],
-    ['a foreign certificate', () => filesOf('bob', 'new'), 'refuses this certificate', 'of no authority'],
+    ['a foreign certificate', () => filesOf('bob', 'new'), 'rejects this certificate', 'not from a trusted CA'],
   ])('refuses a client with %s, and both ends say why', async (_, tls, why, line) => {
     const { follower } = await roles();
     const reply = await send(follower.clientAddress, tls(), { type: 'getStatus' });
@@ -164,7 +167,7 @@ describe('a cluster with mutual TLS', () => {
     const { follower } = await roles();
     const key = (set: string): string => join(home, set, follower.name, 'server-key.pem');
     await rm(key('live'));
-    await logged(follower, 'clientKeyFile .* cannot be read.*the old certificates stay in force');
+    await logged(follower, 'clientKeyFile .* cannot be read.*the old certificates remain in use');
     expect(await send(follower.clientAddress, filesOf('bob'), { type: 'getStatus' })).toHaveProperty('answer');
     const metrics = await (await fetch(`http://${follower.httpAddress}/metrics`)).text();
     expect(metrics).toContain('fencepost_certificate_reload_failing{port="client"} 1');
@@ -215,7 +218,7 @@ describe('a cluster with mutual TLS', () => {
     await cluster.kill(node);
     cluster.start(node, '--client-key-file', join(home, 'none.pem'), '--peer-cert-file', filesOf('bob').certFile);
     expect(await node.exited).toBe(2);
-    await logged(node, /5 faults.*clientKeyFile .*none.pem\) cannot be read.*is not that of node/s);
+    await logged(node, /5 problems.*clientKeyFile .*none.pem\) cannot be read.*does not name node/s);
     await cluster.wipe(node);
     cluster.start(node);
     await logged(node, 'fencepost member replace');

@@ -1,4 +1,4 @@
-/** Watching a cluster of real processes: what was acknowledged is seen, each once and in order, whichever node dies. */
+/** Tests watches on real processes. Every acknowledged change is seen once and in order, whichever node is killed. */
 import { spawn } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -18,7 +18,7 @@ import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
-/** What was acknowledged to clients that acquire and release all the time. */
+/** Continuously acquires and releases leases, and records the acknowledged operations. */
 class Load {
   readonly granted = new Map<bigint, string>();
   readonly released = new Set<bigint>();
@@ -45,7 +45,7 @@ class Load {
         if (await this.#client.release(domain, lease.token)) this.released.add(lease.token);
         await lease.release();
       } catch {
-        // Its node died under it; what was not acknowledged may have happened or not.
+        // The node was killed during the call. An unacknowledged operation may or may not have happened.
       }
     }
   }
@@ -88,7 +88,7 @@ function line(change: DomainChange): string {
   }
 }
 
-/** What the judge of chaos runs finds wrong with what was told, and the acknowledged releases that were not. */
+/** Returns the chaos checker's violations for the observations, plus the acknowledged releases that were not seen. */
 function faultsOf({ told, changes }: Followed, load: Load): string[] {
   const faults: string[] = [];
   const judge = new Observers((sentence) => faults.push(sentence));
@@ -134,7 +134,7 @@ describe('an observer', () => {
       );
     }
     await load.stop();
-    // Behind everything that was acknowledged, releases too.
+    // This grant comes after every acknowledged operation, including the releases.
     const { token: last } = await client.acquire('load/last');
     await until('everything to be seen', () => followed.every((each) => each.knows() >= last), 60_000);
     expect(load.granted.size).toBeGreaterThan(100);
@@ -142,7 +142,7 @@ describe('an observer', () => {
       expect(each.error).toBeUndefined();
       expect(faultsOf(each, load)).toEqual([]);
     }
-    // One that begins in the past sees the same as those that were there, from a node that was never restarted since.
+    // An observer that starts at a past revision sees the same changes, unless its node has compacted them.
     const tail = start + (last - start) / 2n;
     const late = follow(client, tail);
     await until('the late one', () => late.knows() >= last || late.error !== undefined, 60_000);
@@ -164,7 +164,7 @@ interface StockMessage {
   readonly events?: { readonly events: readonly { readonly revision: string; readonly change: string }[] };
 }
 
-/** What anybody makes of the one file with stock tools. */
+/** Opens a watch with a stock gRPC client that is generated from `lease.proto` alone. */
 function stockWatch(node: ProcessNode, request: object): ClientReadableStream<StockMessage> {
   const file = join(ROOT, 'proto/fencepost/v1/lease.proto');
   const loaded = loadPackageDefinition(loadSync(file, { longs: String, oneofs: true }));

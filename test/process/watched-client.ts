@@ -1,7 +1,3 @@
-/**
- * The client library as it is, over real sockets and through a proxy to each node, with every attempt and every reading
- * of its clocks on record. What a test says about time it says in these readings, so a busy machine changes nothing.
- */
 import type { Call, LeaseRef } from '../../src/base/api.js';
 import { type Client, createClient } from '../../src/client/client.js';
 import type { Reading } from '../../src/client/clock.js';
@@ -18,44 +14,49 @@ import type { ProcessNode } from './cluster.js';
 export interface WatchedCall {
   readonly endpoint: string;
   readonly call: Call;
-  /** The clocks just before it was sent: a confirmation counts from here. */
+  /** The clocks just before the attempt was sent. The client measures a confirmed lease's TTL from this reading. */
   readonly sent: Reading;
-  /** Undefined while it is under way, or when it was given up. */
+  /** Undefined while the attempt is in flight, or if the client abandoned it. */
   reply: Reply | undefined;
 }
 
-/** One look at the clocks. */
+/** One reading of the clocks by the client. */
 export interface Look {
   readonly read: Reading;
   /**
-   * For when it was planned, on the client's monotonic clock: the timer that was being handled, or, where something else
-   * came first (an answer, the time-out of an attempt), the next one that was set. Infinity where none was.
+   * The time for which the reading was scheduled, on the client's monotonic clock. Inside a timer callback, it is that
+   * timer's due time. Otherwise (after a response or an attempt's timeout) it is the due time of the next pending
+   * timer, or Infinity if no timer is pending.
    */
   readonly plannedMs: number;
 }
 
-/** What a test may set. */
+/** Options of a {@link WatchedClient}. */
 export interface WatchedSettings {
   readonly holder?: string;
   readonly callTimeoutMs?: number;
-  /** What the client's `random()` gives; 0 begins with the first endpoint. Real chance by default. */
+  /** A fixed result for the client's `random()`. With 0, the client starts at the first endpoint. Random by default. */
   readonly chance?: number;
 }
 
-/** See the head of the file. Use with `await using`. */
+/**
+ * The real client library, connected to each node through a TCP proxy. It records every attempt and every clock
+ * reading. Tests assert on these readings instead of on elapsed time, so a busy machine does not affect them.
+ * Use with `await using`.
+ */
 export class WatchedClient implements AsyncDisposable {
   readonly client: Client;
-  /** On the way to each node, in the order of the nodes that were given. */
+  /** One proxy per node, in the order of the given nodes. */
   readonly proxies: readonly TcpProxy[];
   readonly calls: WatchedCall[] = [];
-  /** Every look at the clocks, in order. */
+  /** Every clock reading, in order. */
   readonly looks: Look[] = [];
-  /** Added to what the clocks of this machine say, as far as the client can see, in milliseconds. */
+  /** Offsets in milliseconds that are added to the machine's clocks before the client sees them. */
   readonly offset = { monotonicMs: 0, uptimeMs: 0, wallMs: 0 };
   #last: Reading = { monotonicMs: 0, uptimeMs: 0, wallMs: 0 };
-  /** The timers that are set, by when each is due on the client's monotonic clock, in milliseconds. */
+  /** The due time of each pending timer on the client's monotonic clock, in milliseconds. */
   readonly #timers = new Map<symbol, number>();
-  /** When the timer was due that is being handled; undefined outside of one. */
+  /** The due time of the timer whose callback is running. Undefined outside a callback. */
   #firedMs: number | undefined;
 
   private constructor(proxies: readonly TcpProxy[], { holder = 'watched', callTimeoutMs, chance }: WatchedSettings) {
@@ -105,7 +106,7 @@ export class WatchedClient implements AsyncDisposable {
         const channel = openGrpcChannel(endpoint);
         return {
           send: (call, timeoutMs, done) => {
-            // The last thing that the client reads before it sends.
+            // The client reads its clocks immediately before it sends, so the last reading is the send time.
             const watched: WatchedCall = { endpoint, call, sent: this.#last, reply: undefined };
             this.calls.push(watched);
             return channel.send(call, timeoutMs, (reply) => {
@@ -122,47 +123,47 @@ export class WatchedClient implements AsyncDisposable {
     );
   }
 
-  /** A client of these nodes, in this order. */
+  /** Creates a client with these nodes as its endpoints, in this order. */
   static async of(nodes: readonly ProcessNode[], settings: WatchedSettings = {}): Promise<WatchedClient> {
     const port = ({ clientAddress }: ProcessNode): number =>
       Number(clientAddress.slice(clientAddress.lastIndexOf(':') + 1));
     return new WatchedClient(await Promise.all(nodes.map((node) => TcpProxy.start(port(node)))), settings);
   }
 
-  /** What the clocks said when the client last looked. */
+  /** The client's latest clock reading. */
   get last(): Reading {
     return this.#last;
   }
 
-  /** The attempts of one kind of call so far, in the order sent. */
+  /** Returns the attempts of one call type, in the order sent. */
   callsOf<T extends Call['type']>(type: T): (WatchedCall & { readonly call: Extract<Call, { readonly type: T }> })[] {
     return this.calls.filter(
       (each): each is WatchedCall & { readonly call: Extract<Call, { readonly type: T }> } => each.call.type === type,
     );
   }
 
-  /** The clocks before the last attempt that confirmed this lease, by a grant or a renewal that was answered. */
+  /** Returns the send time of the latest attempt that confirmed this lease with a grant or a renewal. */
   confirmedAt(lease: Lease): Reading {
     const confirming = this.calls.filter((each) => confirms(each, lease)).map(({ sent }) => sent);
     return confirming.reduce((latest, sent) => (sent.monotonicMs > latest.monotonicMs ? sent : latest));
   }
 
-  /** Until when the client may believe in this lease, on its monotonic clock: as it computes it itself. */
+  /** Returns the time until which the client may trust this lease, on its monotonic clock and by its own formula. */
   safeUntilMs(lease: Lease): number {
     return this.confirmedAt(lease).monotonicMs + safeMs(lease.ttlMs);
   }
 
-  /** The network to all nodes goes silent: nothing comes through, nothing ends. */
+  /** Partitions the client from all nodes. No data passes, but the connections stay open. */
   cut(): void {
     for (const proxy of this.proxies) proxy.cut();
   }
 
-  /** What nodes answer does not arrive. */
+  /** Blocks the nodes' responses. Requests still reach the nodes. */
   loseAnswers(): void {
     for (const proxy of this.proxies) proxy.block('toClient');
   }
 
-  /** Everything that was held back is lost, and from now on all comes through. */
+  /** Resets the connections, which discards the blocked data, and lets all traffic pass again. */
   heal(): void {
     for (const proxy of this.proxies) {
       proxy.reset();

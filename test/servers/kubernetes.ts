@@ -1,4 +1,4 @@
-/** Kubernetes' schemas and a reader of YAML, from `npm ci --prefix test/servers`. */
+/** Validates manifests against the Kubernetes schemas. `npm ci --prefix test/servers` installs the dependencies. */
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
@@ -6,35 +6,35 @@ import type { parse } from 'yaml';
 
 const require = createRequire(resolve('test/servers/package.json'));
 
-/** Why manifests cannot be checked here; undefined when they can. */
+/** The reason why manifests cannot be validated on this machine, or undefined if they can. */
 export const NO_SCHEMAS = existsSync('test/servers/node_modules/kubernetes-models')
   ? undefined
-  : 'no schemas of Kubernetes: npm ci --prefix test/servers';
+  : 'the Kubernetes schemas are missing: npm ci --prefix test/servers';
 
-/** What each manifest begins with. */
+/** The fields that every manifest has. */
 export interface Manifest {
   readonly apiVersion: string;
   readonly kind: string;
 }
 
-/** The one document of a file in `cluster/kubernetes`, after `edit` has changed its text. */
+/** Parses a single-document file in `cluster/kubernetes`, after applying `edit` to its text. */
 export function readManifest(name: string, edit = (text: string) => text): Manifest {
   const yaml = require('yaml') as { parse: typeof parse };
   return yaml.parse(edit(readFileSync(`cluster/kubernetes/${name}`, 'utf8')), { version: '1.1' }) as Manifest;
 }
 
-/** Throws where `manifest` does not fit the schema of its kind, or has a field that the schema does not know. */
+/** Throws if `manifest` violates the schema of its kind or has a field that the schema does not define. */
 export function checkSchema(manifest: Manifest): void {
   const { apiVersion, kind } = manifest;
   type Models = Record<string, { prototype: { validate(this: unknown): void } }>;
   const models = require(`kubernetes-models/${apiVersion}/${kind}`) as Models;
-  // The schemas let unknown fields pass, the API server does not. They are those that validation never reads.
+  // The schemas allow unknown fields, but the API server does not. A field is unknown if validation never reads it.
   const unread = new Set<string>();
   models[kind]?.prototype.validate.call(watched(manifest, kind, unread));
   if (unread.size > 0) throw new Error(`unknown fields: ${[...unread].join(', ')}`);
 }
 
-/** A copy of `value`; the path of each of its fields is in `unread` until somebody reads it. */
+/** Returns a deep copy of `value`. The path of each field stays in `unread` until that field is read. */
 function watched(value: unknown, path: string, unread: Set<string>): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const copy = Array.isArray(value) ? [] : {};

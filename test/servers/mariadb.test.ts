@@ -1,4 +1,4 @@
-/** The server that tests of the MariaDB guard run on. */
+/** Tests the harness that runs MariaDB for the guard tests. */
 import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { MARIADB, MariadbServer } from './mariadb.js';

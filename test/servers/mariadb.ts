@@ -1,6 +1,6 @@
 /**
- * A real MariaDB server for tests: Debian's (`apt-get install mariadb-server`), on a folder and a port of its own. It does not
- * run as root, so under root it runs as `nobody`.
+ * Runs Debian's MariaDB (`apt-get install mariadb-server`) for tests. Each server has its own folder and port. MariaDB
+ * does not run as root, so under root it runs as the user `nobody`.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -13,23 +13,23 @@ import { freePorts } from '../support/ports.js';
 
 export type { Pool, PoolConnection, PoolOptions } from 'mysql2/promise';
 
-/** The server's program, which may be missing. */
+/** A MariaDB installation, which may be missing. */
 export interface MariadbKind {
-  /** For the names of tests; says what is missing when it is. */
+  /** The name for test titles. It lists any missing dependency. */
   readonly name: string;
-  /** Undefined when it cannot run here. */
+  /** The path of `mariadbd`, or undefined if the server cannot run on this machine. */
   readonly program: string | undefined;
 }
 
 const DRIVER = resolve(import.meta.dirname, 'node_modules/mysql2');
 const PROGRAM = '/usr/sbin/mariadbd';
-/** `nobody` and its group, on Debian and everywhere else that has `setpriv`. */
+/** The user and group id of `nobody` on Debian and on other systems with `setpriv`. */
 const NOBODY = 65_534;
 const ROOT = process.getuid?.() === 0;
-/** Only a broken run waits for so long, in milliseconds. */
+/** The limit for a server's start. Only a broken run reaches it. */
 const LIMIT_MS = 60_000;
 
-/** The one kind, also where it is missing. */
+/** The only supported installation. It is listed even if it is missing. */
 export const MARIADB: readonly MariadbKind[] = [
   [PROGRAM, '/usr/bin/mariadb-install-db', '/usr/bin/mariadb', DRIVER].every((path) => existsSync(path))
     ? { name: "Debian's MariaDB", program: PROGRAM }
@@ -39,7 +39,7 @@ export const MARIADB: readonly MariadbKind[] = [
       },
 ];
 
-/** A command as whoever may run a server; it ends with this process, however that ends. */
+/** Wraps a command so that it runs as a non-root user and is killed when this process exits for any reason. */
 function command(program: string, args: readonly string[]): [string, string[]] {
   const who = ROOT ? [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : [];
   return ['setpriv', [...who, '--pdeathsig', 'KILL', '--', program, ...args]];
@@ -47,7 +47,7 @@ function command(program: string, args: readonly string[]): [string, string[]] {
 
 /** A server. Use with `await using`. */
 export class MariadbServer implements AsyncDisposable {
-  /** Of the superuser, without a password, in the database `app`. */
+  /** Connection options for the superuser, who has no password, and the database `app`. */
   readonly connection: {
     readonly host: string;
     readonly port: number;
@@ -75,8 +75,8 @@ export class MariadbServer implements AsyncDisposable {
   }
 
   /**
-   * Creates the data and starts the server; `settings` are `name=value` of its configuration. By default what is committed
-   * outlives the process, and not the machine.
+   * Creates a data directory and starts the server. `settings` are server options as `name=value`. By default,
+   * committed data survives a crash of the process but not of the machine.
    */
   static async start(
     { name, program }: MariadbKind,
@@ -103,19 +103,19 @@ export class MariadbServer implements AsyncDisposable {
     }
   }
 
-  /** Starts it, again after {@link kill}, with the data that it has. */
+  /** Starts the server on its existing data, for example after {@link kill}. */
   async run(): Promise<void> {
     const child = spawn(...command(PROGRAM, this.#flags), { cwd: this.#home, stdio: ['ignore', 'ignore', 'pipe'] });
     this.#child = child;
     await ready(child);
   }
 
-  /** Ends it as a crash of its process does. */
+  /** Kills the server, as in a crash. */
   async kill(): Promise<void> {
     await this.#end('SIGKILL');
   }
 
-  /** Runs SQL as the superuser, through the client that knows `delimiter`. */
+  /** Runs SQL as the superuser. It uses the `mariadb` command, which understands `delimiter`. */
   apply(sql: string, database = this.connection.database): void {
     const { host, port, user } = this.connection;
     const flags = ['--no-defaults', `--host=${host}`, `--port=${port}`, `--user=${user}`, '--protocol=tcp', database];
@@ -123,7 +123,7 @@ export class MariadbServer implements AsyncDisposable {
     if (status !== 0) throw new Error(`mariadb failed: ${stderr}`);
   }
 
-  /** A pool of connections to this server, ended with it. `more` goes to the driver. */
+  /** Creates a connection pool that is closed with the server. `more` holds extra driver options. */
   pool(more: mysql2.PoolOptions = {}): mysql2.Pool {
     const pool = newPool({ ...this.connection, ...more });
     this.#pools.push(pool);
@@ -144,7 +144,7 @@ export class MariadbServer implements AsyncDisposable {
   }
 }
 
-/** A pool of the driver. */
+/** Creates a `mysql2` pool. */
 export function newPool(options: mysql2.PoolOptions): mysql2.Pool {
   const { createPool } = createRequire(import.meta.url)('mysql2/promise') as typeof mysql2;
   return createPool(options);
@@ -160,7 +160,7 @@ async function ready(child: ChildProcess): Promise<void> {
     child.once('error', fail);
     child.once('exit', () => {
       clearTimeout(timer);
-      fail(new Error(`MariaDB ended: ${log}`));
+      fail(new Error(`MariaDB exited: ${log}`));
     });
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       if (log.includes('mariadbd: ready for connections')) return;

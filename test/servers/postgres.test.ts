@@ -1,4 +1,4 @@
-/** The servers that tests of guards run on. */
+/** Tests the harness that runs PostgreSQL for the guard tests. */
 import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { POSTGRES, PostgresServer } from './postgres.js';

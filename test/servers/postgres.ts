@@ -1,7 +1,7 @@
 /**
- * Real PostgreSQL servers for tests: Debian's (`apt-get install postgresql`) and a newer one, whose programs are in
- * `FENCEPOST_POSTGRES_BIN`, each on a folder and a port of its own.
- * Neither runs as root, so under root they run as `nobody`.
+ * Runs PostgreSQL for tests: Debian's version (`apt-get install postgresql`) and a newer one, whose binaries are in
+ * `FENCEPOST_POSTGRES_BIN`. Each server has its own folder and port. PostgreSQL does not run as root, so under root it
+ * runs as the user `nobody`.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { chown, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -14,31 +14,31 @@ import { freePorts } from '../support/ports.js';
 
 export type { Pool, PoolClient } from 'pg';
 
-/** A server program that may be on this machine. */
+/** A PostgreSQL installation, which may be missing. */
 export interface PostgresKind {
-  /** For the names of tests; says what is missing when it is. */
+  /** The name for test titles. It lists any missing dependency. */
   readonly name: string;
-  /** The folder of `initdb` and `postgres`; undefined when it cannot run here. */
+  /** The folder of `initdb` and `postgres`, or undefined if the server cannot run on this machine. */
   readonly bin: string | undefined;
 }
 
 const NPM = resolve(import.meta.dirname, 'node_modules');
 const DEBIAN = '/usr/lib/postgresql';
-/** `nobody` and its group, on Debian and everywhere else that has `setpriv`. */
+/** The user and group id of `nobody` on Debian and on other systems with `setpriv`. */
 const NOBODY = 65_534;
 const ROOT = process.getuid?.() === 0;
-/** Only a broken run waits for so long, in milliseconds. */
+/** The limit for a server's start. Only a broken run reaches it. */
 const LIMIT_MS = 60_000;
-/** The second of a standby. */
+/** The log line of a started server. A standby prints the "read-only" form. */
 const READY = /ready to accept (?:read-only )?connections/;
 
-/** Both kinds, the missing ones too. A test runs on each: the versions differ in what they can limit. */
+/** Both installations, even if missing. Tests run on each, because the versions support different timeouts. */
 export const POSTGRES: readonly PostgresKind[] = [
   kind("Debian's PostgreSQL", debianBin(), 'apt-get install postgresql'),
   kind(
     'a newer PostgreSQL',
     process.env['FENCEPOST_POSTGRES_BIN'],
-    'FENCEPOST_POSTGRES_BIN, the folder of the programs of version 17 or later, which everybody may read',
+    'FENCEPOST_POSTGRES_BIN, a world-readable folder with the binaries of version 17 or later',
   ),
 ];
 
@@ -56,7 +56,7 @@ function debianBin(): string | undefined {
   return newest === undefined ? undefined : join(DEBIAN, String(newest), 'bin');
 }
 
-/** A command as whoever may run a server; on Linux it ends with this process, however that ends. */
+/** On Linux, wraps a command so that it runs as a non-root user and stops when this process exits for any reason. */
 function command(program: string, args: readonly string[]): [string, string[]] {
   if (process.platform !== 'linux') return [program, [...args]];
   const who = ROOT ? [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : [];
@@ -91,7 +91,7 @@ export class PostgresServer implements AsyncDisposable {
     this.connection = { host: '127.0.0.1', port, user: 'postgres', database: 'postgres' };
   }
 
-  /** Creates a database cluster and starts it; `settings` are `name=value` of its configuration. */
+  /** Creates a database cluster and starts it. `settings` are server options as `name=value`. */
   static async start(
     { name, bin }: PostgresKind,
     settings: readonly string[] = ['fsync=off'],
@@ -105,18 +105,18 @@ export class PostgresServer implements AsyncDisposable {
     });
   }
 
-  /** A standby that streams from this server, under the name `standby`; `settings` as of {@link start}. */
+  /** Starts a standby named `standby` that streams from this server. `settings` are as for {@link start}. */
   async standby(settings: readonly string[] = ['fsync=off']): Promise<PostgresServer> {
     const { host, port, user } = this.connection;
     const source = `primary_conninfo=host=${host} port=${port} user=${user} application_name=standby`;
     return PostgresServer.#at(this.#bin, [...settings, source], async (data) => {
-      // Not every kind has pg_basebackup. Start and end of a backup have to be told by one session.
+      // Not every installation has pg_basebackup. The same session must start and stop the backup.
       const session = await this.pool().connect();
       await session.query("select pg_backup_start('standby', true)");
       const copied = spawnSync('cp', ['-a', join(this.#home, 'data'), data], { encoding: 'utf8' });
       const { rows } = await session.query<{ labelfile: string }>('select labelfile from pg_backup_stop(false)');
       session.release();
-      // A file that was there when the copy began may be gone; that is what the log is for.
+      // `cp` may fail because a file vanished during the copy. That is harmless, because WAL replay repairs the copy.
       if (!existsSync(join(data, 'PG_VERSION'))) throw new Error(`the copy failed: ${copied.stderr}`);
       await rm(join(data, 'postmaster.pid'), { force: true });
       const files = { backup_label: rows[0]?.labelfile ?? '', 'standby.signal': '' };
@@ -127,7 +127,7 @@ export class PostgresServer implements AsyncDisposable {
     });
   }
 
-  /** Starts a server on a folder that `fill` fills. */
+  /** Starts a server on a new data directory, which `fill` populates. */
   static async #at(
     bin: string,
     settings: readonly string[],
@@ -152,7 +152,7 @@ export class PostgresServer implements AsyncDisposable {
     }
   }
 
-  /** A pool of connections to this server, ended with it. `more` goes to the driver. */
+  /** Creates a connection pool that is closed with the server. `more` holds extra driver options. */
   pool(more: pg.PoolConfig = {}): pg.Pool {
     const pool = newPool({ ...this.connection, ...more });
     this.#pools.push(pool);
@@ -162,13 +162,13 @@ export class PostgresServer implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#pools.map((pool) => pool.end()));
     const gone = new Promise((done) => this.#child.once('exit', done));
-    // Fast shutdown: connections are closed, and what was committed is written.
+    // SIGINT requests a fast shutdown, which closes the connections and writes the committed data.
     if (this.#child.exitCode === null && this.#child.kill('SIGINT')) await gone;
     await rm(this.#home, { recursive: true, force: true });
   }
 }
 
-/** A pool whose idle connections may die without ending the test: what is asked through them still fails. */
+/** Creates a pool that ignores errors on idle connections, so they do not end the test. Queries still fail. */
 export function newPool(config: pg.PoolConfig): pg.Pool {
   const { Pool } = createRequire(import.meta.url)('pg') as typeof pg;
   return new Pool(config).on('error', () => undefined);
@@ -183,7 +183,7 @@ async function ready(child: ChildProcess): Promise<void> {
     }, LIMIT_MS);
     child.once('error', fail);
     child.once('exit', () => {
-      fail(new Error(`PostgreSQL ended: ${log}`));
+      fail(new Error(`PostgreSQL exited: ${log}`));
     });
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       if (READY.test(log)) return;

@@ -1,4 +1,4 @@
-/** Redis servers for tests, of Debian's package `redis-server`, each on a folder and a port of its own, and the drivers. */
+/** Runs Debian's `redis-server` for tests and wraps both Redis drivers. Each server has its own folder and port. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -11,12 +11,12 @@ import type { RedisClient } from '../../src/guard/redis/index.js';
 import { freePorts } from '../support/ports.js';
 
 const NPM = resolve('test/servers/node_modules');
-/** Also for programs that are bundled elsewhere; tests run in the root. */
+/** Resolved from the working directory (the repository's root), so that it also works in bundled programs. */
 const require = createRequire(resolve('test/servers/package.json'));
-/** Only a broken run waits for so long, in milliseconds. */
+/** The limit for a server's start. Only a broken run reaches it. */
 const LIMIT_MS = 60_000;
 
-/** What is missing on this machine; undefined when nothing is. */
+/** The dependency that is missing on this machine, or undefined if Redis can run. */
 export const REDIS_MISSING = missing();
 
 function missing(): string | undefined {
@@ -25,25 +25,25 @@ function missing(): string | undefined {
   return drivers ? undefined : 'missing: npm ci --prefix test/servers';
 }
 
-/** A connection as tests need it, of either driver. */
+/** A connection with the same interface for both drivers. */
 export interface RedisConnection extends AsyncDisposable {
-  /** For the guard. */
+  /** The driver's own client, to pass to the guard. */
   readonly client: RedisClient;
-  /** One command. */
+  /** Sends one command. */
   send(command: string, ...args: string[]): Promise<unknown>;
 }
 
-/** A driver. */
+/** A Redis client library. */
 export interface RedisDriver {
-  /** For the names of tests. */
+  /** The name for test titles. */
   readonly name: 'ioredis' | 'node-redis';
-  /** Connects to a server on this port; `keyPrefix` is the driver's own. */
+  /** Connects to the server on this port. `keyPrefix` is passed to the driver's option of that name. */
   connect(port: number, keyPrefix?: string): Promise<RedisConnection>;
-  /** Connects to the Redis Cluster of the one server on this port. */
+  /** Connects to a Redis Cluster that consists of the single server on this port. */
   connectCluster(port: number): Promise<RedisConnection>;
 }
 
-/** Both; neither is loaded before it connects. */
+/** Both drivers. Each is loaded only when it first connects. */
 export const REDIS_DRIVERS: readonly RedisDriver[] = [
   {
     name: 'ioredis',
@@ -103,7 +103,7 @@ interface IoredisOptions {
   readonly enableReadyCheck?: boolean;
 }
 
-/** Of `ioredis`, not yet connected, with what the guard asks for; `more` goes to the driver. */
+/** Creates an unconnected `ioredis` client with the options that the guard requires. `more` overrides them. */
 export function newIoredis(port: number, more: IoredisOptions = {}): ioredis.Redis {
   const { Redis } = require('ioredis') as typeof ioredis;
   const client = new Redis({ host: '127.0.0.1', port, lazyConnect: true, maxRetriesPerRequest: 0, ...more });
@@ -120,7 +120,7 @@ function closed(client: { destroy(): void; readonly isOpen: boolean }): Promise<
   return Promise.resolve();
 }
 
-/** A running server that syncs what it acknowledges. Use with `await using`. */
+/** A running server that syncs every write to disk before acknowledging it. Use with `await using`. */
 export class RedisServer implements AsyncDisposable {
   readonly port: number;
   readonly #home: string;
@@ -133,7 +133,7 @@ export class RedisServer implements AsyncDisposable {
     this.#settings = settings;
   }
 
-  /** `settings` are as on its command line. */
+  /** Starts a server. `settings` are extra command-line arguments. */
   static async start(settings: readonly string[] = []): Promise<RedisServer> {
     if (REDIS_MISSING !== undefined) throw new Error(REDIS_MISSING);
     const [port = 0] = await freePorts(1);
@@ -147,7 +147,7 @@ export class RedisServer implements AsyncDisposable {
     }
   }
 
-  /** Starts it with what is in its folder; it must have ended. */
+  /** Starts the server on its existing data. The previous process must have exited. */
   async run(): Promise<void> {
     const durable = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'always'];
     const args = [
@@ -160,7 +160,7 @@ export class RedisServer implements AsyncDisposable {
       ...durable,
       ...this.#settings,
     ];
-    // On Linux it ends with this process, however that ends.
+    // On Linux the server is killed when this process exits for any reason.
     const [program = '', ...rest] = [
       ...(process.platform === 'linux' ? ['setpriv', '--pdeathsig', 'KILL', '--'] : []),
       'redis-server',
@@ -175,7 +175,7 @@ export class RedisServer implements AsyncDisposable {
       }, LIMIT_MS);
       child.once('error', fail);
       child.once('exit', () => {
-        fail(new Error(`Redis ended: ${log}`));
+        fail(new Error(`Redis exited: ${log}`));
       });
       child.stdout.setEncoding('utf8').on('data', (text: string) => {
         if (log.includes('Ready to accept connections')) return;
@@ -188,7 +188,7 @@ export class RedisServer implements AsyncDisposable {
     });
   }
 
-  /** As a crash of the process; also in the middle of a script. */
+  /** Kills the server as in a crash, even in the middle of a script. */
   async kill(): Promise<void> {
     const child = this.#child;
     this.#child = undefined;
@@ -200,7 +200,7 @@ export class RedisServer implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.kill();
-    // A child that it had forked for its file may write for a moment longer.
+    // A child that Redis forked to rewrite its append-only file may keep writing briefly, hence the retries.
     await rm(this.#home, { recursive: true, force: true, maxRetries: 10 });
   }
 }

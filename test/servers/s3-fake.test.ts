@@ -1,4 +1,4 @@
-/** The fake does what S3's documentation says of objects and of conditional writes, seen through the real client. */
+/** Checks, with the real AWS client, that the fake follows the S3 documentation on objects and conditional writes. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { S3Fake } from './s3-fake.js';
 import { fakePlace, openS3, type S3 } from './s3.js';

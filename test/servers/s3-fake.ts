@@ -1,6 +1,6 @@
 /**
- * A small store with the interface of S3, over HTTP, in memory: objects by path-style keys, ETags, conditional writes, and the
- * errors that S3's documentation has for them; answers can be lost and conflicts made. It checks no signature.
+ * A small in-memory S3 server. It supports path-style keys, ETags and conditional writes, with the errors that the S3
+ * documentation specifies. A test can inject lost responses and conflicts. Signatures are not checked.
  */
 import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -13,9 +13,14 @@ export interface S3Request {
 }
 
 /**
- * What befalls a request. `lose before`: the connection breaks, and nothing was done. `lose after`: it was done, and then
- * the connection breaks. `conflict`: 409, nothing was done. `conflict after`: 409 although it is done in the end, as of a
- * request that is repeated while its first copy is still being carried out. `deny`: 403.
+ * A fault to inject into a request.
+ *
+ * - `lose before`: the connection breaks, and the request has no effect.
+ * - `lose after`: the request takes effect, and then the connection breaks.
+ * - `conflict`: status 409, and the request has no effect.
+ * - `conflict after`: status 409, but the request takes effect. This happens to a retry whose first attempt is still
+ *   in flight.
+ * - `deny`: status 403.
  */
 export type S3Fate = 'lose before' | 'lose after' | 'conflict' | 'conflict after' | 'deny';
 
@@ -33,9 +38,9 @@ export class S3Fake implements AsyncDisposable {
   /** The only bucket. */
   static readonly BUCKET = 'bucket';
   readonly url: string;
-  /** What befalls a request, asked before it is looked at; undefined for nothing special. */
+  /** Called before each request is served. Returns the fault to inject, or undefined for none. */
   onRequest: ((request: S3Request) => Promise<S3Fate | undefined> | S3Fate | undefined) | undefined;
-  /** As stores that know no conditional writes do. */
+  /** Whether to ignore `If-Match` and `If-None-Match`, like a store without conditional writes. */
   ignoresConditions = false;
   readonly #server: Server;
   readonly #objects = new Map<string, Buffer>();
@@ -61,7 +66,7 @@ export class S3Fake implements AsyncDisposable {
     return [...this.#objects.keys()].sort();
   }
 
-  /** Puts an object there, or takes it away, past everything. */
+  /** Sets or deletes an object directly, without conditions or faults. */
   set(key: string, body: string | undefined): void {
     if (body === undefined) this.#objects.delete(key);
     else this.#objects.set(key, Buffer.from(body));
@@ -120,7 +125,7 @@ export class S3Fake implements AsyncDisposable {
   }
 }
 
-/** Of the content alone, as S3's are for what was put in one part: the same bytes have the same ETag again. */
+/** The ETag depends only on the content, as for a single-part upload to S3. Equal bytes get the same ETag again. */
 function etagOf(body: Buffer): string {
   return `"${createHash('md5').update(body).digest('hex')}"`;
 }

@@ -1,6 +1,6 @@
 /**
- * Stores with the interface of S3 for tests, each reached through the real client: the fake of this folder, always; and a real
- * endpoint where the environment names one, with a bucket that tests may write to:
+ * S3-compatible stores for tests, all reached through the real AWS client. The fake in this folder is always used. A
+ * real endpoint is also used if the environment names one, with a bucket that the tests may write to:
  *
  *     FENCEPOST_TEST_S3_ENDPOINT    https://s3.eu-central-1.amazonaws.com
  *     FENCEPOST_TEST_S3_BUCKET      my-tests
@@ -14,11 +14,11 @@ import { S3Fake } from './s3-fake.js';
 
 export type { S3 } from '@aws-sdk/client-s3';
 
-/** How a client finds its store; JSON. */
+/** The location of a test's objects. It is serialisable as JSON. */
 export interface S3Place {
   readonly config: sdk.S3ClientConfig;
   readonly bucket: string;
-  /** Of its own, so that nothing is there. */
+  /** A unique key prefix, under which no object exists yet. */
   readonly prefix: string;
 }
 
@@ -29,19 +29,19 @@ export interface S3Kind {
 }
 
 const { FENCEPOST_TEST_S3_ENDPOINT: ENDPOINT, FENCEPOST_TEST_S3_BUCKET: BUCKET = '' } = process.env;
-/** Also for programs that are bundled elsewhere; tests run in the root. */
+/** Resolved from the working directory (the repository's root), so that it also works in bundled programs. */
 const require = createRequire(resolve('test/servers/package.json'));
 
-/** A client of the store, the real one. Undefined when it is not installed: `npm ci --prefix test/servers`. */
+/** Creates an AWS S3 client. Undefined if the SDK is not installed (`npm ci --prefix test/servers`). */
 export const openS3: ((config: sdk.S3ClientConfig) => sdk.S3) | undefined = opener();
 
-/** The fake first; a real one only where it is named, for nothing that is not there could be skipped. */
+/** The fake, then the real endpoint if one is configured. An unconfigured endpoint is omitted rather than skipped. */
 export const S3_STORES: readonly S3Kind[] = [
   { name: 'S3, a fake', start: startFake },
   ...(ENDPOINT === undefined ? [] : [{ name: `S3 at ${ENDPOINT}`, start: () => Promise.resolve(named(ENDPOINT)) }]),
 ];
 
-/** For the fake at this address. */
+/** Returns a new location in the fake at `url`. */
 export function fakePlace(url: string): S3Place {
   const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };
   const config = { endpoint: url, region: 'us-east-1', forcePathStyle: true, credentials };

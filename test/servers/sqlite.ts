@@ -1,4 +1,4 @@
-/** The SQLite drivers that this machine has: `better-sqlite3`, from `npm ci --prefix test/servers`, and Node's own from 22 on. */
+/** The SQLite drivers for tests: `better-sqlite3` (`npm ci --prefix test/servers`) and, from Node 22, `node:sqlite`. */
 import { createRequire, isBuiltin } from 'node:module';
 import { resolve } from 'node:path';
 import type BetterSqlite from 'better-sqlite3';
@@ -9,20 +9,20 @@ export interface SqliteConnection extends SqliteDatabase {
   close(): unknown;
 }
 
-/** A driver. */
+/** A SQLite client library. */
 export interface SqliteDriver {
-  /** For the names of tests; says what is missing when it is. */
+  /** The name for test titles. It lists any missing dependency. */
   readonly name: string;
-  /** Opens or creates a file; undefined when the driver is not there. */
+  /** Opens or creates a database file. Undefined if the driver is not installed. */
   readonly open: ((file: string) => SqliteConnection) | undefined;
 }
 
 const BETTER = 'better-sqlite3';
 const BUILTIN = 'node:sqlite';
-/** Also for programs that are bundled elsewhere; tests run in the root. */
+/** Resolved from the working directory (the repository's root), so that it also works in bundled programs. */
 const require = createRequire(resolve('test/servers/package.json'));
 
-/** `better-sqlite3` first, there or not. */
+/** `better-sqlite3` is always first, even if it is missing. */
 export const SQLITE: readonly SqliteDriver[] = [better(), ...(isBuiltin(BUILTIN) ? [builtin()] : [])];
 
 function better(): SqliteDriver {
@@ -42,7 +42,7 @@ function builtin(): SqliteDriver {
     name: BUILTIN,
     open(file) {
       const db = new DatabaseSync(file);
-      // As better-sqlite3 has it from the start.
+      // This matches the default of better-sqlite3.
       db.exec('pragma busy_timeout = 5000');
       return db;
     },

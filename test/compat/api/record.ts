@@ -50,7 +50,7 @@ export async function main(args: readonly string[], say: (line: string) => void)
   return 0;
 }
 
-/** The flags that the release's help lists and that no scenario has used. A baseline without them would not protect them. */
+/** The flags in the release's help that no scenario has used. The baseline would not protect them. */
 function untriedFlags(root: string, facts: ReadonlySet<string>): Promise<string[]> {
   return Workspace.use(root, async (workspace) => {
     const listed = async (words: readonly string[], item: RegExp): Promise<string[]> => {

@@ -1,4 +1,4 @@
-/** The worker's side of each kind of resource. */
+/** A worker's connection to each kind of resource. */
 import { join } from 'node:path';
 import type { FencedLease } from '../../../src/guard/core/types.js';
 import type * as grpc from '../../../src/guard/grpc/index.js';
@@ -10,7 +10,7 @@ import { toDynamo } from './dynamodb.js';
 import type { Connection, Status, Where } from './resource.js';
 import { pastS3Guard, throughS3Guard } from './s3.js';
 
-/** Connects as {@link Where} says; `guarded` is false where the guard is removed, `path` that of the package. */
+/** Connects to a resource. If `guarded` is false, the guard is bypassed. `path` is the root of the package. */
 export async function connectTo(where: Where, guarded: boolean, path: string): Promise<Connection> {
   switch (where.kind) {
     case 'server':
@@ -28,9 +28,9 @@ export async function connectTo(where: Where, guarded: boolean, path: string): P
   }
 }
 
-/** `store-server-child.ts`. */
+/** Connects to `store-server-child.ts`. */
 function overHttp(url: string, guarded: boolean): Connection {
-  // A connection of its own for each call: one that is kept would be over after a long stop.
+  // Each call uses a new connection, because the server would close a kept-alive one during a long pause.
   const headers = { connection: 'close' };
   const post = async (path: string, lease: FencedLease, value: string): Promise<Status> => {
     const { domain, token, cluster, incarnation } = lease;
@@ -46,9 +46,9 @@ function overHttp(url: string, guarded: boolean): Connection {
   };
 }
 
-/** `service-child.ts` over HTTP. */
+/** Connects to `service-child.ts` over HTTP. */
 function withHeaders(url: string, path: string, guarded: boolean): Connection {
-  // As above.
+  // Each call uses a new connection, because the server would close a kept-alive one during a long pause.
   const init = { method: 'POST', headers: { connection: 'close' } };
   const send = async (lease: FencedLease, address: string): Promise<Status> => {
     const { fencedFetch } = (await import(`${path}/dist/guard/http/index.js`)) as typeof http;
@@ -58,7 +58,7 @@ function withHeaders(url: string, path: string, guarded: boolean): Connection {
   return toService(send, plainly, guarded);
 }
 
-/** `service-child.ts` over gRPC. */
+/** Connects to `service-child.ts` over gRPC. */
 function withMetadata(address: string, path: string, guarded: boolean): Connection {
   const loaded = import(`${path}/dist/guard/grpc/index.js`) as Promise<typeof grpc>;
   const calling = loaded.then(({ fencedCall }) => new GrpcCaller(address, fencedCall));
@@ -83,11 +83,11 @@ function toService(
   };
 }
 
-/** One connection for all, as a worker has it. */
+/** Connects to Redis. Guarded and plain commands share one connection, as in a typical worker. */
 async function toRedis(name: string, port: number, guarded: boolean, path: string): Promise<Connection> {
   const key = '{guarded}:text';
   const driver = REDIS_DRIVERS.find((each) => each.name === name);
-  if (driver === undefined) throw new Error(`no driver is called ${name}`);
+  if (driver === undefined) throw new Error(`unknown driver ${name}`);
   const { redisFence } = (await import(join(path, 'dist/guard/redis/index.js'))) as typeof redis;
   const connection = await driver.connect(port);
   const fence = redisFence(connection.client);

@@ -1,4 +1,4 @@
-/** DynamoDB: workers reach the server themselves, through its real client. */
+/** Runs the stale-holder scenario on DynamoDB. The workers connect directly, with the real AWS client. */
 import { describe, it } from 'vitest';
 import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../../servers/dynamodb.js';
 import { FENCES, TEXTS, toDynamo } from './dynamodb.js';

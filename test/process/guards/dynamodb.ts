@@ -1,4 +1,4 @@
-/** One text in DynamoDB, for workers: through the guard, and as the same program would write it without one. */
+/** A worker's access to one string in DynamoDB, with or without the guard. */
 import { dynamoFence } from '../../../src/guard/dynamodb/index.js';
 import { openDynamo } from '../../servers/dynamodb.js';
 import type { Connection } from './resource.js';

@@ -1,6 +1,7 @@
 /**
- * One story for every resource: a worker reads, is stopped past its TTL, and writes when it wakes; its successor has read
- * and written meanwhile. With the guard the late write is refused; without it the successor's write is lost.
+ * The stale-holder scenario, shared by all resources. A worker reads, is paused past its TTL, and writes when it
+ * resumes. Meanwhile its successor has read and written. With the guard, the late write is rejected. Without the guard,
+ * the successor's write is lost.
  */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -19,15 +20,15 @@ const ROOT = resolve(import.meta.dirname, '../../..');
 const TTL_MS = 3_000;
 const WAIT_MS = 60_000;
 
-/** What the test of a resource is given to start it. */
+/** The folders that a test needs to start its resource. */
 export interface Stage {
-  /** The bundled programs. */
+  /** The folder of the bundled programs. */
   readonly programs: string;
-  /** A folder that is deleted in the end. */
+  /** A scratch folder, deleted after the tests. */
   readonly home: string;
 }
 
-/** Registers the tests of one resource; `start` starts it anew, with nothing in it. */
+/** Registers the tests for one resource. `start` must start a new, empty resource on each call. */
 export function describeStaleHolder(name: string, start: (stage: Stage) => Promise<RunningResource>): void {
   describe(`${name}: a worker that was stopped past its TTL between its read and its write`, () => {
     let cluster: ProcessCluster;
@@ -47,7 +48,7 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
       await rm(home, { recursive: true, force: true });
     });
 
-    /** The story. What the stopped worker was told in the end, and what is in the resource. */
+    /** Runs the scenario. Returns the status of the paused worker's late write and the resource's final content. */
     async function play(guarded: boolean): Promise<{ readonly late: string; readonly text: string }> {
       const folder = join(home, guarded ? 'guarded' : 'unguarded');
       await mkdir(folder);
@@ -81,10 +82,10 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
         second.tell({ type: 'write' });
         expect(await second.next('wrote')).toMatchObject({ held: true, status: 'applied' });
 
-        // A signal takes its time; only the successor's grant shows that the first stands still.
+        // Signals are asynchronous. Only the successor's grant proves that the first worker is paused.
         const stoppedAt = performance.now();
-        await until('a stop of more than the TTL', () => performance.now() - stoppedAt > TTL_MS);
-        // Lies in the pipe until it wakes.
+        await until('a pause longer than the TTL', () => performance.now() - stoppedAt > TTL_MS);
+        // The message waits in the pipe until the worker resumes.
         first.tell({ type: 'write' });
         first.signal('SIGCONT');
         const { held, status: late } = await first.next('wrote');
@@ -95,7 +96,7 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
       }
     }
 
-    it('is refused, and the data are right', async () => {
+    it('is rejected, and the data stays correct', async () => {
       expect(await play(true)).toEqual({ late: 'stale', text: 'second ' });
     });
 
@@ -105,7 +106,7 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
   });
 }
 
-/** A store that one process owns, behind a small server. */
+/** Returns a function that starts a single-process store behind a small HTTP server. */
 export function startStore(kind: StoreKind): (stage: Stage) => Promise<RunningResource> {
   return async ({ programs, home }) => {
     const [port = 0] = await freePorts(1);

@@ -1,4 +1,7 @@
-/** The two programs of `outbox.test.ts`: one that decides on a mail, and one that sends mails. Neither looks at its lease. */
+/**
+ * The two programs of `outbox.test.ts`. The producer updates an order and enqueues a mail, and the dispatcher sends the
+ * mails. Neither checks whether it still holds its lease.
+ */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type * as library from '../../../src/client/index.js';
@@ -7,34 +10,34 @@ import type * as outbox from '../../../src/guard/postgres/outbox.js';
 import { orderOf } from '../../chaos/orders.js';
 import type { Pool } from '../../servers/postgres.js';
 
-/** What a child is started with. */
+/** The child's start options. */
 export interface OutboxOrder {
   readonly role: 'producer' | 'dispatcher';
   readonly name: string;
   readonly package: string;
   readonly endpoints: readonly string[];
-  /** For the driver. */
+  /** Connection options for the PostgreSQL driver. */
   readonly connection: object;
   readonly ttlMs: number;
   readonly waitMs: number;
-  /** Of the mail server. */
+  /** The URL of the mail server. */
   readonly url: string;
-  /** Of a producer: with the guard, or with the guard removed. */
+  /** Whether a producer uses the guard. */
   readonly guarded: boolean;
 }
 
-/** What a child says. */
+/** A message from the child to the test. */
 export type OutboxNews =
-  /** A producer has the lease of the order, and has read it. */
+  /** A producer holds the order's lease and has read the order. */
   | { readonly type: 'read'; readonly status: string }
   /** A producer has tried to change the order. */
   | { readonly type: 'wrote'; readonly status: string }
-  /** A dispatcher has its lease. */
+  /** A dispatcher holds its lease. */
   | { readonly type: 'leads'; readonly token: string }
-  /** A dispatcher was refused. */
+  /** The guard rejected a dispatcher. */
   | { readonly type: 'refused'; readonly status: string };
 
-/** What a producer is told: the new status of the order. */
+/** A message from the test to a producer, with the order's new status. */
 export interface OutboxTask {
   readonly status: string;
 }
@@ -59,12 +62,12 @@ async function dispatch(): Promise<void> {
   say({ type: 'leads', token: lease.token.toString() });
   const dispatcher = outboxDispatcher(pool, {
     queue: 'mail',
-    // It stands still for longer than any delivery takes, and is to go on where it was.
+    // The test pauses the dispatcher for longer than any delivery takes, and the delivery must then continue.
     workTimeoutMs: 60_000,
     async deliver({ id, payload }) {
       const headers = { 'idempotency-key': id, 'x-dispatcher': order.name, connection: 'close' };
       const response = await fetch(order.url, { method: 'POST', headers, body: JSON.stringify(payload) });
-      if (!response.ok) throw new Error(`the mail server says ${response.status}`);
+      if (!response.ok) throw new Error(`the mail server returned ${response.status}`);
     },
   });
   const refusal = await dispatcher.run(lease, new AbortController().signal);

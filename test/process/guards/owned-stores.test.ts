@@ -1,4 +1,4 @@
-/** Stores that one process owns: the guard stands in that process, and others reach it over HTTP. */
+/** Runs the stale-holder scenario on single-process stores. The store's process runs the guard and serves HTTP. */
 import { describe, it } from 'vitest';
 import { SQLITE } from '../../servers/sqlite.js';
 import { describeStaleHolder, startStore } from './frame.js';

@@ -1,4 +1,4 @@
-/** Workers with connections of their own: what is compared is compared at the server. */
+/** Runs the stale-holder scenario on Redis. Each worker has its own connection, and the server compares the tokens. */
 import { describe, it } from 'vitest';
 import { REDIS_DRIVERS, REDIS_MISSING, RedisServer } from '../../servers/redis.js';
 import { describeStaleHolder } from './frame.js';

@@ -1,32 +1,32 @@
-/** What the frame needs of a resource, on both sides; an adapter for each kind. */
+/** The interfaces that each kind of resource implements for `frame.ts`, in the test and in the worker. */
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
 import type { S3Place } from '../../servers/s3.js';
 
 /** How a guarded operation ended. */
 export type Status = Outcome<unknown>['status'];
 
-/** In the test: a resource that has been started, and holds one text, empty at first. */
+/** The test's handle on a running resource. The resource holds one string, which starts empty. */
 export interface RunningResource extends AsyncDisposable {
-  /** How workers reach it; part of their order, hence JSON. */
+  /** How workers reach the resource. It is passed to them as JSON. */
   readonly where: Where;
-  /** What is committed. */
+  /** Reads the committed value. */
   read(): Promise<string>;
 }
 
-/** By the kind of connection, which {@link connectTo} makes. */
+/** The address of a resource, from which `connectTo` in `connections.ts` makes a {@link Connection}. */
 export type Where =
   | { readonly kind: 'server'; readonly url: string }
-  /** `package`: whose client the worker uses. */
+  /** `package` is the root of the package whose HTTP client the worker uses. */
   | { readonly kind: 'http'; readonly url: string; readonly package: string }
-  /** As above. */
+  /** `package` is the root of the package whose gRPC client the worker uses. */
   | { readonly kind: 'grpc'; readonly address: string; readonly package: string }
   | { readonly kind: 'redis'; readonly driver: string; readonly port: number }
   | { readonly kind: 's3'; readonly place: S3Place }
   | { readonly kind: 'dynamodb'; readonly url: string };
 
-/** In a worker: its way to the resource, through the guard or with the guard removed. */
+/** A worker's connection to the resource, with or without the guard. */
 export interface Connection {
-  /** Begins a tenure; without a guard there is nothing to be done. */
+  /** Begins a tenure. Without a guard, it does nothing. */
   open(lease: FencedLease): Promise<Status>;
   read(): Promise<string>;
   write(lease: FencedLease, value: string): Promise<Status>;

@@ -1,4 +1,4 @@
-/** S3: workers reach the store themselves, through its real client. */
+/** Runs the stale-holder scenario on S3. The workers connect directly, with the real AWS client. */
 import { describe, it } from 'vitest';
 import { s3Fence } from '../../../src/guard/s3/index.js';
 import { openS3, S3_STORES, type S3Kind } from '../../servers/s3.js';

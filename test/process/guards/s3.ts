@@ -1,4 +1,4 @@
-/** One text in S3, for workers: through the guard, and as the same program would write it without one. */
+/** A worker's access to one string in S3, with or without the guard. */
 import { s3Fence } from '../../../src/guard/s3/index.js';
 import { openS3, type S3, type S3Place } from '../../servers/s3.js';
 import type { Connection } from './resource.js';
@@ -39,6 +39,6 @@ export function pastS3Guard(place: S3Place): Connection {
 }
 
 function clientOf({ config }: S3Place): S3 {
-  if (openS3 === undefined) throw new Error('the client of S3 is missing: npm ci --prefix test/servers');
+  if (openS3 === undefined) throw new Error('the S3 client is missing: npm ci --prefix test/servers');
   return openS3(config);
 }

@@ -1,5 +1,5 @@
 /**
- * A service in front of a store that it owns, over HTTP or gRPC.
+ * An HTTP or gRPC service in front of a store that the service owns.
  *
  *     POST /open
  *     POST /write?value=…
@@ -12,15 +12,15 @@ import { startGrpc } from '../../guard/grpc/service.js';
 import { HTTP } from '../../guard/http/frameworks.js';
 import { type StoreKind, STORES } from './stores.js';
 
-/** What the service is started with. */
+/** The service's start options. */
 export interface ServiceOrder {
-  /** `gRPC`, or one of those for HTTP. */
+  /** `gRPC`, or the name of an HTTP framework. */
   readonly framework: string;
   readonly kind: StoreKind;
-  /** The package whose guard it uses. */
+  /** The root of the package whose guard the service uses. */
   readonly package: string;
   readonly directory: string;
-  /** Of all its guarded requests. */
+  /** The domain that every guarded request needs a lease on. */
   readonly domain: string;
 }
 

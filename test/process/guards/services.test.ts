@@ -1,4 +1,4 @@
-/** Services that others reach with the headers or the metadata of a lease: in front of stores that they own. */
+/** Runs the stale-holder scenario on services that receive the lease in HTTP headers or gRPC metadata. */
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';

@@ -1,7 +1,7 @@
 /**
- * A worker of `lock-set.test.ts`: under one lease after the other it reads the set, waits a moment, and writes it back with one
- * element more. What it was told is in the set, it notes. Without the guard it does the same, and looks at its lease before it
- * reads, as many do.
+ * A worker of `lock-set.test.ts`. Under each lease it repeatedly reads the set, waits briefly, and writes the set back
+ * with one more element. It records the status of every write, so that the test knows which elements were acknowledged.
+ * It checks its lease before each read, as many programs do. Without the guard, that check is its only protection.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -11,12 +11,12 @@ import type * as postgres from '../../../src/guard/postgres/index.js';
 import { orderOf } from '../../chaos/orders.js';
 import type { Pool } from '../../servers/postgres.js';
 
-/** What a worker is started with. */
+/** The worker's start options. */
 export interface SetOrder {
   readonly name: string;
   readonly package: string;
   readonly endpoints: readonly string[];
-  /** For the driver. */
+  /** Connection options for the PostgreSQL driver. */
   readonly connection: object;
   readonly ttlMs: number;
   readonly guarded: boolean;
@@ -64,7 +64,7 @@ for (;;) {
     await tenure(lease);
     await lease.release();
   } catch {
-    // No leader for a moment, or a transaction that the server ended: nothing was told, so nothing is owed.
+    // The cluster had no leader, or the database aborted the transaction. No write was recorded as acknowledged.
     await sleep(100);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The small server in front of a store that one process owns.
+ * A small HTTP server in front of a store that only one process can open.
  *
  *     POST /open               {lease}
  *     POST /write              {lease, value}
@@ -11,10 +11,10 @@ import type { FencedLease } from '../../../src/guard/core/types.js';
 import { orderOf } from '../../chaos/orders.js';
 import { type StoreKind, STORES } from './stores.js';
 
-/** What the server is started with. */
+/** The server's start options. */
 export interface ServerOrder {
   readonly kind: StoreKind;
-  /** The package whose guard it uses. */
+  /** The root of the package whose guard the server uses. */
   readonly package: string;
   readonly directory: string;
   readonly port: number;

@@ -1,4 +1,4 @@
-/** Stores that one process owns, each with one text behind its guard: what `store-server-child.ts` serves. */
+/** The single-process stores that `store-server-child.ts` and `service-child.ts` serve. */
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import type { FencedLease } from '../../../src/guard/core/types.js';
@@ -8,18 +8,18 @@ import type * as sqlite from '../../../src/guard/sqlite/index.js';
 import { SQLITE } from '../../servers/sqlite.js';
 import type { Status } from './resource.js';
 
-/** One text. */
+/** One string behind a guard. */
 export interface Store {
   open(lease: FencedLease): Promise<{ readonly status: Status }>;
   write(lease: FencedLease, value: string): Promise<{ readonly status: Status }>;
-  /** As the same program would without a guard. */
+  /** Writes as the same program would without a guard. */
   writeUnguarded(value: string): Promise<void>;
   read(): Promise<string>;
 }
 
 export type StoreKind = keyof typeof STORES;
 
-/** Each with the guard of the package at the given path, and a folder for its data. */
+/** Each function opens a store, given the root of the package with the guard and a folder for the data. */
 export const STORES = {
   async LevelDB(path: string, directory: string): Promise<Store> {
     const { levelFence } = (await import(join(path, 'dist/guard/leveldb.js'))) as typeof leveldb;
@@ -40,7 +40,7 @@ export const STORES = {
   async SQLite(path: string, directory: string): Promise<Store> {
     const { sqliteFence } = (await import(join(path, 'dist/guard/sqlite/index.js'))) as typeof sqlite;
     const db = SQLITE[0]?.open?.(join(directory, 'data.db'));
-    if (db === undefined) throw new Error('SQLite has no driver here');
+    if (db === undefined) throw new Error('no SQLite driver is installed');
     db.exec('pragma journal_mode = WAL');
     db.exec('pragma synchronous = FULL');
     db.exec("create table data (text text); insert into data values ('')");

@@ -1,13 +1,13 @@
 /**
- * A worker as many are written: acquires a lease, reads, and appends its name to what it has read, when it is told to. It
- * does not look at its lease again before it writes: that is what a guard is for.
+ * A typical worker. It acquires a lease and reads a value. On the test's request, it writes the value back with its
+ * name appended. It writes even if it has lost the lease, because stopping that write is the guard's job.
  */
 import type * as library from '../../../src/client/index.js';
 import { orderOf } from '../../chaos/orders.js';
 import { connectTo } from './connections.js';
 import type { Status, Where } from './resource.js';
 
-/** What a worker is started with. */
+/** The worker's start options. */
 export interface WorkerOrder {
   readonly name: string;
   readonly package: string;
@@ -19,14 +19,14 @@ export interface WorkerOrder {
   readonly guarded: boolean;
 }
 
-/** What a worker says. */
+/** A message from the worker to the test. */
 export type WorkerNews =
-  /** It has the lease, has begun its tenure at the resource, and has read. */
+  /** The worker holds the lease, has begun its tenure at the resource, and has read the value. */
   | { readonly type: 'read'; readonly token: string; readonly opened: Status; readonly value: string }
-  /** It has tried to write. `held`: what its handle said before. */
+  /** The worker has tried to write. `held` is the result of `isHeld()` just before the write. */
   | { readonly type: 'wrote'; readonly held: boolean; readonly status: Status };
 
-/** What a worker is told. */
+/** A message from the test to the worker. */
 export interface WorkerTask {
   readonly type: 'write';
 }
@@ -37,7 +37,7 @@ process.on('disconnect', () => process.exit());
 
 const { connect } = (await import(`${order.package}/dist/client/index.js`)) as typeof library;
 const client = connect({ endpoints: order.endpoints, holder: order.name });
-// Before the lease: loading a driver can take as long as a lease lasts on a busy machine.
+// Connect before acquiring, because on a busy machine loading a driver can take as long as the TTL.
 const resource = await connectTo(order.where, order.guarded, order.package);
 const lease = await client.acquire(order.domain, { ttlMs: order.ttlMs, waitMs: order.waitMs });
 const opened = await resource.open(lease);

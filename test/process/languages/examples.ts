@@ -5,24 +5,24 @@ import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
-/** Where all commands are given. */
+/** The working directory of all commands. */
 export const FOLDER = resolve(import.meta.dirname, '../../../cluster/examples');
 
 /** One way to run the worker. */
 export interface Example {
-  /** Fit for a domain. */
+  /** A name that is also valid as a domain. */
   readonly name: string;
-  /** Its folder, and what it calls itself in the ledger. */
+  /** The example's folder. The worker also writes this name to the ledger. */
   readonly language: string;
-  /** Whether what it needs is installed. */
+  /** Whether the example's dependencies are installed. */
   readonly runs: boolean;
-  /** Generates and compiles; '' when there is nothing to. */
+  /** The commands that generate stubs and compile, or '' if there are none. */
   readonly build: string;
-  /** Starts it, without the arguments. */
+  /** The command that starts the worker, without its arguments. */
   readonly command: string;
 }
 
-/** The blocks of shell commands in the README of a folder below {@link FOLDER}. */
+/** Returns the `sh` code blocks in the README of a subfolder of {@link FOLDER}. */
 function commandsIn(folder: string): string[] {
   const text = readFileSync(join(FOLDER, folder, 'README.md'), 'utf8');
   return [...text.matchAll(/^```sh\n(.*?)\n```$/gms)].map(([, commands = '']) => commands);
@@ -33,7 +33,7 @@ export function installed(...programs: string[]): boolean {
   return spawnSync('bash', ['-c', `hash ${programs.join(' ')}`]).status === 0;
 }
 
-/** Runs commands to their end; rejects with what they said when one fails. */
+/** Runs shell commands. If one fails, the error contains their output. */
 export async function shell(commands: string, environment: Readonly<Record<string, string>> = {}): Promise<void> {
   await promisify(execFile)('bash', ['-ec', `exec >&2\n${commands}`], {
     cwd: FOLDER,
@@ -45,7 +45,7 @@ function example(language: string, runs: boolean, [build = '', start = '']: (str
   return { name: language, language, runs, build, command: start.replace(/ orders 60$/, '') };
 }
 
-/** The first on the path need not be the one that the system's packages are for. */
+/** The first Python on the path may not be the one for which the system's packages are installed. */
 const python = ['/usr/bin/python3', 'python3'].find(
   (program) => spawnSync(program, ['-c', 'import grpc, google.protobuf, psycopg2']).status === 0,
 );
@@ -77,7 +77,7 @@ export const EXAMPLES: readonly Example[] = [
   { ...example('shell', shellRuns, ['', byReflection]), name: 'shell-reflection' },
 ];
 
-/** Builds all that can run, with no stubs left of an earlier run. */
+/** Deletes the stubs of earlier runs and builds every example that can run. */
 export async function buildExamples(): Promise<void> {
   for (const stubs of ['java/build', 'python/lease_pb2.py', 'python/lease_pb2_grpc.py']) {
     await rm(join(FOLDER, stubs), { recursive: true, force: true });
@@ -85,5 +85,5 @@ export async function buildExamples(): Promise<void> {
   await Promise.all(EXAMPLES.filter(({ runs }) => runs).map(({ build }) => shell(build, QUICK_JAVA)));
 }
 
-/** No optimising compiler in programs that run for seconds: it takes half of their processor time. */
+/** Turns off the optimising JIT compiler, which takes half of the CPU time of a program that runs for seconds. */
 const QUICK_JAVA = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' };

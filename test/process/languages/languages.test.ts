@@ -1,4 +1,4 @@
-/** The workers of `cluster/examples` on three real nodes and a real PostgreSQL, all languages side by side. */
+/** Runs the workers of `cluster/examples` side by side, against three real nodes and a real PostgreSQL. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, type TestContext, vi } from 'vitest';
 import { type Client, connect } from '../../../src/client/index.js';
@@ -20,7 +20,7 @@ import {
 import { answer, type Heard, noLeader, scriptedNodes, silence } from './scripted-nodes.js';
 import { Worker } from './worker.js';
 
-/** A second each. Two more than the time to hold, so that the short run, too, outlasts the workers' TTL of 6 s. */
+/** Each step takes a second. The two extra steps make even the default run outlast the workers' TTL of 6 s. */
 const STEPS = Number(process.env['FENCEPOST_HOLD_SECONDS'] ?? 5) + 2;
 const SET_UP = 'psql -qf ledger.sql';
 const postgres = installed('psql') ? POSTGRES.find(({ bin }) => bin !== undefined) : undefined;
@@ -37,7 +37,7 @@ const started: AsyncDisposable[] = [];
 beforeAll(async () => {
   if (postgres === undefined) return;
   const built = buildExamples();
-  // Awaited last, when all that has to be ended is known.
+  // The build is awaited last, so that a failure still leaves every started server registered for cleanup.
   built.catch(() => undefined);
   const server = await PostgresServer.start(postgres);
   started.push(server);
@@ -81,7 +81,7 @@ function rowsOf({ language }: Example, token: string, steps: number): object[] {
   return Array.from({ length: steps }, (_, at) => ({ worker: language, token, step: at + 1 }));
 }
 
-/** For a worker that was woken when its domain had a new holder; how many steps it had finished before. */
+/** Asserts that a worker which resumed after losing its domain is rejected. Returns the steps that it completed. */
 async function expectRefused(worker: Worker, domain: string, token: string): Promise<number> {
   const { code, lines, errors } = await worker.ended();
   expect({ code, last: lines.slice(-2), errors }).toEqual({
@@ -158,7 +158,7 @@ describe.concurrent('stopped past its TTL', () => {
         proxies.map(({ address }) => address),
       );
       const token = await worker.stopAtWork(async () => (await ledger(domain)).length);
-      // No node can tell it.
+      // The worker must not learn of the loss from a node.
       for (const proxy of proxies) proxy.cut();
 
       await using successor = await client.acquire(domain, { waitMs: 90_000 });
@@ -195,7 +195,7 @@ describe.concurrent('stopped past its TTL', () => {
 describe.concurrent('the five rules', () => {
   const BY_HAND = [PYTHON, JAVA, SHELL];
   const live = (ttlMs: number): object => ({ results: [{ live: { ttlMs } }] });
-  /** A worker asks the same node again only when it had an answer there and holds on. */
+  /** A worker renews twice in a row at one node only if it got a response there and still trusts its lease. */
   const heldOn = (renewals: readonly Heard[]): boolean =>
     renewals.some(({ node }, at) => node === renewals[at - 1]?.node);
 
@@ -231,7 +231,7 @@ describe.concurrent('the five rules', () => {
       const domain = `renew/${example.name}`;
       using nodes = await scriptedNodes({
         Acquire: [answer({ granted: { domain, token: 1, ttlMs: 12_000 } })],
-        // The third is used up when it arrives.
+        // The third reply's TTL has run out when it arrives.
         Renew: [silence, noLeader, answer(live(500), 450)],
       });
       await using worker = start(example, domain, 20, nodes.endpoints);
@@ -252,7 +252,7 @@ describe.concurrent('the five rules', () => {
     expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
   });
 
-  // With a clock that is set by hand: buf starts too slowly to be sure of the moment in the test above.
+  // This test sets the clock itself, because buf starts too slowly for the test above to hit the exact moment.
   it.for([
     { answeredAt: 5_879, deadline: 7_880 },
     { answeredAt: 5_880, deadline: 5_880 },

@@ -1,4 +1,3 @@
-/** Three endpoints that answer by one script, for what a real cluster does too rarely. They serve no reflection. */
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import {
@@ -17,19 +16,19 @@ const SERVICE = loadSync(PROTO, { longs: String })['fencepost.v1.LeaseService'] 
 const METHODS = ['Acquire', 'Renew', 'Release', 'Withdraw'] as const;
 type Method = (typeof METHODS)[number];
 
-/** What is done with one call. */
+/** The handling of one call. */
 export type Reply = (send: sendUnaryData<object>) => void;
 
-/** Takes the call and says nothing. */
+/** Accepts the call and never responds. */
 export const silence: Reply = () => undefined;
 
-/** The error of a node without a leader. */
+/** Fails as a node without a leader does. */
 export const noLeader: Reply = (send) => {
   const metadata = Metadata.fromHttp2Headers({ 'fencepost-reason': 'NO_LEADER', 'retry-delay-ms': '50' });
   send({ code: status.UNAVAILABLE, metadata });
 };
 
-/** This message, after at least so many milliseconds. */
+/** Responds with `message` after at least `afterMs` milliseconds. */
 export function answer(message: object, afterMs = 0): Reply {
   return (send) => setTimeout(send, afterMs, null, { header: { cluster: 'test', incarnation: '1' }, ...message });
 }
@@ -38,19 +37,23 @@ export function answer(message: object, afterMs = 0): Reply {
 export interface Heard {
   readonly node: number;
   readonly requestId: string | undefined;
-  /** The place of its reply in the script. */
+  /** The index of the call's reply in the script. */
   readonly line: number;
 }
 
-/** See the head of the file. Use with `using`. */
+/**
+ * Three endpoints that respond from one shared script, for situations that are rare in a real cluster. They do not
+ * serve gRPC reflection. Use with `using`.
+ */
 export interface ScriptedNodes extends Disposable {
   readonly endpoints: readonly string[];
   readonly heard: Readonly<Record<Method, readonly Heard[]>>;
 }
 
 /**
- * The replies of each method in their order; the last one is repeated, and without any the answer is empty. An answer
- * is repeated, too, when the worker turns to another node: on a slow machine its call had timed out.
+ * Starts the endpoints. `script` lists each method's replies in order, and the last reply repeats. A method without
+ * replies gets an empty response. A response is also repeated if the worker retries the request on another node,
+ * because on a slow machine the first attempt may have timed out.
  */
 export async function scriptedNodes(script: Partial<Record<Method, readonly Reply[]>>): Promise<ScriptedNodes> {
   const heard: Record<Method, Heard[]> = { Acquire: [], Renew: [], Release: [], Withdraw: [] };

@@ -1,25 +1,24 @@
-/** An example worker in a process group of its own, as a job of a terminal is. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { delimiter, resolve } from 'node:path';
 import { until } from '../cluster.js';
 import { FOLDER } from './examples.js';
 
-/** The program itself where there is one: what is in `.bin` starts Node first, for every call. */
+/** Folders with `buf`. The native binary comes first, because the wrapper in `.bin` starts Node for every call. */
 const BUF = [`@bufbuild/buf-${process.platform}-${process.arch}/bin`, '.bin'].map((folder) =>
   resolve(FOLDER, '../../node_modules', folder),
 );
 
-/** The work of a step takes longer than this. */
+/** A lower bound for the duration of one step's work. */
 const WORK_MS = 900;
 
-/** All that a worker's user sees. */
+/** The exit code and output of a worker. */
 export interface Ending {
   readonly code: number | null;
   readonly lines: readonly string[];
   readonly errors: string;
 }
 
-/** See the head of the file. Use with `await using`. */
+/** An example worker in its own process group, like a job in a terminal. Use with `await using`. */
 export class Worker implements AsyncDisposable {
   readonly #child: ChildProcess;
   #out = '';
@@ -38,19 +37,20 @@ export class Worker implements AsyncDisposable {
     this.#child.once('close', (code) => (this.#code = code));
   }
 
-  /** Whether a process of it is left. */
+  /** Whether any of the worker's processes is still running. */
   get running(): boolean {
     return this.#code === undefined;
   }
 
-  /** Waits until it has looked at its lease and begun the work of this step; its token. */
+  /** Waits until the worker has checked its lease and begun the work of `step`. Returns its token. */
   atStep(step: number): Promise<string> {
     return this.says(new RegExp(`^step ${step} under token (\\d+)\n`, 'm'));
   }
 
   /**
-   * Stops it in the second of work between a look at its lease and the write; its token. `written` counts its rows.
-   * Where this process was too slow to be sure of that, the worker goes on to its next step.
+   * Pauses the worker during the second of work between its lease check and its write, and returns its token.
+   * `written` counts the worker's rows. If this process was too slow to be sure that the pause fell in that window,
+   * it resumes the worker and tries again in the next step.
    */
   async stopAtWork(written: () => Promise<number>): Promise<string> {
     const token = await this.atStep(1);
@@ -59,7 +59,7 @@ export class Worker implements AsyncDisposable {
       performance.now() < (worksUntil.get(this.#out.match(/^step /gm)?.length ?? 0) ?? 0);
     const stopped = async (): Promise<boolean> => {
       const asked = performance.now();
-      // No step begins before the row of the one before is there.
+      // A step begins only after the previous step's row is written.
       worksUntil.set((await written()) + 2, asked + WORK_MS);
       if (!surelyWorks()) return false;
       this.signal('SIGSTOP');
@@ -67,30 +67,30 @@ export class Worker implements AsyncDisposable {
       this.signal('SIGCONT');
       return false;
     };
-    await until('a stop in the work of a step', stopped, undefined, this.#said);
+    await until('a pause during the work of a step', stopped, undefined, this.#said);
     return token;
   }
 
-  /** Waits for output that matches; its first group. */
+  /** Waits for output that matches `line`, and returns the first capture group. */
   async says(line: RegExp): Promise<string> {
     await until(line.source, () => line.test(this.#out) || !this.running, undefined, this.#said);
     const found = line.exec(this.#out)?.[1];
-    if (found === undefined) throw new Error(`the worker ended without ${line.source}:\n${this.#said()}`);
+    if (found === undefined) throw new Error(`the worker exited without printing ${line.source}:\n${this.#said()}`);
     return found;
   }
 
-  /** Waits for the end of all its processes. */
+  /** Waits until all of the worker's processes have exited. */
   async ended(): Promise<Ending> {
-    await until('the end of the worker', () => !this.running, 150_000, this.#said);
+    await until('the worker to exit', () => !this.running, 150_000, this.#said);
     return { code: this.#code ?? null, lines: this.#out.trimEnd().split('\n'), errors: this.#errors };
   }
 
-  /** To all its processes. */
+  /** Sends a signal to the whole process group. */
   signal(signal: NodeJS.Signals): void {
     if (this.running && this.#child.pid !== undefined) process.kill(-this.#child.pid, signal);
   }
 
-  /** Kills the first process, and leaves those that it has started. */
+  /** Kills only the top process and leaves its children running. */
   killAlone(): void {
     this.#child.kill('SIGKILL');
   }

@@ -1,4 +1,4 @@
-/** Starts nodes whose settings all come from one source (file, environment or flags) and looks for each one's effect. */
+/** Starts nodes with all settings from one source (file, environment or flags) and checks each setting's effect. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';

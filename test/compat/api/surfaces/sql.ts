@@ -1,4 +1,4 @@
-/** Applies the exported SQL files to real servers and reads routines, views and documented tables from the catalogue. */
+/** Applies the exported SQL files to real servers and reads back their routines, views and documented tables. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';

@@ -15,7 +15,7 @@ const OPTIONS: ts.CompilerOptions = {
   noEmit: true,
 };
 
-/** Frozen declarations are one text: `//// entry SPECIFIER PATH` lines, then each file after a `//// file PATH` line. */
+/** The frozen format has `//// entry SPECIFIER PATH` lines, then each file after a `//// file PATH` line. */
 const ENTRY_LINE = /^\/\/\/\/ entry (\S+) (\S+)$/gm;
 const FILE_LINE = /^\/\/\/\/ file (\S+)$/m;
 

@@ -82,7 +82,7 @@ export class TypeWalk {
       const namesakes = pairs.filter(({ old, now }) => hasMembers(old) && nameOf(old) === nameOf(now));
       return closest(namesakes.map(({ breaks }) => breaks)) ?? [fallback];
     };
-    // Programs name the alternatives of a result too, in comparisons. Only a result that is always there breaks nobody.
+    // Programs also name a result's alternatives, in comparisons. Only an alternative such as `undefined` may be lost.
     const needed = flow === 'input' ? olds : olds.filter((old) => old.isLiteral() || hasMembers(old));
     const lost = needed.flatMap((old) =>
       unmatched(
@@ -132,7 +132,7 @@ export class TypeWalk {
     return form(before) === form(after) ? this.#arguments(before, after, flow) : undefined;
   }
 
-  /** The containers in the API (promises, generators, tuples) pass their type arguments the way they flow themselves. */
+  /** The API's containers (promises, generators, tuples) are covariant in their type arguments. */
   #arguments(before: ts.Type, after: ts.Type, flow: Flow): string[] {
     const nows = this.#checker.getTypeArguments(after as ts.TypeReference);
     const count = (targetOf(before) as ts.GenericType).typeParameters?.length;
