@@ -36,7 +36,7 @@ function verdict(outcome: AcquireAnswer['outcome'] | undefined): string {
   return judged.type === 'violated' ? judged.faults.join() : judged.type;
 }
 
-it('lets a request for a slot have one for a while of which nobody was told (F7)', () => {
+it('lets a request hold a slot for a while without any response saying so', () => {
   expect(verdict(WAIT_OVER)).toBe('holds');
 });
 

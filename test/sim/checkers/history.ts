@@ -1,4 +1,4 @@
-/** The history of the clients of one incarnation, for the checker of `test/linearizability`. */
+/** Builds the client history of one incarnation and passes it to the checker in `test/linearizability`. */
 import type { AcquireAnswer, LeaseRef } from '../../../src/base/api.js';
 import { slotOf } from '../../../src/base/domain.js';
 import type { Incarnation, RequestId } from '../../../src/base/ids.js';
@@ -9,11 +9,11 @@ import type { Fault } from '../observation.js';
 import { safeHoldMs } from './holds.js';
 
 /**
- * What was asked of one incarnation. A call that got no answer may have reached any of them, so it is in the history of
- * each: that it took effect is never demanded.
+ * Returns the operations that clients sent to one incarnation. A call without a response may have reached any
+ * incarnation, so it appears in every history. The checker never requires such a call to have taken effect.
  *
- * Of a counting name each slot is judged as a domain of its own, as far as `grants` says who was granted which: whether a
- * slot was free for somebody who was granted none is for the reference relation to say.
+ * Each slot of a semaphore is checked as a separate domain, provided that `grants` maps the requests to their slots.
+ * Whether a slot was free for a request that never got one is left to the reference model.
  */
 export function historyOf(
   incarnation: Incarnation,
@@ -28,7 +28,8 @@ export function historyOf(
     const call = judged(attempt, counting, grants);
     if (call === undefined) continue;
     if (answeredBy !== undefined && answeredBy.incarnation !== incarnation) continue;
-    // Other slots than the one that it was granted at some time stood in its way; that one it may have had for a while (F7).
+    // A response that names no slot is about the whole semaphore. The request may still have held its slot briefly,
+    // between a handoff and the EndWait that took the slot back, so the outcome for that slot is unknown.
     const elsewhere = call.type === 'acquire' && counting.has(call.requestId) && namesNoSlot(attempt.reply);
     const outcome: Outcome = elsewhere ? { type: 'unknown' } : outcomeOf(attempt);
     if (outcome.type !== 'answer') {
@@ -44,7 +45,7 @@ export function historyOf(
   return history;
 }
 
-/** What is wrong with such a history. One that the checker cannot decide is wrong too. */
+/** Returns the violations in a history. A history that the checker cannot decide also counts as a violation. */
 export function judgeHistory(
   history: readonly Operation[],
   grants: ReadonlyMap<RequestId, LeaseRef> | undefined,
@@ -55,7 +56,7 @@ export function judgeHistory(
     case 'holds':
       return [];
     case 'unknown':
-      return [{ code: 'LINEAR', text: `the history of ${verdict.domain} could not be judged` }];
+      return [{ code: 'LINEAR', text: `the checker could not decide the history of ${verdict.domain}` }];
     case 'violated':
       return verdict.faults.map((fault) => {
         const [code = 'LINEAR', ...text] = fault.split(': ');
@@ -64,14 +65,14 @@ export function judgeHistory(
   }
 }
 
-/** The call as it is judged, about one domain or slot; undefined when it is not judged here. */
+/** Returns the call as an operation on one domain or slot, or undefined if this checker skips it. */
 function judged(
   { call, reply }: Attempt,
   counting: ReadonlySet<RequestId>,
   grants: ReadonlyMap<RequestId, LeaseRef> | undefined,
 ): JudgedCall | undefined {
   switch (call.type) {
-    // A List is many domains, each as it was: the relation reads it.
+    // A List spans many domains, so the reference model checks it instead.
     case 'list':
     case 'transferLeadership':
     case 'changeLimits':
@@ -97,13 +98,13 @@ function judged(
   }
 }
 
-/** Refused because the name counts: that says nothing of a domain. */
+/** Whether the acquire was rejected for its slot count. Such a response says nothing about who holds a domain. */
 function otherwise(reply: Attempt['reply']): boolean {
   const outcome = acquired(reply);
   return outcome?.type === 'notGranted' && outcome.reason === 'slots_differ';
 }
 
-/** Not granted, or not yet, or granted once what is forgotten: what else it says is of the name, not of a slot. */
+/** Whether the response names no slot: the request is not granted, is queued, or has ended without a known lease. */
 function namesNoSlot(reply: Attempt['reply']): boolean {
   const outcome = acquired(reply);
   if (outcome?.type === 'ended') return outcome.ended.lease === undefined;
@@ -114,7 +115,7 @@ function acquired(reply: Attempt['reply']): AcquireAnswer['outcome'] | undefined
   return reply?.type === 'answer' && reply.answer.type === 'acquire' ? reply.answer.outcome : undefined;
 }
 
-/** The TTL of the lease that the answer says is its caller's; 0 when it says nothing of the kind. */
+/** Returns the TTL of the lease that the response grants or renews, or 0 if it confirms no lease. */
 function heldMs(outcome: Outcome): number {
   if (outcome.type !== 'answer') return 0;
   const { answer } = outcome;

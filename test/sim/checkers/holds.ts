@@ -1,76 +1,86 @@
-/**
- * Who may act as holder, by the five rules of `lease.proto`, in true time: OVERLAP (two holders of one domain within
- * one incarnation, or across a hold), EARLY (a lease ended by time before its holder's safe deadline) and DEADLINE (a client
- * claims a lease that the rules have taken from it). Sound while every clock runs within the drift that contract 3 allows.
- */
+/** Checks mutual exclusion between lease holders in true time. */
 import type { AttemptObserver, Attempt, Told } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
 import type { Report } from '../observation.js';
 
-/** True milliseconds of rounding that are no fault. */
+/** Tolerance for floating-point rounding, in true milliseconds. */
 const ROUNDING_MS = 0.01;
 
-/** A hold of so many TTLs outlasts a lease (design 3). */
+/** A grant freeze of this many TTLs outlasts a lease, even with clock drift. */
 const HOLD_TTLS = 1.02;
 
-/** How long after a deadline its holder is asked whether it still claims the lease: with and without slack, in true milliseconds. */
+/** True milliseconds after a deadline at which clients are polled for claims: once for no slack, once for slack. */
 const AFTER_MS = [2, 30] as const;
 
-/** Milliseconds on the client's own clock from before the send of the answered call (contract 3; rule 1 with the margin of design 9). */
+/**
+ * Returns how long a holder may rely on a lease, in milliseconds of its own clock. The time counts from just before it
+ * sent the successful call. It is the TTL less 1% for clock drift and less the client library's safety margin.
+ */
 export function safeHoldMs(ttlMs: number): number {
   return ttlMs * 0.99 - Math.max(50, ttlMs * 0.02);
 }
 
-/** One lease in the hands of one client. */
+/** The interval in which one client may act as the holder of one lease. All times are true time. */
 interface Hold {
   readonly domain: string;
   readonly token: number;
   readonly client: string;
   ttlMs: number;
-  /** From the answer … */
+  /** When the response arrived. */
   from: number;
-  /** … to the safe deadline, in true time. */
+  /** The safe deadline. */
   until: number;
-  /** The holder gave it back, or was told that it is over. */
+  /** When the holder gave the lease up or learned that it had ended. */
   over: number;
-  /** An operator asked to end it: from then on it may end under its holder's feet. */
+  /** When an operator sent a force release. From then on the lease may end without the holder's knowledge. */
   forced: number;
 }
 
-/** A client says that it holds a lease now. */
+/** A client's statement that it holds a lease at time `at`. */
 export interface Claim {
   readonly client: string;
   readonly incarnation: string;
   readonly domain: string;
   readonly token: number;
   readonly at: number;
-  /** By how much the client's clocks may have been read too low, in milliseconds: steps of the uptime after a suspend. */
+  /** How far the client's clock readings may lag, in milliseconds. Uptime advances in steps after a suspend. */
   readonly slackMs: number;
 }
 
-/** See the head of the file. */
+/**
+ * Works out which client may act as holder under the five rules in `lease.proto`, and reports:
+ *
+ * - OVERLAP: a domain has two holders at once, within one incarnation or across a grant freeze.
+ * - EARLY: a lease expired before its holder's safe deadline.
+ * - DEADLINE: a client claims a lease that it no longer holds under those rules.
+ *
+ * The checks are sound as long as every clock stays within the drift bound of docs/guarantees.md.
+ */
 export class Holds implements AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
-  /** By incarnation and domain: few at a time, newest last. */
+  /** The most recent holds by incarnation and domain, newest last. */
   readonly #holds = new Map<string, Hold[]>();
   readonly #over = new Map<string, number>();
   readonly #forced = new Map<string, number>();
   readonly #withdrawn = new Map<string, number>();
   readonly #expired = new Map<string, number>();
   readonly #ids = new Map<string, Hold>();
-  /** By incarnation. */
+  /** By incarnation: the holds of earlier incarnations that its grant freeze must outlast. */
   readonly #outwaited = new Map<string, readonly Hold[]>();
   readonly #lookAt: (at: number) => void;
 
-  /** `lookAt`: everybody is to be asked at that moment what they claim; a claim past its deadline shows then. */
+  /** `pollAt` schedules a poll of all clients for their claims, which exposes a claim past its deadline. */
   constructor(report: Report, coverage: Coverage, lookAt: (at: number) => void = () => undefined) {
     this.#report = report;
     this.#coverage = coverage;
     this.#lookAt = lookAt;
   }
 
-  /** A history begins that holds grants back for `holdMs`: earlier leases for which that is enough overlap none of its own (F14). */
+  /**
+   * Records a new incarnation that freezes grants for `holdMs`. An earlier lease whose TTL the freeze covers must not
+   * overlap any lease of the new incarnation.
+   */
   begins(incarnation: string, holdMs: number): void {
     const earlier = [...this.#holds.values()].flat();
     this.#outwaited.set(
@@ -124,7 +134,7 @@ export class Holds implements AttemptObserver {
     }
   }
 
-  /** A member has applied the end of a lease by time; the first one counts. */
+  /** Records that a member applied a lease's expiry. Only the first member to apply it counts. */
   expired(domain: string, token: number, at: number): void {
     const key = `${domain} ${token}`;
     if (this.#expired.has(key)) return;
@@ -134,13 +144,13 @@ export class Holds implements AttemptObserver {
     }
   }
 
-  /** A client says that it holds a lease. */
+  /** Checks a client's claim to hold a lease. */
   claimed({ client, incarnation, domain, token, at, slackMs }: Claim): void {
     this.#coverage.count('claim judged');
     const holds = this.#holds.get(`${incarnation} ${domain}`) ?? [];
     const own = holds.find((hold) => hold.token === token);
     if (own === undefined) {
-      this.#fault('DEADLINE', at, `${client} claims ${domain} ${token}, which nobody granted it`);
+      this.#fault('DEADLINE', at, `${client} claims ${domain} ${token}, which was never granted to it`);
       return;
     }
     if (at > own.until + slackMs + ROUNDING_MS) {
@@ -154,7 +164,7 @@ export class Holds implements AttemptObserver {
     }
   }
 
-  /** True when the rules let this client act as holder at `at`, and nobody has asked to end its lease. */
+  /** Whether the client may act as holder at `at` and no release of its lease has been requested. */
   holds(incarnation: string, domain: string, token: number, at: number): boolean {
     const hold = this.#holds.get(`${incarnation} ${domain}`)?.find((each) => each.token === token);
     return hold !== undefined && hold.from <= at && at < endOf(hold);
@@ -189,7 +199,7 @@ export class Holds implements AttemptObserver {
       for (const afterMs of AFTER_MS) this.#lookAt(until + afterMs);
     } else if (until <= hold.until) return;
     else {
-      // A grant that is told again after the deadline was confirmed anew: it is held again, with a gap.
+      // A grant that is returned again after the deadline has been reconfirmed. The hold resumes after a gap.
       if (receivedAt >= hold.until) hold.from = receivedAt;
       hold.until = until;
       for (const afterMs of AFTER_MS) this.#lookAt(until + afterMs);
@@ -203,7 +213,8 @@ export class Holds implements AttemptObserver {
       if (other === hold || Math.max(hold.from, other.from) >= Math.min(endOf(hold), endOf(other))) continue;
       this.#fault('OVERLAP', receivedAt, `${domain} is held by ${textOf(hold)} and by ${textOf(other)}`);
     }
-    // What is past its time can overlap nothing that comes. An operator may end leases faster than their holders hear.
+    // Only holds past their deadline are dropped, because they cannot overlap a later one. Many holds can be open at
+    // once, since an operator may end leases faster than their holders find out.
     while (holds.length > 8 && (holds[0]?.until ?? Infinity) < receivedAt) holds.shift();
   }
 
@@ -217,7 +228,7 @@ export class Holds implements AttemptObserver {
     }
   }
 
-  /** The lease, in whatever incarnation it was granted. */
+  /** Yields the holds of this lease in every incarnation. */
   *#named(domain: string, token: number): Generator<Hold> {
     for (const holds of this.#holds.values()) {
       for (const hold of holds) if (hold.domain === domain && hold.token === token) yield hold;
@@ -225,7 +236,7 @@ export class Holds implements AttemptObserver {
   }
 
   #early(hold: Hold, at: number): void {
-    this.#fault('EARLY', at, `${hold.domain} ${hold.token} has expired; ${textOf(hold)}`);
+    this.#fault('EARLY', at, `${hold.domain} ${hold.token} expired before the safe deadline of ${textOf(hold)}`);
   }
 
   #fault(code: string, at: number, text: string): void {

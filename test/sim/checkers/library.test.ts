@@ -1,4 +1,4 @@
-/** The judge of the client library says what is wrong, and nothing else. */
+/** The client library checker reports real violations and nothing else. */
 import { describe, expect, it } from 'vitest';
 import type { Attempt } from '../clients/attempts.js';
 import { Coverage } from '../coverage.js';
@@ -20,7 +20,7 @@ function setUp(): { library: Library; faults: Fault[]; send: (n: number, seen?: 
   return { library, faults, send };
 }
 
-describe('the judge of the client library', () => {
+describe('the client library checker', () => {
   it('demands the revision that the client has seen', () => {
     const { faults, send } = setUp();
     send(1, 5);

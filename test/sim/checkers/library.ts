@@ -1,8 +1,4 @@
-/**
- * What the client library promises of each request that it makes (design 9). SEEN: it says which revision its client had
- * been shown, so that once-only holds however late a copy comes (contract 5; F6). ORPHAN: one whose outcome it does not
- * know is withdrawn, so that nobody waits for a lease that nobody has. A process that was killed promises nothing.
- */
+/** Checks the client library's handling of each acquire request. */
 import type { AcquireAnswer } from '../../../src/base/api.js';
 import type { Attempt, AttemptObserver, Told } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
@@ -13,17 +9,23 @@ interface Request {
   readonly process: string;
   readonly client: string;
   readonly domain: string;
-  /** Some copy of it may have reached a log, and its client was not told what came of it. */
+  /** A copy of the request may have reached a log, and the client has not learned the outcome. */
   unknown: boolean;
   /**
-   * An answer settled it: every copy that comes later is answered likewise. That another holds the domain does not, nor does
-   * a place in its queue.
+   * A final response arrived, so every later copy gets the same response. "Held by another client" and "queued" are
+   * not final.
    */
   settled: boolean;
   withdrawn: boolean;
 }
 
-/** See the head of the file. */
+/**
+ * Reports:
+ *
+ * - SEEN: an acquire carries no seen revision. Without it, a very late copy could take effect a second time.
+ * - ORPHAN: a request with an unknown outcome was not withdrawn. Other clients could then wait for a lease that no
+ *   client knows it holds. A killed process is exempt.
+ */
 export class Library implements AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
@@ -31,7 +33,7 @@ export class Library implements AttemptObserver {
   readonly #requests = new Map<string, Request>();
   readonly #killed = new Set<string>();
 
-  /** `runsIt`: whether a machine runs the library; the others speak for themselves. */
+  /** `usesLibrary` tells whether a client uses the library. The others send raw requests and are not checked. */
   constructor(report: Report, coverage: Coverage, runsIt: (client: string) => boolean) {
     this.#report = report;
     this.#coverage = coverage;
@@ -47,7 +49,7 @@ export class Library implements AttemptObserver {
     if (call.type !== 'acquire' || !this.#runsIt(client)) return;
     const { requestId, domain, seenRevision } = call;
     if (seenRevision === 0) {
-      const text = `${sentAt.toFixed(2)}: ${client} asks for ${domain} and does not say which revision it has seen`;
+      const text = `${sentAt.toFixed(2)}: ${client} sent an acquire for ${domain} without a seen revision`;
       this.#report({ code: 'SEEN', text });
     }
     if (this.#requests.has(requestId)) return;
@@ -81,13 +83,16 @@ export class Library implements AttemptObserver {
     this.#killed.add(process);
   }
 
-  /** The clients have ended: what they do not know is withdrawn by now. */
+  /** Runs after the clients have stopped. By then every request with an unknown outcome must have been withdrawn. */
   finish(): void {
     for (const [id, { process, client, domain, unknown, settled, withdrawn }] of this.#requests) {
       if (!unknown || settled) continue;
       if (withdrawn) this.#coverage.count('request of unknown outcome withdrawn');
       else if (!this.#killed.has(process)) {
-        this.#report({ code: 'ORPHAN', text: `${client} does not know what came of ${id} of ${domain}, and left it` });
+        this.#report({
+          code: 'ORPHAN',
+          text: `${client} did not withdraw ${id} for ${domain}, whose outcome is unknown`,
+        });
       }
     }
   }

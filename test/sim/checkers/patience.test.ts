@@ -7,7 +7,7 @@ import { DOMAIN, TTL_MS, acquireOf } from './told.js';
 const GRACE_MS = 200;
 const WAIT_MS = 300;
 const COOL_MS = 100;
-/** What the judge allows a leader beyond each of these. */
+/** How late the checker lets a leader be for each of these. */
 const LATE_MS = 70;
 
 /** A leader that does only what a test says, and claims for ever to be looking at what it found. */
@@ -113,10 +113,10 @@ const only = (fault: RegExp): unknown[] => [expect.stringMatching(fault)];
 describe('too late', () => {
   describe.each<[string, () => Leader, number, RegExp]>([
     ['a wait', called, WAIT_MS, /^WAIT .* waits beyond/],
-    ['the grace', silent, GRACE_MS, /^WAIT .* nobody calls/],
-    ['the grace after a call', () => called().letGo(1).step(50), 50 + GRACE_MS, /^WAIT .* nobody calls/],
+    ['the grace', silent, GRACE_MS, /^WAIT .* no call within the grace/],
+    ['the grace after a call', () => called().letGo(1).step(50), 50 + GRACE_MS, /^WAIT .* no call within the grace/],
     ['a held call', () => called(9_000), TTL_MS / 2, /^WAIT .* half its TTL/],
-    ['a cool-down', cooling, COOL_MS, /^COOL .* stays closed/],
+    ['a cool-down', cooling, COOL_MS, /^COOL .* stays in cool-down/],
   ])('%s', (_, make, dueAt, fault) => {
     const last = dueAt + LATE_MS;
 
@@ -144,10 +144,10 @@ describe('too late', () => {
 
 describe('too early', () => {
   it.each<[string, () => Leader, number, RegExp]>([
-    ['who is called for leaves', () => called().step(150).leave(1), WAIT_MS, /^WAIT .* leaves its queue/],
-    ['who is silent leaves', () => silent().leave(1), GRACE_MS, /^WAIT .* leaves its queue/],
-    ['who was found is passed over', () => two().propose().grant(2), GRACE_MS, /^FAIR .* passed over/],
-    ['a domain opens', () => cooling().open(), COOL_MS, /^COOL .* 1.00 ms early/],
+    ['a connected waiter leaves', () => called().step(150).leave(1), WAIT_MS, /^WAIT .* leaves its queue/],
+    ['a disconnected waiter leaves', () => silent().leave(1), GRACE_MS, /^WAIT .* leaves its queue/],
+    ['an inherited waiter is skipped', () => two().propose().grant(2), GRACE_MS, /^FAIR .* is skipped/],
+    ['a cool-down ends', () => cooling().open(), COOL_MS, /^COOL .* 1.00 ms early/],
   ])('%s', (_, make, first, fault) => {
     expect(make().step(first).faults).toEqual([]);
     expect(make().step(first - 1).faults).toEqual(only(fault));

@@ -1,8 +1,4 @@
-/**
- * What a leader owes to those who wait, by its own clock (design 8). WAIT: a call is held for a bounded time; a wait ends when it
- * is over or nobody has called during the grace, and no sooner. FAIR: a domain is not handed to who has stopped calling, nor past
- * who had no time yet to find a new leader. COOL: a domain is closed for as long as was asked, and opens then.
- */
+/** Checks the timing of waits and cool-downs against the leader's own clock. */
 import type { RequestId } from '../../../src/base/ids.js';
 import type { CoolDown, Waiter } from '../../../src/lease/types.js';
 import { entryAt, lastIndexOf } from '../../../src/raft/log.js';
@@ -10,48 +6,56 @@ import type { Leadership } from '../../../src/replica/state.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 import { isIdle } from './safety/forgotten.js';
 
-/** Milliseconds of rounding that are no fault. */
+/** Tolerance for floating-point rounding, in milliseconds. */
 const ROUNDING_MS = 0.01;
-/** A leader sorts what is due into steps of 20 ms, and tries again after 50 what a hand-over kept it from. */
+/** A leader groups its timers into 20 ms buckets, and retries after 50 ms if a leadership transfer blocked the work. */
 const LATE_MS = 70;
 
-/** A waiter under one leadership. */
+/** A waiter during one leader term. */
 interface Wait {
   readonly waiter: Waiter;
   readonly from: number;
-  /** It was queued under an earlier leader. */
+  /** The waiter was queued under an earlier leader. */
   readonly found: boolean;
-  /** A call for it is open. */
+  /** A call for the waiter is open. */
   open: boolean;
-  /** When one was here last, and where the log ended then. */
+  /** When a call for the waiter was last at this leader, and the last log index at that time. */
   called: { readonly at: number; readonly end: number } | undefined;
-  /** When one was surely held last, and the longest time without. */
+  /** When a call was last known to be held open. `silentMs` is the longest time without such a call. */
   heldAt: number;
   silentMs: number;
 }
 
-/** One leadership, since it serves. */
+/** The state of one leader term, from the step in which the leader began to serve. */
 interface Seen {
   readonly leadership: Leadership;
   readonly early: readonly RequestId[];
   readonly waits: Map<RequestId, Wait>;
-  /** Since when. */
+  /** When this leader first saw each cool-down. */
   readonly closed: Map<CoolDown, number>;
-  /** When it was handing over last. */
+  /** When a leadership transfer was last in progress. */
   handoverAt: number;
-  /** Steps with a tick, after the one in which it began to serve. */
+  /** The number of steps with a tick since the step in which the leader began to serve. */
   ticks: number;
-  /** How many of them it may need to look at all that it found. */
+  /** How many ticks the leader may need to scan the queues and cool-downs that it inherited. */
   readonly ticksToFind: { readonly waits: number; readonly coolDowns: number };
 }
 
 type Fail = (code: string, text: string) => void;
 
-/** See the head of the file. */
+/**
+ * Reports:
+ *
+ * - WAIT: a call is held open too long, or a wait ends too early or too late. A wait must end when it times out, or
+ *   when no call for it has arrived within the grace period.
+ * - FAIR: a domain is handed to a waiter that has stopped calling, or a waiter is skipped before it had time to find
+ *   the new leader.
+ * - COOL: a cool-down is shorter or longer than requested.
+ */
 export class Patience implements Observer {
   readonly #report: Report;
   readonly #seen = new Map<number, Seen>();
-  /** Who calls while a leader does not serve yet: such a call may end within the step in which it begins to. */
+  /** Requests that called before the leader began to serve. Such a call may end in the very step in which it begins. */
   readonly #early = new WeakMap<Leadership, readonly RequestId[]>();
 
   constructor(report: Report) {
@@ -59,7 +63,7 @@ export class Patience implements Observer {
   }
 
   started(): void {
-    // It does not lead yet.
+    // A process that has just started is not a leader.
   }
 
   ended({ run }: Process): void {
@@ -89,7 +93,7 @@ export class Patience implements Observer {
     const fail: Fail = (code, text) => {
       this.#report({ code, text: `${at.toFixed(2)}: at ${process.member.node} ${text}` });
     };
-    // What is due at a tick is proposed in it, once the leader has had the ticks to look at all that it found.
+    // A tick proposes all work that is due, once the leader has had enough ticks to scan the state that it inherited.
     const due = ticked && isIdle(context) && time.nowMs > seen.handoverAt + LATE_MS;
     followWaits(step, seen, seen !== known, fail);
     if (due && seen.ticks > seen.ticksToFind.waits) judgeOverdue(step, seen, fail);
@@ -98,8 +102,8 @@ export class Patience implements Observer {
 }
 
 /**
- * A tick looks at `timedPerTick` cool-downs, and at one whole queue at least: no more is sure, for a queue may grow before its
- * turn. Queues and cool-downs that begin later are timed at once, and stand behind those that were found.
+ * One tick scans `timedPerTick` cool-downs and at least one whole queue. More is not guaranteed, because a queue may
+ * grow before its turn. Later queues and cool-downs are timed at once and are scanned after the inherited ones.
  */
 function begin({ context: { lease, options } }: Step, leadership: Leadership, early: Seen['early']): Seen {
   const ticksToFind = { waits: lease.queues.size, coolDowns: Math.ceil(lease.coolDowns.size / options.timedPerTick) };
@@ -150,7 +154,7 @@ function judgeLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
   if (typeof now !== 'string') {
     const early = time.nowMs - wait.from < waitMs - ROUNDING_MS && wait.silentMs < graceMs;
     if (early && now !== undefined && 'reason' in now && now.reason === 'left_queue') {
-      fail('WAIT', `${requestId} leaves its queue before its wait is over, and was called for`);
+      fail('WAIT', `${requestId} leaves its queue before its wait timed out, although its client kept calling`);
     }
     return;
   }
@@ -158,13 +162,13 @@ function judgeLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
   if (!wait.found && index > (wait.called?.end ?? 0))
     fail('FAIR', `${now} is handed to ${requestId}, whose last call had ended`);
   const entry = entryAt(raft.log, index);
-  // Its own call gets a domain that is free.
+  // This is not a handoff: the waiter's own call took a free domain.
   if (entry === undefined || codec.decode(entry.payload).type === 'acquire') return;
   for (const { waiter, called, from } of others) {
     const before =
       waiter.domain === domain && waiter.queuedAt < queuedAt && lease.requests.known.get(waiter.requestId) === waiter;
     if (before && called === undefined && time.nowMs - from < graceMs) {
-      fail('FAIR', `${waiter.requestId} is passed over within the grace of a new leader`);
+      fail('FAIR', `${waiter.requestId} is skipped within a new leader's grace period`);
     }
   }
 }
@@ -174,7 +178,7 @@ function judgeOverdue({ time, context }: Step, { leadership, waits }: Seen, fail
   for (const { waiter, from, open, called } of waits.values()) {
     if (open && nowMs > from + waiter.waitMs) fail('WAIT', `${waiter.requestId} waits beyond its ${waiter.waitMs} ms`);
     if (nowMs > (called?.at ?? from) + context.options.waiterGraceMs)
-      fail('WAIT', `${waiter.requestId} stays, and nobody calls`);
+      fail('WAIT', `${waiter.requestId} is still queued although it made no call within the grace period`);
   }
   for (const { call, arrivedAt } of leadership.served.values()) {
     if (call.type === 'acquire' && nowMs > arrivedAt + call.ttlMs / 2)
@@ -190,7 +194,7 @@ function followCoolDowns({ time, context }: Step, { closed }: Seen, due: boolean
     const leftMs = from + ms - time.nowMs;
     if (coolDowns.get(domain) !== coolDown) {
       closed.delete(coolDown);
-      if (leftMs > ROUNDING_MS) fail('COOL', `${domain} opens ${leftMs.toFixed(2)} ms early`);
-    } else if (due && leftMs < -LATE_MS) fail('COOL', `${domain} stays closed beyond its ${ms} ms`);
+      if (leftMs > ROUNDING_MS) fail('COOL', `the cool-down of ${domain} ends ${leftMs.toFixed(2)} ms early`);
+    } else if (due && leftMs < -LATE_MS) fail('COOL', `${domain} stays in cool-down beyond its ${ms} ms`);
   }
 }

@@ -1,9 +1,4 @@
-/**
- * FAIR: of two who wait for one domain, both called for all along, the one queued first is granted first. FREE: no domain
- * stays free while a call for one of its waiters is held at the leader. SLOTS: of a counting name at most as many slots
- * are held as it has, each of its own, and their number never changes. Judged from the calls that a process was handed and
- * from its tables, not from what it notes of those who call.
- */
+/** Checks queue order, the prompt use of free domains, and semaphore slots. */
 import { nameOf, slotOf } from '../../../src/base/domain.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { State } from '../../../src/lease/state.js';
@@ -13,41 +8,50 @@ import type { Event } from '../../../src/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 
-/** A domain that could not be offered is offered again at the first tick after so many milliseconds of the leader's clock. */
+/** A failed offer of a free domain is retried at the first tick after this many milliseconds of the leader's clock. */
 const OFFER_MS = 20;
-/** While a new leader is still getting to know who waits, after so many on top of some ticks. */
+/** The limit while a new leader is still scanning inherited waiters: this many milliseconds plus this many ticks. */
 const FOUND_MS = 400;
 const FOUND_TICKS = 5;
 
-/** An acquire at a process. */
+/** An open acquire call at a process. */
 interface Held {
   readonly requestId: string;
-  /** The step since when it is surely held for a waiter; undefined while it may still be on its way into the queue. */
+  /** The step since which the call is known to be held for a waiter. Undefined while the request may not be queued. */
   since: number | undefined;
 }
 
-/** One life of a process. */
+/** The state of one process, from start to exit. */
 interface Seen {
   step: number;
-  /** Index of the state that was looked at last. */
+  /** The applied index at the previous step. */
   applied: number | undefined;
   term: number | undefined;
   readonly calls: Map<string, Held>;
-  /** How many calls of each request ever came. */
+  /** The number of calls that have arrived for each request id. */
   readonly came: Map<string, number>;
   waiting: readonly Waiter[];
-  /** Where the log ended at the end of which step, as far as it is not applied. */
+  /** The last log index at the end of each step, for entries that are not yet applied. */
   appended: { readonly end: number; readonly step: number }[];
-  /** Free domains that somebody waits for, who is called for: since when. */
+  /** Since when each domain has been free although one of its waiters has an open call. */
   readonly free: Map<Domain, number>;
 }
 
-/** See the head of the file. */
+/**
+ * Reports:
+ *
+ * - FAIR: of two waiters for one domain that both kept a call open, the later one is granted first.
+ * - FREE: a domain stays free while the leader holds a call for one of its waiters.
+ * - SLOTS: a semaphore has a lease outside its slots, or its slot count changes.
+ *
+ * The checker uses the calls that a process received and its lease state. It does not rely on the leader's own record
+ * of which waiters are connected.
+ */
 export class Queues implements Observer {
   readonly #report: Report;
   readonly #coverage: Coverage;
   readonly #seen = new Map<number, Seen>();
-  /** By incarnation and name. */
+  /** Slot counts by incarnation and semaphore name. */
   readonly #slots = new Map<string, number>();
 
   constructor(report: Report, coverage: Coverage) {
@@ -96,13 +100,13 @@ export class Queues implements Observer {
     if (changed) seen.waiting = waitersOf(lease);
     if (seen.waiting.length === 0) return;
     for (const held of seen.calls.values()) {
-      // The only call of a request that has got into the queue.
+      // The request is queued and this is its only call, so this call must be the one that is held.
       const waits = seen.waiting.some(({ requestId }) => requestId === held.requestId);
       if (held.since === undefined && waits && seen.came.get(held.requestId) === 1) held.since = seen.step;
     }
   }
 
-  /** Who was in front of somebody that was granted, and still waits. */
+  /** Reports a connected waiter that is still queued although a waiter behind it was granted. */
   #checkGrants({ genesis }: Process, seen: Seen, { lease, leadership }: Readonly<Context>, at: number): void {
     for (const waiter of seen.waiting) {
       const place = lease.requests.known.get(waiter.requestId);
@@ -116,8 +120,8 @@ export class Queues implements Observer {
         if (other.domain !== waiter.domain || other.queuedAt >= waiter.queuedAt) continue;
         const waits = lease.requests.known.get(other.requestId) === other;
         if (!waits || !isCalledFor(seen, other.requestId, proposed) || isEnding(leadership, other.requestId)) continue;
-        const who = `${waiter.requestId}, queued at ${waiter.queuedAt}, is granted ${place} at ${token}`;
-        this.#fault('FAIR', at, `${who}, and ${other.requestId} waits since ${other.queuedAt}, with a call held`);
+        const who = `${waiter.requestId}, queued at ${waiter.queuedAt}, is granted ${place} with token ${token}`;
+        this.#fault('FAIR', at, `${who} before ${other.requestId}, queued at ${other.queuedAt}, whose call is open`);
       }
     }
   }
@@ -145,7 +149,7 @@ export class Queues implements Observer {
         this.#fault(
           'FREE',
           at,
-          `${name} is free for ${(time.nowMs - since).toFixed(2)} ms, and a call for one of its waiters is held`,
+          `${name} has been free for ${(time.nowMs - since).toFixed(2)} ms while one of its waiters has an open call`,
         );
       }
     }
@@ -157,8 +161,8 @@ export class Queues implements Observer {
       const known = this.#slots.get(key);
       if (known === undefined) this.#slots.set(key, counting.slots);
       else if (known !== counting.slots)
-        this.#fault('SLOTS', at, `${name} has ${counting.slots} slots, and had ${known}`);
-      if (lease.leases.has(name)) this.#fault('SLOTS', at, `${name} counts and is held as a whole`);
+        this.#fault('SLOTS', at, `the slot count of ${name} changed from ${known} to ${counting.slots}`);
+      if (lease.leases.has(name)) this.#fault('SLOTS', at, `${name} is a semaphore but is held as an exclusive lock`);
     }
     const held = new Map<Domain, number>();
     for (const domain of lease.leases.keys()) {
@@ -172,7 +176,7 @@ export class Queues implements Observer {
         slot.number >= slots ||
         (held.get(nameOf(domain)) ?? 0) > slots
       ) {
-        this.#fault('SLOTS', at, `${domain} is held, and ${slot.name} has ${slots} slots`);
+        this.#fault('SLOTS', at, `${domain} is held, but ${slot.name} has only ${slots} slots`);
       }
     }
   }
@@ -182,7 +186,7 @@ export class Queues implements Observer {
   }
 }
 
-/** Notes calls that come and go; `leads`: what comes for somebody who waits is held from here. */
+/** Tracks calls as they open and close. If `leads` is true, a call for a queued request is held from this step on. */
 function take(seen: Seen, event: Event, leads: boolean): void {
   switch (event.type) {
     case 'call':
@@ -228,7 +232,7 @@ function take(seen: Seen, event: Event, leads: boolean): void {
   }
 }
 
-/** A leadership begins to serve: the calls that waited for it are held from here, where their request waits. */
+/** Starts a leader term. Parked calls for queued requests are held from this step on. */
 function begin(seen: Seen, term: number, lease: State): void {
   seen.term = term;
   seen.appended = [];
@@ -239,7 +243,7 @@ function begin(seen: Seen, term: number, lease: State): void {
   }
 }
 
-/** A call for it is held since before `step`. */
+/** Whether a call for the request has been held since before `step`. */
 function isCalledFor(seen: Seen, requestId: string, step: number): boolean {
   for (const held of seen.calls.values()) {
     if (held.requestId === requestId && held.since !== undefined && held.since < step) return true;
@@ -247,7 +251,7 @@ function isCalledFor(seen: Seen, requestId: string, step: number): boolean {
   return false;
 }
 
-/** An EndWait of it is on its way: it is to leave the queue. */
+/** Whether an EndWait for the request is pending, so that it is about to leave the queue. */
 function isEnding(leadership: Context['leadership'], requestId: string): boolean {
   for (const { command } of leadership?.pending.values() ?? []) {
     if (command.type === 'endWait' && command.waits.some((wait) => wait.requestId === requestId)) return true;

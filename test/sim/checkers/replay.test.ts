@@ -41,15 +41,15 @@ function lives(revision: number, incarnation: string = HISTORY): Attempt {
 describe('REPLAY', () => {
   it('holds each answer against the table at its revision, in whatever order they came', () => {
     expect(faults(LOG, lives(104), lives(103), lives(102), lives(101))).toEqual([
-      'REPLAY: the answer to c1 at 101 says that d 102 lives',
-      'REPLAY: the answer to c1 at 104 says that d 102 lives',
+      'REPLAY: the response to c1 at revision 101 says that d 102 is live',
+      'REPLAY: the response to c1 at revision 104 says that d 102 is live',
     ]);
   });
 
   it('an answer from beyond the committed log', () => {
     expect(faults(LOG.slice(0, 3), lives(103))).toEqual([]);
     expect(faults(LOG.slice(0, 2), lives(103))).toEqual([
-      'REPLAY: the answer to c1 at 103 is of an entry that nobody applied',
+      'REPLAY: the response to c1 at revision 103 reflects an entry that no member applied',
     ]);
   });
 
@@ -61,6 +61,6 @@ describe('REPLAY', () => {
     const log = [{ type: 'limits', change: { queue: 3 }, by: '' }] as const;
     const asks = (queueLimit: number): Attempt => attempt({ type: 'changeLimits', change: { queueLimit } }, 0);
     expect(faults(log, asks(4), asks(3))).toEqual([]);
-    expect(faults(log, asks(4))).toEqual(['REPLAY: entry 1 changes the limits as nobody asked']);
+    expect(faults(log, asks(4))).toEqual(['REPLAY: entry 1 makes a change of limits that no client requested']);
   });
 });

@@ -1,8 +1,4 @@
-/**
- * REPLAY, for what LINEAR's search by domain leaves out (queues, slots, cool-downs, lists, limits): the committed log is the order,
- * and every answer that reached a client says what a single lease table says at that revision. No member's state is looked at.
- * The table is that of the reference relation, so an answer that deviates in a harmless way is rejected too.
- */
+/** Checks every client response against a replay of the committed log. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from '../../../src/lease/commands.js';
 import type { Entry } from '../../../src/raft/types.js';
@@ -13,31 +9,37 @@ import type { Report } from '../observation.js';
 import { checkContents } from '../reference/contents.js';
 import { type LeaseModel, stateOnDisk } from '../reference/lease-model.js';
 
-/** See the head of the file. One for each incarnation. */
+/**
+ * Reports REPLAY when a response differs from the state of a single lease table at the response's revision. This
+ * covers what the per-domain linearizability search leaves out: queues, slots, cool-downs, lists and limits.
+ *
+ * The checker reads no member's state. Its table is the reference model's, so it also rejects a response that deviates
+ * harmlessly. Each incarnation has its own instance.
+ */
 export class Replay {
   readonly #incarnation: string;
   readonly #table: LeaseModel;
   readonly #log = new Map<number, { readonly term: number; readonly command: Command | undefined }>();
 
-  /** `first`: what the first member of the history started with. */
+  /** `first` is the disk state that the incarnation's first member started with. */
   constructor(first: Loaded) {
     this.#incarnation = first.genesis.incarnation;
     this.#table = stateOnDisk(first);
   }
 
-  /** An entry is committed. */
+  /** Records a committed entry. */
   committed({ index, term }: Entry, command: Command | undefined): void {
     this.#log.set(index, { term, command });
   }
 
-  /** Once, at the end of the run. */
+  /** Checks all responses. Call it once, at the end of the run. */
   judge(attempts: readonly Attempt[], report: Report): void {
     const table = this.#table;
-    // Else the log would be an order of other calls than those that were made.
+    // The log must contain the changes that clients requested. Otherwise the replay would prove nothing about them.
     const asked = attempts.flatMap(({ call }) => (call.type === 'changeLimits' ? [stateChange(call.change)] : []));
     for (const [index, { command }] of this.#log) {
       if (command?.type !== 'limits' || asked.some((change) => isDeepStrictEqual(change, command.change))) continue;
-      report({ code: 'REPLAY', text: `entry ${index} changes the limits as nobody asked` });
+      report({ code: 'REPLAY', text: `entry ${index} makes a change of limits that no client requested` });
     }
     const told = attempts.flatMap(({ client, call, reply, answeredBy }) =>
       reply?.type === 'answer' && answeredBy?.incarnation === this.#incarnation
@@ -46,12 +48,12 @@ export class Replay {
     );
     for (const { client, call, answer, revision } of told.sort((left, right) => left.revision - right.revision)) {
       const fail = (text: string): void => {
-        report({ code: 'REPLAY', text: `the answer to ${client} at ${revision} ${text}` });
+        report({ code: 'REPLAY', text: `the response to ${client} at revision ${revision} ${text}` });
       };
       while (table.revision < revision) {
         const next = this.#log.get(table.index + 1);
         if (next === undefined) {
-          fail('is of an entry that nobody applied');
+          fail('reflects an entry that no member applied');
           return;
         }
         table.apply(next.term, next.command);

@@ -3,7 +3,7 @@ import { encodeForwardedResult } from '../../../src/wire/peer/forward.js';
 import type { Coverage } from '../coverage.js';
 import type { Report, Step } from '../observation.js';
 
-/** Looks at one step of a member. */
+/** Checks one step of a member. */
 export function checkSizes({ effects, context }: Step, report: Report, coverage: Coverage): void {
   const { leadership, reads, localReads, incoming, options } = context;
   if (reads.waiting.length > 0) coverage.count('read deferred');
@@ -15,7 +15,7 @@ export function checkSizes({ effects, context }: Step, report: Report, coverage:
     if (effect.type !== 'answer') continue;
     const { id, result } = effect;
     if (result.type === 'failure' && result.failure.message.includes('memory quota')) coverage.count('memory quota');
-    // A page always has its first domain, whatever its size.
+    // A page always includes its first domain, even if that one exceeds the limit.
     if (result.type !== 'answer' || result.answer.type !== 'list' || result.answer.domains.length < 2) continue;
     const { length } = encodeForwardedResult({ id, result });
     if (length > options.maxPageBytes) {

@@ -1,9 +1,4 @@
-/**
- * TAKEOVER (contract 6): a lease whose holder no longer renews is over at most 1.03 × TTL + 1 s after its last renewal
- * reached a leader, plus, for each leader change since, 0.52 × TTL + 1 s and the leaderless time. Judged from what the
- * members' processes were handed and what they applied, never from a clock of the product. Also tells the other judges
- * of every grant and every end, as the first member applies it.
- */
+/** Checks the bound on how long an abandoned lease may block its domain. */
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { from } from '../../../src/lease/fifo.js';
@@ -14,64 +9,71 @@ import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 
 /**
- * A leader serves between two of its commits that lie at most this far apart, in true milliseconds, and took no longer
- * each; all other time counts as leaderless: its disks or its links are worse than the contract allows for. It is well
- * below the second that the contract allows for everything else.
+ * The time between two commits of a leader counts as served if neither the gap nor the commit latency exceeds this
+ * many true milliseconds. All other time counts as leaderless, because the disks or links are then slower than the
+ * guarantee assumes. The value is well below the one second of slack in the bound.
  */
 const SERVING_GAP_MS = 300;
 
-/** Told of what the first member to apply it shows. */
+/** Callbacks that run when the first member applies a grant. */
 export interface LeaseEvents {
   granted(incarnation: string, lease: Lease, at: number): void;
 }
 
-/** When something that may renew a lease was last at a process: an upper bound of its arrival at a leader. */
+/** The last time that a call that may renew a lease was at any process. It is an upper bound of the renewal time. */
 interface Touch {
   at: number;
-  /** Calls at any process that may still renew it. */
+  /** The number of open calls, at any process, that may still renew the lease. */
   open: number;
-  /** Leaderships and led time so far. */
+  /** The number of leader terms up to `at`. `ledMs` is the served time up to `at`. */
   changes: number;
   ledMs: number;
 }
 
-/** A live lease, with what renews it: calls that name it, and calls with the request id that it answers. */
+/** A live lease with its two kinds of renewal: renew calls that name it, and acquires that repeat its request id. */
 interface Followed {
   readonly lease: Lease;
   readonly byName: Touch;
   readonly byRequest: Touch;
 }
 
-/** What is known of one incarnation. */
+/** The state of one incarnation. */
 interface History {
-  /** By domain and token; dropped when over. */
+  /** The live leases by domain and token. */
   readonly followed: Map<string, Followed>;
   readonly known: Set<string>;
-  /** What each request was granted; undefined once some of it may have been missed. */
+  /** The lease granted to each request. Becomes undefined once a grant may have been missed. */
   grants: Map<RequestId, LeaseRef> | undefined;
-  /** The greatest index that was applied. */
+  /** The highest applied index. */
   applied: number;
   readonly requests: Map<string, Touch>;
-  /** Leaderships that began to serve, by process and term. */
+  /** The leader terms that began to serve, keyed by process and term. */
   readonly leaderships: Set<string>;
   ledMs: number;
-  /** The last commit of a leader that was seen. */
+  /** The most recent commit by a leader. */
   last: { readonly leadership: string; readonly at: number } | undefined;
 }
 
-/** One life of a process. */
+/** The state of one process, from start to exit. */
 interface Seen {
   applied: number;
   readonly leases: Map<Domain, Lease>;
-  /** Where a leader's log ended, and since when, as far as it is not committed. */
+  /** A leader's uncommitted appends, each with its last index and its time. */
   appended: { readonly end: number; readonly at: number }[];
-  /** The last leadership in which it served. */
+  /** The last term in which the process served as leader. */
   led: { readonly term: number; readonly name: string } | undefined;
-  /** What an open call may renew, by the call's origin. */
+  /** The leases that each open call may renew, by the call's origin. */
   readonly open: Map<string, readonly Touch[]>;
 }
 
-/** See the head of the file. */
+/**
+ * Reports TAKEOVER if a lease outlives the takeover bound of docs/guarantees.md. A lease must end at most
+ * 1.03 × TTL + 1 s after its last renewal reached a leader. Each leader change since then adds 0.52 × TTL + 1 s, and
+ * time without a leader is added too.
+ *
+ * The checker uses the calls that processes received and the entries that they applied, never the product's timers.
+ * It also notifies the other checkers of each grant.
+ */
 export class Takeover implements Observer {
   readonly #report: Report;
   readonly #coverage: Coverage;
@@ -144,7 +146,7 @@ export class Takeover implements Observer {
     return history;
   }
 
-  /** What each request was granted in this history, as its members' states show; undefined when that may not be all. */
+  /** Returns the lease granted to each request in the incarnation, or undefined if some grants may be missing. */
   grantsOf(incarnation: string): ReadonlyMap<RequestId, LeaseRef> | undefined {
     return this.#histories.get(incarnation)?.grants;
   }
@@ -203,13 +205,13 @@ export class Takeover implements Observer {
     history.last = { leadership: name, at };
   }
 
-  /** Finds what was granted and what has ended since the process was last looked at. */
+  /** Finds the leases that were granted or ended since the previous check of this process. */
   #compare(process: Process, seen: Seen, context: Readonly<Context>, at: number): void {
     const history = this.#history(process);
     const { limits, requests } = context.lease;
     const fresh = context.applied - history.applied;
     history.applied = Math.max(history.applied, context.applied);
-    // What was granted and over within one step is known only as long as it is remembered.
+    // A lease that was granted and ended within one step is visible only while the finished-request table keeps it.
     if (fresh > 2 && fresh * this.#domains.length > limits.finishedRequests) history.grants = undefined;
     if (fresh > 1) {
       for (const { requestId, domain, token } of from(requests.order, 0)) {
@@ -251,7 +253,7 @@ export class Takeover implements Observer {
     history.followed.delete(key);
   }
 
-  /** What a leader that serves still shows as live. */
+  /** Checks the leases that a serving leader still shows as live. */
   #overdue(history: History, context: Readonly<Context>, at: number): void {
     for (const followed of history.followed.values()) {
       const { domain, token, ttlMs } = followed.lease;
@@ -273,7 +275,7 @@ export class Takeover implements Observer {
     if (passedMs <= allowedMs) return;
     const text =
       `${lease.domain} ${lease.token} (TTL ${lease.ttlMs}) ${what} ${passedMs.toFixed(0)} ms after its last renewal at ` +
-      `${last.at.toFixed(0)}; allowed were ${allowedMs.toFixed(0)} with ${changes} leader changes and ${leaderlessMs.toFixed(0)} ms without leader`;
+      `${last.at.toFixed(0)}; the bound is ${allowedMs.toFixed(0)} ms with ${changes} leader changes and ${leaderlessMs.toFixed(0)} ms without a leader`;
     this.#report({ code: 'TAKEOVER', text: `${at.toFixed(2)}: ${text}` });
   }
 }

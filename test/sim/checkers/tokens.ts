@@ -1,51 +1,55 @@
-/**
- * TOKEN: of two grants in one domain the later has the greater token (contract 1), and the resource refuses nobody who
- * may act as holder. SHARED: no two requests have one (domain, token). ONCE: one request, one token within an
- * incarnation, and none after it was withdrawn (contract 5). REVIVED: what was over is not live again.
- */
+/** Checks the order and uniqueness of fencing tokens. */
 import type { LeaseRef } from '../../../src/base/api.js';
 import type { Attempt, AttemptObserver, Told } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
 import type { Report } from '../observation.js';
 
-/** A grant that somebody was told of. */
+/** A grant that a client received. */
 interface ToldGrant {
   readonly token: number;
   readonly at: number;
   readonly incarnation: string;
 }
 
-/** What is known of a request id. */
+/** The state of one request id. */
 interface Request {
-  /** Sent at least once without a revision: then once-only reaches only as far back as the table. */
+  /** It was sent without a seen revision, so it is deduplicated only while the finished-request table keeps it. */
   unseen: boolean;
   readonly grants: Map<string, number>;
-  /** The revision that the answer to its withdrawal showed, by incarnation. */
+  /** The revision in the response to its withdrawal, by incarnation. */
   readonly withdrawn: Map<string, number>;
 }
 
-/** See the head of the file. */
+/**
+ * Reports:
+ *
+ * - TOKEN: a later grant of a domain has a lower token, or the resource rejects a valid holder.
+ * - SHARED: two requests got the same (domain, token).
+ * - ONCE: one request got two tokens within an incarnation, or got a token after its withdrawal.
+ * - REVIVED: a lease is reported live after it was reported ended.
+ * - CODEC, INTERNAL: a response does not match its call, or reports an internal error.
+ */
 export class Tokens implements AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
   readonly #isRaw: (client: string) => boolean;
-  /** By domain; tokens rise, unless one fell and was reported. */
+  /** The grants that clients received, by domain, in ascending token order. */
   readonly #told = new Map<string, ToldGrant[]>();
   readonly #owners = new Map<string, string>();
   readonly #requests = new Map<string, Request>();
-  /** When somebody was first told that a lease is over. */
+  /** When a client first learned that each lease had ended. */
   readonly #over = new Map<string, number>();
-  /** Incarnations that began behind an older one: nothing is promised between them and what came before. */
+  /** Incarnations whose base is behind an earlier token. Token order is not guaranteed across their start. */
   readonly #behind = new Set<string>();
 
-  /** `isRaw`: whether a client makes its requests itself. Who uses the library is promised once-only whatever that sends. */
+  /** `isRaw` tells whether a client sends raw requests. A library user gets exactly-once whatever the library sends. */
   constructor(report: Report, coverage: Coverage, isRaw: (client: string) => boolean) {
     this.#isRaw = isRaw;
     this.#report = report;
     this.#coverage = coverage;
   }
 
-  /** A history begins; `ahead`: its base is above everything issued before under the cluster's name. */
+  /** Records a new incarnation. `ahead` is true if its base is above every token issued under the cluster's name. */
   begins(incarnation: string, ahead: boolean): void {
     if (!ahead) this.#behind.add(incarnation);
   }
@@ -58,21 +62,21 @@ export class Tokens implements AttemptObserver {
   told(attempt: Told): void {
     const { call, reply, receivedAt, sentAt } = attempt;
     if (reply.type === 'foreign')
-      this.#fault('CODEC', receivedAt, `${attempt.node} answers ${call.type}: ${reply.why}`);
+      this.#fault('CODEC', receivedAt, `${attempt.node} sent an unexpected response to ${call.type}: ${reply.why}`);
     if (reply.type === 'failure' && reply.failure.reason === 'INTERNAL') {
-      this.#fault('INTERNAL', receivedAt, `${attempt.node} answers ${call.type}: ${reply.failure.message}`);
+      this.#fault('INTERNAL', receivedAt, `${attempt.node} failed a ${call.type} call: ${reply.failure.message}`);
     }
     if (reply.type !== 'answer') return;
     const { answer, header } = reply;
     if (answer.type !== call.type) {
-      this.#fault('CODEC', receivedAt, `${attempt.node} answers ${call.type} with ${answer.type}`);
+      this.#fault('CODEC', receivedAt, `${attempt.node} responded to ${call.type} with ${answer.type}`);
       return;
     }
     if (header === undefined) return;
     const { incarnation } = header;
     if (call.type === 'acquire' && answer.type === 'acquire') {
       if (answer.requestId !== call.requestId) {
-        this.#fault('CODEC', receivedAt, `${call.requestId} is answered as ${answer.requestId}`);
+        this.#fault('CODEC', receivedAt, `the response to ${call.requestId} names request ${answer.requestId}`);
       }
       if (answer.outcome.type === 'granted') {
         const { lease } = answer.outcome;
@@ -94,12 +98,12 @@ export class Tokens implements AttemptObserver {
     if (call.type === 'withdraw') {
       const { withdrawn } = this.#request(call.requestId);
       const before = withdrawn.get(incarnation) ?? 0;
-      // The first answer is the earliest proof; a later one shows a greater revision.
+      // The first response gives the tightest bound, because a later one shows a higher revision.
       if (before === 0) withdrawn.set(incarnation, header.revision);
     }
   }
 
-  /** A request was granted, as an answer or a member's state shows. */
+  /** Checks a grant that was seen in a response or in a member's state. */
   granted(incarnation: string, domain: string, token: number, requestId: string, at: number): void {
     const owner = this.#owners.get(`${domain} ${token}`);
     if (owner !== undefined && owner !== requestId) {
@@ -116,19 +120,23 @@ export class Tokens implements AttemptObserver {
       }
       const withdrawn = request.withdrawn.get(incarnation);
       if (withdrawn !== undefined && token > withdrawn) {
-        this.#fault('ONCE', at, `request ${requestId}, withdrawn by ${withdrawn}, was granted ${token} of ${domain}`);
+        this.#fault(
+          'ONCE',
+          at,
+          `request ${requestId}, withdrawn by revision ${withdrawn}, was granted ${token} of ${domain}`,
+        );
       }
     }
     request.grants.set(incarnation, token);
   }
 
-  /** The resource refused somebody who may act as holder of a lease of the newest history. */
+  /** Reports that the resource rejected a valid holder of a lease of the newest incarnation. */
   refused(incarnation: string, domain: string, token: number, fence: number, at: number): void {
     if (this.#behind.size > 0) {
       this.#coverage.count('token fell behind an older history');
       return;
     }
-    const text = `the resource refuses ${token} of ${domain}, which is held in ${incarnation}, because of ${fence}`;
+    const text = `the resource rejected token ${token} of ${domain}, held in ${incarnation}; its fence is ${fence}`;
     this.#fault('TOKEN', at, text);
   }
 
@@ -141,7 +149,7 @@ export class Tokens implements AttemptObserver {
       if (before.at >= sentAt) continue;
       if (before.incarnation !== incarnation && this.#behind.size > 0) {
         this.#coverage.count('token fell behind an older history');
-      } else this.#fault('TOKEN', at, `${domain} is granted ${token} after ${before.token} was told`);
+      } else this.#fault('TOKEN', at, `${domain} was granted token ${token} after a client received ${before.token}`);
       break;
     }
     const last = told.at(-1);
@@ -154,7 +162,7 @@ export class Tokens implements AttemptObserver {
       this.#fault(
         'REVIVED',
         at,
-        `${ref.domain} ${ref.token} is live, though it was said at ${over.toFixed(2)} to be over`,
+        `${ref.domain} ${ref.token} is live although it was reported as ended at ${over.toFixed(2)}`,
       );
     }
   }

@@ -1,4 +1,4 @@
-/** Short ways to write by hand what clients were told: one domain, tokens and times as small numbers. */
+/** Test helpers that feed calls and responses to a checker. They use one domain and small tokens and times. */
 import type { Answer, Call } from '../../../src/base/api.js';
 import { failure } from '../../../src/base/errors.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
@@ -9,23 +9,23 @@ import type { Attempt, AttemptObserver } from '../clients/attempts.js';
 
 /** The domain of every call. */
 export const DOMAIN = 'd' as Domain;
-/** The TTL of every lease: safe for 940 ms of the holder's clock. */
+/** The TTL of every lease. It is safe for 940 ms of the holder's clock. */
 export const TTL_MS = 1_000;
-/** The history in which every call is answered, unless it says otherwise. */
+/** The incarnation that responds to a call by default. */
 export const HISTORY = 'a'.repeat(32) as Incarnation;
 
-/** How a call differs from the usual: its client's clock is right and it is answered by {@link HISTORY}. */
+/** Overrides for one call. By default the client's clock is exact and {@link INCARNATION} responds. */
 export interface How {
   readonly client?: string;
   readonly rate?: number;
   readonly incarnation?: Incarnation;
-  /** What the answer's header shows. */
+  /** The revision in the response header. */
   readonly revision?: number;
 }
 
 let numbers = 0;
 
-/** A call was sent and not answered yet. */
+/** Returns a call that was sent and has no response yet. */
 export function attempt(call: Call, sentAt: number, { client = 'c1', rate = 1 }: How = {}): Attempt {
   numbers++;
   return {
@@ -42,7 +42,7 @@ export function attempt(call: Call, sentAt: number, { client = 'c1', rate = 1 }:
   };
 }
 
-/** Shows a call, and then its answer, to a judge. */
+/** Feeds a call and then its response to a checker. */
 export function exchange(
   judge: AttemptObserver,
   call: Call,
@@ -65,7 +65,7 @@ export function exchange(
   judge.told(Object.assign(sent, { reply, receivedAt }));
 }
 
-/** An acquire with the nth request id. */
+/** Returns an acquire with the nth request id. */
 export function acquireOf(n: number, seenRevision = 1): Extract<Call, { type: 'acquire' }> {
   return {
     type: 'acquire',
@@ -81,7 +81,7 @@ export function acquireOf(n: number, seenRevision = 1): Extract<Call, { type: 'a
   };
 }
 
-/** The nth request is granted `token`. */
+/** Feeds an exchange in which the nth request is granted `token`. */
 export function grant(
   judge: AttemptObserver,
   n: number,
@@ -103,7 +103,7 @@ export function grant(
   exchange(judge, call, sentAt, receivedAt, answer, how);
 }
 
-/** A renewal of `token` is answered. */
+/** Feeds a renewal of `token` and its response. */
 export function renewal(
   judge: AttemptObserver,
   token: number,
@@ -119,12 +119,12 @@ export function renewal(
   });
 }
 
-/** (domain, token). */
+/** Returns the reference to the lease with `token`. */
 export function ref(token: number): { readonly domain: Domain; readonly token: Revision } {
   return { domain: DOMAIN, token: token as Revision };
 }
 
-/** A failure that a node reports. */
+/** Feeds a call that the node fails with `reason`. */
 export function refusal(judge: AttemptObserver, call: Call, at: number, reason: 'INTERNAL' | 'NO_LEADER'): void {
   const sent = attempt(call, at - 1);
   judge.sent(sent);

@@ -1,12 +1,12 @@
 /**
- * The codes that say that something went wrong for a user or in Raft itself, however the product is built.
- * Every other check states one rule of the design once more, and so notices its removal whether or not anything comes of it.
+ * The violation codes that mean real harm to a user or to Raft, however the product is implemented. Every other check
+ * restates one design rule, so it detects that rule's removal whether or not the removal does harm.
  */
 export const HARM: ReadonlySet<string> = new Set([
   ...['ES', 'LM', 'LC', 'SMS', 'CQ', 'MONO', 'ORDER', 'NOCRASH'],
-  // What was durable is there after a start, and a sound disk starts.
+  // Durable data survives a restart, and a node with an undamaged disk starts.
   ...['DUR', 'DAMAGE', 'REFUSED'],
-  // The history of the clients is that of one lease table.
+  // The client history is consistent with a single lease table.
   ...['LINEAR', 'ANSWER', 'LEASE', 'PHANTOM', 'REVIVED', 'ONCE'],
   ...['TOKEN', 'SHARED', 'STALE', 'OVERLAP', 'EARLY', 'TAKEOVER'],
   ...['LIVE', 'BOUND', 'LEAK', 'SIZE'],

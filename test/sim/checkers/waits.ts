@@ -1,29 +1,31 @@
-/**
- * WAIT: who is told that its wait is over has waited for as long as it asked for, and is granted nothing any more. COOL: a
- * domain that was closed by an expiry is not granted before its cool-down is over, by any clock that runs true to 1 %.
- */
+/** Checks the length of waits and cool-downs in true time. */
 import { CLOCK_DRIFT } from '../../../src/base/limits.js';
 import type { Attempt, AttemptObserver, Told } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
 import type { Report } from '../observation.js';
 
-/** True milliseconds of rounding that are no fault. */
+/** Tolerance for floating-point rounding, in true milliseconds. */
 const ROUNDING_MS = 0.01;
 
 interface Wait {
   readonly sentAt: number;
-  /** The shortest that any of its calls asked for. */
+  /** The shortest `waitMs` of the request's calls. */
   leastMs: number;
-  /** The revision at which it was told that it is over, by incarnation. */
+  /** The revision at which the client learned that the wait had ended, by incarnation. */
   readonly over: Map<string, number>;
 }
 
-/** See the head of the file. */
+/**
+ * Reports the following, allowing for 1% of clock drift:
+ *
+ * - WAIT: a wait times out early, or a request is granted after its wait ended.
+ * - COOL: a domain is granted during the cool-down that follows an expiry.
+ */
 export class Waits implements AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
   readonly #waits = new Map<string, Wait>();
-  /** What each lease asked for, by incarnation, domain and token, and when what it left is open again. */
+  /** Each lease's cool-down, by incarnation, domain and token. `#closedUntil` has each domain's earliest reopening. */
   readonly #coolDowns = new Map<string, number>();
   readonly #closedUntil = new Map<string, number>();
 
@@ -48,9 +50,13 @@ export class Waits implements AttemptObserver {
     if (outcome.type === 'queued') this.#coverage.count('told to be queued');
     if (outcome.type === 'granted') {
       const over = wait.over.get(incarnation);
-      // Ids that came without a revision are remembered only as far back as the table reaches.
+      // A request without a seen revision is deduplicated only while the finished-request table keeps it.
       if (over !== undefined && outcome.lease.token > over && call.seenRevision > 0) {
-        this.#fault('WAIT', receivedAt, `request ${call.requestId} is granted, and was over at ${over}`);
+        this.#fault(
+          'WAIT',
+          receivedAt,
+          `request ${call.requestId} is granted after its wait ended at revision ${over}`,
+        );
       }
       return;
     }
@@ -61,11 +67,11 @@ export class Waits implements AttemptObserver {
     this.#coverage.count(left ? 'told to have left the queue' : 'told that the wait is over');
     const waitedMs = receivedAt - wait.sentAt;
     if (waitOver && waitedMs < wait.leastMs / (1 + CLOCK_DRIFT) - ROUNDING_MS) {
-      this.#fault('WAIT', receivedAt, `request ${call.requestId} is told after ${waitedMs} ms that its wait is over`);
+      this.#fault('WAIT', receivedAt, `the wait of request ${call.requestId} timed out early, after ${waitedMs} ms`);
     }
   }
 
-  /** A lease was granted, as the first member to apply it shows. */
+  /** Checks a grant when the first member applies it. */
   granted(
     incarnation: string,
     { domain, token, coolDownMs }: { readonly domain: string; readonly token: number; readonly coolDownMs: number },
@@ -73,12 +79,12 @@ export class Waits implements AttemptObserver {
   ): void {
     const until = this.#closedUntil.get(`${incarnation} ${domain}`) ?? 0;
     if (at < until - ROUNDING_MS) {
-      this.#fault('COOL', at, `${domain} is granted ${(until - at).toFixed(2)} ms before its cool-down is over`);
+      this.#fault('COOL', at, `${domain} is granted ${(until - at).toFixed(2)} ms before its cool-down ends`);
     }
     if (coolDownMs > 0) this.#coolDowns.set(`${incarnation} ${domain} ${token}`, coolDownMs);
   }
 
-  /** A lease has ended by time, as the first member to apply it shows. */
+  /** Records an expiry when the first member applies it. */
   expired(incarnation: string, domain: string, token: number, at: number): void {
     const ms = this.#coolDowns.get(`${incarnation} ${domain} ${token}`);
     if (ms === undefined) return;

@@ -1,37 +1,41 @@
-/**
- * Watch completeness: what a watcher is told is what was applied, each change once and in order, and nothing is left out
- * up to the revision that a message says is complete. GAP (a change was left out), EXTRA (one that never happened, or was
- * told before, or is not below the prefix), AHEAD (told of what nobody has applied), BACK (a header below an earlier
- * one), COMPACTED (that word for a start that lies within what it says is kept, or anything told after it) and SILENT
- * (nothing for longer than the API allows, to a watcher that reads at a node that runs).
- */
+/** Checks that one watch stream delivers every applied change exactly once and in order. */
 import type { ChangeView, WatchNews } from '../../../src/base/watch.js';
 import type { Report } from '../observation.js';
 
-/** The changes of a revision in the order of the API; undefined while nobody has applied it. */
+/** Returns the changes of a revision in API order, or undefined if no member has applied it yet. */
 export type AppliedChanges = (revision: number) => readonly ChangeView[] | undefined;
 
-/** What one stream of one watcher says; a new one begins with every reconnection. */
+/** The request that opened a watch stream. Every reconnection opens a new stream. */
 export interface WatchStart {
   readonly name: string;
   readonly prefix: string;
-  /** As asked for: 0 for "from now on". */
+  /** The requested start revision, or 0 for "from now on". */
   readonly from: number;
   /** True time, in milliseconds. */
   readonly at: number;
 }
 
-/** `WatchProgress` comes at least every ten seconds, in true milliseconds. */
+/** The API promises a `WatchProgress` at least this often, in true milliseconds. */
 const PROMISED_MS = 10_000;
 
-/** See the head of the file. One for each stream. */
+/**
+ * Checks one stream. Each message declares the stream complete up to its header's revision. The codes have the prefix
+ * `WATCH_`:
+ *
+ * - GAP: a change is missing.
+ * - EXTRA: a change never happened, is a duplicate, or is outside the prefix.
+ * - AHEAD: a message covers a revision that no member has applied.
+ * - BACK: a header's revision is lower than an earlier one.
+ * - COMPACTED: the stream reports compaction although the start is still retained, or continues after that report.
+ * - SILENT: a watcher that reads from a running node gets no message within the promised interval.
+ */
 export class WatchJudge {
   readonly #start: WatchStart;
   readonly #applied: AppliedChanges;
   readonly #report: Report;
-  /** Everything up to here was told; undefined before the first message of a watch from now on. */
+  /** The stream is complete up to this revision. Undefined before the first message of a watch "from now on". */
   #known: number | undefined;
-  /** Changes of the revision behind `#known` that were told already. */
+  /** How many changes of the revision after `#known` have been delivered. */
   #part = 0;
   #heardAt: number;
   #over = false;
@@ -44,42 +48,48 @@ export class WatchJudge {
     this.#heardAt = start.at;
   }
 
-  /** The revision behind which a later stream of this watcher has to begin. */
+  /** The revision after which this watcher's next stream must start. */
   get known(): number | undefined {
     return this.#known;
   }
 
-  /** A message arrived; `revision` is that of its header. */
+  /** Checks a message. `revision` comes from its header. */
   told(at: number, revision: number, news: WatchNews): void {
-    if (this.#over) this.#fault('COMPACTED', `${news.type} after the last message`);
+    if (this.#over) this.#fault('COMPACTED', `received ${news.type} after the final message`);
     this.#heardAt = at;
     if (news.type === 'compacted') {
       this.#over = true;
       if (this.#known !== undefined && this.#known + 1 >= news.oldest)
-        this.#fault('COMPACTED', `wants ${this.#known + 1}, which is not older than ${news.oldest}`);
+        this.#fault(
+          'COMPACTED',
+          `revision ${this.#known + 1} is reported as compacted, but the oldest is ${news.oldest}`,
+        );
       return;
     }
     const events = news.type === 'events' ? news.events : [];
     this.#known ??= (events[0]?.revision ?? revision + 1) - 1;
     if (revision < this.#known) {
-      this.#fault('BACK', `is at ${this.#known} and told ${revision}`);
+      this.#fault('BACK', `went back from revision ${this.#known} to ${revision}`);
       return;
     }
     if (this.#applied(revision) === undefined) {
-      this.#fault('AHEAD', `told that ${revision} is complete, which nobody has applied`);
+      this.#fault('AHEAD', `revision ${revision} is reported as complete, but no member has applied it`);
       return;
     }
     const told = this.#whole(revision, events);
     this.#partly(revision, events.slice(told));
   }
 
-  /** It reads, its node runs and knows a leader, and has applied what the watch starts with, all the time since the last message. */
+  /**
+   * Checks for silence. Call it only if, ever since the last message, the watcher has been reading and its node has
+   * been running, has known a leader and has applied the start revision.
+   */
   waits(at: number): void {
     if (!this.#over && at - this.#heardAt > PROMISED_MS)
-      this.#fault('SILENT', `heard nothing for ${at - this.#heardAt} ms`);
+      this.#fault('SILENT', `received no message for ${at - this.#heardAt} ms`);
   }
 
-  /** Compares the revisions up to `revision`, which the message says are complete. Returns how many events that were. */
+  /** Compares the complete revisions, up to `revision`. Returns how many of the events belong to them. */
   #whole(revision: number, events: readonly ChangeView[]): number {
     let place = 0;
     for (let of = (this.#known ?? 0) + 1; of <= revision; of++) {
@@ -88,7 +98,7 @@ export class WatchJudge {
         if (event === undefined || textOf(event) !== textOf(change)) {
           const instead = event === undefined ? 'nothing' : textOf(event);
           const code = event !== undefined && !this.#isLater(event, change) ? 'EXTRA' : 'GAP';
-          this.#fault(code, `told ${instead} instead of ${textOf(change)}`);
+          this.#fault(code, `received ${instead} instead of ${textOf(change)}`);
           return events.length;
         }
         place++;
@@ -99,16 +109,16 @@ export class WatchJudge {
     return place;
   }
 
-  /** Compares what came of a revision that is not complete. */
+  /** Compares the events of a revision that the message delivers only in part. */
   #partly(revision: number, rest: readonly ChangeView[]): void {
     const of = rest[0]?.revision;
     if (of === undefined) return;
     const changes = this.#changes(of).slice(of === revision + 1 ? this.#part : 0);
-    // A part ends before its revision does, and all of it is of the first revision that is not complete.
+    // The events must all belong to the first incomplete revision, and must not include its last change.
     const fits = of === revision + 1 && rest.length < changes.length;
     const wrong = rest.findIndex((event, at) => changes[at] === undefined || textOf(event) !== textOf(changes[at]));
     if (!fits || wrong >= 0) {
-      this.#fault('EXTRA', `told ${textOf(rest[Math.max(0, wrong)])} behind ${revision}`);
+      this.#fault('EXTRA', `received the unexpected ${textOf(rest[Math.max(0, wrong)])} after revision ${revision}`);
       return;
     }
     this.#part += rest.length;
@@ -116,11 +126,11 @@ export class WatchJudge {
 
   #changes(revision: number): readonly ChangeView[] {
     const all = this.#applied(revision);
-    if (all === undefined) this.#fault('AHEAD', `told of ${revision}, which nobody has applied`);
+    if (all === undefined) this.#fault('AHEAD', `received revision ${revision}, which no member has applied`);
     return (all ?? []).filter((change) => domainOf(change).startsWith(this.#start.prefix));
   }
 
-  /** The event did happen, later than what should have come: that one was left out. */
+  /** Whether `event` really happened, but after `expected`. In that case `expected` was skipped. */
   #isLater(event: ChangeView, expected: ChangeView): boolean {
     const place = (change: ChangeView): number =>
       this.#changes(change.revision).findIndex((each) => textOf(each) === textOf(change));
@@ -133,7 +143,7 @@ export class WatchJudge {
   }
 }
 
-/** Whose change it is: the name that a prefix is compared with. */
+/** Returns the domain of a change, which is the name that a prefix is matched against. */
 export function domainOf(change: ChangeView): string {
   switch (change.type) {
     case 'granted':

@@ -1,10 +1,4 @@
-/**
- * The watches of a run, judged at the nodes after every step, each stream by a {@link WatchJudge}, and at the clients. What
- * was applied is what the reference tables say. EXTRA: told when it is over, or before the message sent last has left.
- * AHEAD: told of more than its node has applied. LEADERLESS: it goes on at a node that has known no leader for longer than
- * an election time-out. KEPT: a node has more watchers, or fewer, than there are. OBSERVED: what an observer is told over
- * all its streams is not every change of its prefix, once and in order. COMPACTED: it was told to be too late, and was not.
- */
+/** Checks all watches of a run, at the nodes and at the clients. */
 import { revisionAt } from '../../../src/base/revision.js';
 import type { ChangeView } from '../../../src/base/watch.js';
 import { domainChange } from '../../../src/client/views.js';
@@ -17,36 +11,46 @@ import { changesOf } from '../reference/changes.js';
 import type { LeaseModel } from '../reference/lease-model.js';
 import { domainOf, WatchJudge } from './watch.js';
 
-/** A watch is ended by the tick behind its time; a step may come late by some. */
+/** A watch ends at the first tick after its timeout, and a step may be this many ticks late. */
 const LATE_TICKS = 3;
 
 /** One stream at a node. */
 interface Stream {
   readonly judge: WatchJudge;
   readonly from: number;
-  /** The message sent last has left. */
+  /** The previous message has been flushed, so the stream can take another. */
   ready: boolean;
 }
 
-/** One life of a process. */
+/** The state of one process, from start to exit. */
 interface Node {
   readonly streams: Map<WatchId, Stream>;
-  /** Since when it knows no leader, by its own clock. */
+  /** Since when the node has known no leader, by its own clock. */
   leaderlessSince: number | undefined;
-  /** The last step with a tick left it with a leader. */
+  /** The node knew a leader at the end of its last step with a tick. */
   led: boolean;
 }
 
-/** What was applied of one history. */
+/** The applied changes of one incarnation. */
 interface History {
   readonly changes: Map<number, readonly ChangeView[]>;
-  /** Those that changed something, in order. */
+  /** The revisions that have changes, in order. */
   readonly revisions: number[];
-  /** The last revision applied by anybody. */
+  /** The highest revision that any member has applied. */
   end: number;
 }
 
-/** See the head of the file. */
+/**
+ * Checks each stream with a {@link WatchStreamChecker} after every step. The reference model supplies the expected
+ * changes. This class adds the following checks, whose codes have the prefix `WATCH_`:
+ *
+ * - EXTRA: a node sends on a closed stream, or before the previous message was flushed.
+ * - AHEAD: a node sends a revision that it has not applied.
+ * - LEADERLESS: a stream stays open on a node that has known no leader for longer than an election timeout.
+ * - KEPT: a node's number of watchers differs from its number of open streams.
+ * - OBSERVED: across all its streams, a client does not get every change under its prefix once and in order.
+ * - COMPACTED: a client is told that its revision is compacted although it is not.
+ */
 export class Watches implements Observer {
   readonly #report: Report;
   readonly #coverage: Coverage;
@@ -61,7 +65,7 @@ export class Watches implements Observer {
     this.#coverage = coverage;
   }
 
-  /** The reference tables have applied an entry. */
+  /** Records the entry that the reference model has just applied. */
   applied(incarnation: string, state: LeaseModel): void {
     const history = this.#history(incarnation);
     const changes = changesOf(state);
@@ -72,7 +76,7 @@ export class Watches implements Observer {
     history.end = Math.max(history.end, state.revision);
   }
 
-  /** The reference tables are not kept any more: there is nothing to judge by. */
+  /** Turns the checks off, because the reference model no longer supplies the expected changes. */
   referenceEnded(): void {
     this.#blind = true;
   }
@@ -106,13 +110,13 @@ export class Watches implements Observer {
     }
     const kept = step.context.watching.watchers.size;
     if (kept !== streams.size) {
-      const text = `${step.process.member.node} has ${kept} watchers, and is to have ${streams.size}`;
+      const text = `${step.process.member.node} has ${kept} watchers; expected ${streams.size}`;
       this.#report({ code: 'WATCH_KEPT', text });
     }
     this.#look(step, node);
   }
 
-  /** Everything below `prefix` behind `known` was told in `observation`; to be asked with the history that it is of. */
+  /** Checks that `observation`, made in `incarnation`, has every change under `prefix` after revision `known`. */
   observed(
     name: string,
     incarnation: string,
@@ -132,17 +136,20 @@ export class Watches implements Observer {
     const wrong = expected.findIndex((each, at) => each !== told[at]);
     if (wrong < 0 && told.length === expected.length) return;
     const at = wrong < 0 ? expected.length : wrong;
-    const text = `${name} was told ${told[at] ?? 'nothing'} instead of ${expected[at] ?? 'nothing'}`;
+    const text = `${name} received ${told[at] ?? 'nothing'} instead of ${expected[at] ?? 'nothing'}`;
     this.#report({ code: 'WATCH_OBSERVED', text });
   }
 
-  /** `observed` was told to be too late, and to go on at `oldest`. */
+  /** Checks a compaction notice that tells the client `name` to resume at `oldest`. */
   compacted(name: string, known: number | undefined, oldest: number): void {
     if (known === undefined || known + 1 < oldest) return;
-    this.#report({ code: 'WATCH_COMPACTED', text: `${name} knows ${known} and is to begin at ${oldest}` });
+    this.#report({
+      code: 'WATCH_COMPACTED',
+      text: `${name} is at revision ${known} but was told to restart at ${oldest}`,
+    });
   }
 
-  /** Whether nothing below `prefix` was applied behind `known`. */
+  /** Whether no change under `prefix` was applied after revision `known`. */
   isAll(incarnation: string, prefix: string, known: number): boolean {
     if (this.#blind) return true;
     const { changes, revisions } = this.#history(incarnation);
@@ -174,16 +181,20 @@ export class Watches implements Observer {
   ): void {
     const stream = streams.get(effect.id);
     if (stream === undefined) {
-      this.#report({ code: 'WATCH_EXTRA', text: `watch ${effect.id} is over and told of ${effect.news.type}` });
+      this.#report({ code: 'WATCH_EXTRA', text: `watch ${effect.id} was sent ${effect.news.type} after it ended` });
       return;
     }
     const { header, news } = effect;
-    if (!stream.ready) this.#report({ code: 'WATCH_EXTRA', text: `watch ${effect.id} is told more than it takes` });
+    if (!stream.ready)
+      this.#report({ code: 'WATCH_EXTRA', text: `watch ${effect.id} was sent data before it was ready` });
     stream.ready = false;
     const said = news.type === 'events' && (news.events.at(-1)?.revision ?? 0) > header.revision ? 'part' : news.type;
     this.#coverage.count(`watch told ${said}`);
     if (header.revision > revisionAt(step.process.genesis.history, step.context.applied))
-      this.#report({ code: 'WATCH_AHEAD', text: `watch ${effect.id} is told ${header.revision} before it is applied` });
+      this.#report({
+        code: 'WATCH_AHEAD',
+        text: `watch ${effect.id} was sent the unapplied revision ${header.revision}`,
+      });
     stream.judge.told(step.at, header.revision, news);
     if (news.type === 'compacted') streams.delete(effect.id);
   }
@@ -197,7 +208,7 @@ export class Watches implements Observer {
     const { electionMaxMs, tickMs } = context.options;
     const leaderlessMs = node.leaderlessSince === undefined ? 0 : time.nowMs - node.leaderlessSince;
     if (leaderlessMs > electionMaxMs + LATE_TICKS * tickMs && node.streams.size > 0) {
-      const text = `${process.member.node} has known no leader for ${leaderlessMs.toFixed(0)} ms, and is watched at`;
+      const text = `${process.member.node} has known no leader for ${leaderlessMs.toFixed(0)} ms but still serves watches`;
       this.#report({ code: 'WATCH_LEADERLESS', text });
     }
     const applied = revisionAt(process.genesis.history, context.applied);

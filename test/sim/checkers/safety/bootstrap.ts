@@ -1,66 +1,73 @@
-/**
- * FORM: new members begin one history, with directories that it lists, on clocks that are close together, and its base is
- * above every clock of theirs and, where contract 1's condition holds, above everything issued before (F1–F3). Judged by
- * the machines' clocks, not by what forming says of them.
- */
+/** Checks that bootstrap creates one incarnation with a safe token base. */
 import type { Incarnation, NodeId } from '../../../../src/base/ids.js';
 import { MAX_FORMING_CLOCK_SPREAD_MS } from '../../../../src/base/limits.js';
 import type { Member } from '../../../../src/raft/types.js';
 import type { Machine } from '../../machine.js';
 import type { Process, Report } from '../../observation.js';
 
-/** Rates of clocks and the way of an answer, in milliseconds, beside what forming allows two clocks to differ. */
+/** Milliseconds allowed for clock drift and response latency, on top of the clock spread that bootstrap accepts. */
 const CLOCK_TOLERANCE_MS = 500;
 
-/** What a clock showed when its member first started since it is new: it is asked for its clock after that. */
+/** A member's wall clock at its first start with an empty disk. Bootstrap reads that clock at some later time. */
 interface FirstStart {
   readonly wallMs: number;
   readonly at: number;
   readonly machine: Machine;
 }
 
-/** See the head of the file. */
+/**
+ * Reports FORM unless all of these hold:
+ *
+ * - New members create exactly one incarnation.
+ * - Each member runs with a directory that the Genesis record or a later configuration lists.
+ * - The members' clocks are close together.
+ * - The token base is not below any member's clock.
+ * - If the highest clock is ahead of all earlier tokens, the base is above those tokens too.
+ *
+ * The checker reads the machines' clocks directly and does not trust the values that bootstrap reports.
+ */
 export class FormingJudge {
   readonly #now: () => number;
   readonly #report: Report;
   readonly #isAdmitted: (member: Member) => boolean;
   readonly #starts = new Map<NodeId, FirstStart>();
-  /** What was known of the clocks when a history was made. */
+  /** The clock readings that existed when each incarnation was created. */
   readonly #known = new Map<Incarnation, readonly FirstStart[]>();
-  /** The one history that may exist since the members were last new. */
+  /** The only incarnation that may exist since all disks were last empty. */
   #incarnation: Incarnation | undefined;
 
-  /** `now`: true time. `isAdmitted`: whether a configuration ever listed this directory. */
+  /** `now` returns true time. `isAdmitted` tells whether any configuration has listed the member's directory. */
   constructor(now: () => number, isAdmitted: (member: Member) => boolean, report: Report) {
     this.#now = now;
     this.#isAdmitted = isAdmitted;
     this.#report = report;
   }
 
-  /** Every member is new from here. */
+  /** Records that every member has an empty disk again. */
   anew(): void {
     this.#incarnation = undefined;
     this.#starts.clear();
   }
 
-  /** An operator set the clocks: what they showed before says nothing. */
+  /** Records that an operator set the clocks, which invalidates the earlier readings. */
   clocksSet(): void {
     this.#starts.clear();
   }
 
-  /** A member makes a history: what starts after that, was not asked. */
+  /** Records that a member created an incarnation. Members that start later did not contribute a clock reading. */
   decided(incarnation: Incarnation): void {
     this.#known.set(incarnation, [...this.#starts.values()]);
   }
 
-  /** A process starts, whatever its disk holds. */
+  /** Records that a process started, with or without data on its disk. */
   started(node: NodeId, machine: Machine): void {
     if (!this.#starts.has(node)) this.#starts.set(node, { wallMs: machine.wallMs, at: this.#now(), machine });
   }
 
   /**
-   * A process runs its replica; `issued` is the greatest revision issued so far. For the first one of a history returns
-   * whether contract 1 promises that its tokens are greater than all before: the greatest clock was ahead of them.
+   * Checks a process that starts its replica. `issued` is the highest revision issued so far. For the first process of
+   * an incarnation, returns whether the highest clock was ahead of `issued`. Only then are the new tokens guaranteed to
+   * exceed all earlier ones.
    */
   runs({ member, genesis }: Process, issued: number): { readonly ahead: boolean } | undefined {
     const { incarnation, history, members } = genesis;
@@ -69,13 +76,13 @@ export class FormingJudge {
     }
     if (this.#incarnation === incarnation) return undefined;
     if (this.#incarnation !== undefined) {
-      this.#fault(`${member.node} begins ${incarnation}, others ${this.#incarnation}`);
+      this.#fault(`${member.node} runs incarnation ${incarnation}, but other members run ${this.#incarnation}`);
       return undefined;
     }
     this.#incarnation = incarnation;
     const starts = this.#known.get(incarnation);
     if (starts === undefined) {
-      this.#fault(`nobody made ${incarnation}`);
+      this.#fault(`no member created incarnation ${incarnation}`);
       return undefined;
     }
     const steady = starts.filter((start) => this.#isSteady(start));
@@ -86,14 +93,15 @@ export class FormingJudge {
     const errors = starts.map(({ wallMs, at }) => wallMs - at);
     const apartMs = Math.max(...errors) - Math.min(...errors);
     if (steady.length === starts.length && apartMs > MAX_FORMING_CLOCK_SPREAD_MS + CLOCK_TOLERANCE_MS) {
-      this.#fault(`a history begins though two clocks are ${apartMs.toFixed(0)} ms apart`);
+      this.#fault(`bootstrap succeeded although two clocks are ${apartMs.toFixed(0)} ms apart`);
     }
     const ahead = greatestUs > issued;
-    if (ahead && history.base <= issued) this.#fault(`base ${history.base} is not above ${issued}, issued before`);
+    if (ahead && history.base <= issued)
+      this.#fault(`base ${history.base} is not above the earlier revision ${issued}`);
     return { ahead };
   }
 
-  /** It has not jumped since. */
+  /** Whether the clock has not jumped since the reading. */
   #isSteady({ wallMs, at, machine }: FirstStart): boolean {
     return Math.abs(machine.wallMs - wallMs - (this.#now() - at) * machine.rate) < 1;
   }

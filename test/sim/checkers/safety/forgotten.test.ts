@@ -18,14 +18,14 @@ function follower(type: string, at: string): Context {
 
 describe('BOUND', () => {
   it('who does not lead serves no call but a hand-over', () => {
-    expect(forgottenCall(follower('get', 'served'))).toBe('a get waits for a leadership that is over');
+    expect(forgottenCall(follower('get', 'served'))).toBe('a get call waits for a leader term that has ended');
     expect(forgottenCall(follower('get', 'forwarded'))).toBeUndefined();
     expect(forgottenCall(follower('transferLeadership', 'served'))).toBeUndefined();
   });
 
   it('an idle leader may hold an acquire, and no renewal', () => {
     expect(forgottenCall(leader('acquire'))).toBeUndefined();
-    expect(forgottenCall(leader('renew'))).toBe('a renewal waits at a leader that is idle');
+    expect(forgottenCall(leader('renew'))).toBe('a renewal waits at an idle leader');
   });
 
   it.each([

@@ -1,7 +1,13 @@
-/** BOUND, at any moment: a call that nothing will ever answer ends at its deadline all the same, so the end of a run hides it. */
+/**
+ * Finds calls that a replica has forgotten (BOUND). The check runs after every step: a forgotten call still times out
+ * at its deadline, so a check at the end of the run would miss it.
+ */
 import type { Context } from '../../../../src/replica/state.js';
 
-/** It leads, and has no entry, round, deferred call or hand-over under way: whatever it still holds waits for time or for a client. */
+/**
+ * Whether the process is a leader with no pending entry, ReadIndex round, deferred call or leadership transfer. Any
+ * call that it still holds then waits for a timer or for a client.
+ */
 export function isIdle({ leadership, raft: { role } }: Readonly<Context>): boolean {
   if (leadership === undefined || role.type !== 'leader' || role.handover !== undefined) return false;
   const { pending, rounds, waiting, holderCalls, largeRenewals, otherCalls } = leadership;
@@ -9,17 +15,17 @@ export function isIdle({ leadership, raft: { role } }: Readonly<Context>): boole
   return pending.size + rounds.length + waiting.length === 0;
 }
 
-/** What a process still holds although nothing is under way for it, in words; undefined when there is none. */
+/** Describes a call that the process holds without any pending work for it. Returns undefined if there is none. */
 export function forgottenCall(context: Readonly<Context>): string | undefined {
   const { calls, leadership } = context;
   if (leadership === undefined) {
     for (const { at, call } of calls.values()) {
       if (at.type === 'served' && call.type !== 'transferLeadership')
-        return `a ${call.type} waits for a leadership that is over`;
+        return `a ${call.type} call waits for a leader term that has ended`;
     }
   } else if (isIdle(context)) {
     for (const { call } of leadership.served.values())
-      if (call.type === 'renew') return 'a renewal waits at a leader that is idle';
+      if (call.type === 'renew') return 'a renewal waits at an idle leader';
   }
   return undefined;
 }

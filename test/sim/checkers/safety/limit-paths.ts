@@ -1,10 +1,10 @@
-/** Counts what changed limits do, as the reference tables show it. */
+/** Coverage counters for the effects of changed limits, taken from the reference model. */
 import type { Command } from '../../../../src/lease/commands.js';
 import type { StateLimits } from '../../../../src/lease/types.js';
 import type { Coverage } from '../../coverage.js';
 import type { LeaseModel, Outcome } from '../../reference/lease-model.js';
 
-/** `command` came to `outcome` and made `state`; `first` are the limits with which its history began. */
+/** Counts an applied `command`, given its `outcome` and the resulting `state`. `first` holds the initial limits. */
 export function countLimits(
   command: Command,
   state: LeaseModel,
@@ -20,7 +20,7 @@ export function countLimits(
     return;
   }
   if (state.limits === first || !isRefused(outcome)) return;
-  // A refusal changes nothing: asked again under the first limits, would it have been one?
+  // A rejected command leaves the state unchanged, so it can be retried on a copy under the initial limits.
   const before = state.copy();
   before.limits = first;
   if (!isRefused(before.apply(0, command))) coverage.count('refused by a changed limit');

@@ -1,22 +1,22 @@
-/** Counts what becomes of changes of the members, as the logs of those who run show it. */
+/** Coverage counters for membership changes. */
 import { keyOf, sameMember } from '../../../../src/raft/member.js';
 import type { Configuration, Member } from '../../../../src/raft/types.js';
 import { membershipOf } from '../../../../src/raft/view.js';
 import type { Coverage } from '../../coverage.js';
 import type { Observer, Process, Step } from '../../observation.js';
 
-/** How a member was at the end of its last step. */
+/** A member's state at the end of its previous step. */
 interface Before {
   readonly configuration: Configuration;
   readonly index: number;
   readonly leading: boolean;
 }
 
-/** See the head of the file. */
+/** Counts the stages and rare cases of membership changes, as seen in the logs of the running members. */
 export class MemberPaths implements Observer {
   readonly #coverage: Coverage;
   readonly #before = new Map<number, Before>();
-  /** Everybody who ever led. */
+  /** Every member that has been leader. */
   readonly #led = new Set<string>();
 
   constructor(coverage: Coverage) {

@@ -8,7 +8,9 @@ import { MembersJudge } from './members.js';
 
 describe('MEMBER: a new voter', () => {
   const LEARNS = '{A} learners {B}';
-  const lacks = (index: number): string[] => [`MEMBER: B is made a voter, and lacks the entry ${index} that added it`];
+  const lacks = (index: number): string[] => [
+    `MEMBER: B is promoted to voter but lacks entry ${index}, which added it`,
+  ];
 
   /** These configurations are committed from index 5 on, B's disk ends at `last`, and the leader goes by `newest`. */
   function faults(committed: readonly string[], last: number, { newest = '{A}->{A,B}', commit = 9 } = {}): string[] {

@@ -1,28 +1,34 @@
-/** MEMBER: a learner that is made a voter has the log, at least up to where it was added; who is told to be no member falls silent. */
+/** Checks the promotion of learners and the behaviour of removed nodes. */
 import type { Entry } from '../../../../src/raft/types.js';
 import type { DiskView } from '../../../scenario/harness/invariants.js';
 import type { Report, Step } from '../../observation.js';
 import { keyOf } from '../../reference/members.js';
 
-/** See the head of the file. One for each incarnation. */
+/**
+ * Reports MEMBER if a learner is promoted before its disk holds the entry that added it, or if a node campaigns after
+ * the leader reported its removal. Each incarnation has its own instance.
+ */
 export class MembersJudge {
   readonly #report: Report;
   /** The learners of the newest committed configuration, each with the index that added it. */
   #added = new Map<string, number>();
-  /** Processes that were told, and have heard of no leader since; within a step of several events they may have. */
+  /**
+   * Processes that received `notMember` and have not heard from a leader since. A step with several events clears the
+   * mark, because the process may have heard from a leader in the middle of it.
+   */
   readonly #told = new Set<number>();
 
   constructor(report: Report) {
     this.#report = report;
   }
 
-  /** Each entry once, in order. */
+  /** Records a committed entry. Call it once for each entry, in log order. */
   committed({ index, configuration }: Entry): void {
     if (configuration === undefined) return;
     this.#added = new Map(configuration.learners.map(keyOf).map((key) => [key, this.#added.get(key) ?? index]));
   }
 
-  /** `disks` by the key of their member. */
+  /** Checks one step. `disks` is indexed by member key. */
   stepped({ process, events, effects, context: { raft } }: Step, disks: ReadonlyMap<string, DiskView>): void {
     const { run, member } = process;
     if (raft.role.type === 'leader' && this.#added.size > 0) {
@@ -31,7 +37,7 @@ export class MembersJudge {
         if (added > raft.commit || (disks.get(keyOf(voter))?.last ?? 0) >= added) continue;
         this.#report({
           code: 'MEMBER',
-          text: `${voter.node} is made a voter, and lacks the entry ${added} that added it`,
+          text: `${voter.node} is promoted to voter but lacks entry ${added}, which added it`,
         });
       }
     }
@@ -40,7 +46,7 @@ export class MembersJudge {
       this.#told.has(run) &&
       effects.some((effect) => effect.type === 'send' && effect.message.type === 'preVote')
     ) {
-      this.#report({ code: 'MEMBER', text: `${member.node} campaigns, and was told that it is no member` });
+      this.#report({ code: 'MEMBER', text: `${member.node} campaigns after it was told that it is not a member` });
     } else {
       const [event] = events;
       if (event?.type === 'message' && event.message.type === 'notMember' && event.message.term >= raft.hard.term)

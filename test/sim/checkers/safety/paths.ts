@@ -1,4 +1,4 @@
-/** Counts the rare paths of members, seen from outside: a run that never takes one proves nothing about it. */
+/** Coverage counters for the rare code paths of a replica. */
 import type { Command } from '../../../../src/lease/commands.js';
 import { isInstalling } from '../../../../src/raft/view.js';
 import type { Context } from '../../../../src/replica/state.js';
@@ -14,7 +14,7 @@ interface Before {
   readonly term: number;
   readonly candidate: boolean;
   readonly stalled: boolean;
-  /** An Expire is proposed and not applied. */
+  /** An Expire is proposed but not yet applied. */
   readonly expiring: boolean;
 }
 
@@ -29,11 +29,11 @@ const NOTHING: Before = {
   expiring: false,
 };
 
-/** See the head of the file. */
+/** Counts rare paths from a member's events, effects and state. A run that never takes a path cannot test it. */
 export class Paths implements Observer {
   readonly #coverage: Coverage;
   readonly #before = new Map<number, Before>();
-  /** First indexes of the writes of each process: a cut elsewhere goes through the middle of one. */
+  /** The first index of each log write, by process. A truncation at any other index splits a write. */
   readonly #firsts = new Map<number, Set<number>>();
 
   constructor(coverage: Coverage) {
@@ -52,10 +52,10 @@ export class Paths implements Observer {
   }
 
   ended(): void {
-    // Counted by whoever ended it.
+    // The code that ends a process counts that itself.
   }
 
-  /** An entry is applied for the first time. */
+  /** Counts an entry when the first member applies it. */
   applied(command: Command | undefined, term: number): void {
     if (command === undefined) return;
     switch (command.type) {
@@ -81,7 +81,7 @@ export class Paths implements Observer {
     }
   }
 
-  /** A lease of an Expire that was applied: over, or of another version than its proposer saw. */
+  /** Counts one lease of an applied Expire. The lease either expired or had a newer version than the proposer saw. */
   expiryDecided(over: boolean): void {
     this.#count(over ? 'lease expired' : 'expiry refused');
   }

@@ -1,7 +1,4 @@
-/**
- * What must hold after every step of every member (codes of test/scenario): the invariants of Raft and of the disk, equal
- * states at equal positions, and facts of the log for those who judge what clients saw.
- */
+/** Checks the safety invariants of Raft and of the disk after every step of every member. */
 import { revisionAt } from '../../../../src/base/revision.js';
 import type { Command } from '../../../../src/lease/commands.js';
 import { finishedLease, leaseOf } from '../../../../src/lease/lookup.js';
@@ -19,28 +16,31 @@ import { forgottenCall } from './forgotten.js';
 import { MembersJudge } from './members.js';
 import { Shadow } from './shadow.js';
 
-/** Facts of the log, told when the first member applies an entry. */
+/** Callbacks for the client-side checkers. They run when the first member applies an entry. */
 export interface Facts {
   /** `command` is undefined for a no-op or a configuration. `revision` is that of the entry. */
   entry(entry: Entry, command: Command | undefined, revision: number): void;
-  /** A lease is over by time. */
+  /** A lease expired. */
   expired(domain: string, token: number, at: number): void;
-  /** A lease outlived an Expire that named it: it had changed meanwhile. */
+  /** A lease survived an Expire that named it, because its version had changed. */
   outlived(): void;
 }
 
-/** What of a core is compared with what was last seen of it. */
+/** The fields of a Raft core that are compared to detect a change since the previous step. */
 type Look = readonly (string | number)[];
 
-/** Messages by which a leader learns of its followers. */
+/** Messages that change a leader's view of a follower's log. */
 const CHANGES: ReadonlySet<string> = new Set(['appendReply']);
-/** Messages that say something of the sender's disk. */
+/** Messages that make a promise about the sender's disk. */
 const SPEAKS: ReadonlySet<string> = new Set(['vote', 'voteReply', 'appendReply']);
 
-/** Whole states are compared after each step that has applied up to a multiple of this. */
+/** State hashes are compared after each step whose applied index is a multiple of this. */
 const HASH_EVERY = 5;
 
-/** See the head of the file. One for each incarnation. */
+/**
+ * Checks the invariants that `test/scenario` uses, under the same codes. It also checks that members have equal states
+ * at equal indexes, and passes applied entries on to the client-side checkers. Each incarnation has its own instance.
+ */
 export class Safety implements Observer {
   readonly #report: Report;
   readonly #facts: Facts;
@@ -48,11 +48,11 @@ export class Safety implements Observer {
   readonly #members: MembersJudge;
   readonly #shadows = new Map<string, Shadow>();
   #disks: readonly Shadow[] = [];
-  /** What was last looked at of each process. */
+  /** Each process's fingerprint at its previous check. */
   readonly #looked = new Map<number, Look>();
   readonly #applied = new Map<number, number>();
   readonly #hashes = new Map<number, string>();
-  /** The greatest index that any member has applied. */
+  /** The highest index that any member has applied. */
   #seen = 0;
 
   constructor(report: Report, facts: Facts) {
@@ -70,7 +70,7 @@ export class Safety implements Observer {
       this.#disks = [...this.#shadows.values()];
     } else {
       const fault = shadow.restarted(loaded);
-      if (fault !== undefined) this.#report({ code: 'DUR', text: `${member.node} starts: ${fault}` });
+      if (fault !== undefined) this.#report({ code: 'DUR', text: `${member.node} at restart: ${fault}` });
     }
     this.#invariants.restored(member, run, context.applied);
     this.#applied.set(run, context.applied);
@@ -82,7 +82,7 @@ export class Safety implements Observer {
     const { process, events, effects, context } = step;
     const { member, run } = process;
     const shadow = this.#shadows.get(keyOf(member));
-    if (shadow === undefined) throw new Error(`${member.node} steps before it has started`);
+    if (shadow === undefined) throw new Error(`${member.node} took a step before it started`);
     const before = this.#applied.get(run) ?? 0;
     if (effects.length === 0 && context.applied === before && events.every(({ type }) => type === 'tick')) return;
     for (const event of events) {
@@ -112,31 +112,31 @@ export class Safety implements Observer {
   }
 
   ended(): void {
-    // What its disk holds is looked at when it starts again.
+    // The disk is checked at the next start.
   }
 
-  /** A disk was lost, or brought back from a copy: what was reported of it does not bind it any more. */
+  /** Drops the expectations for a disk that was lost or rolled back to a copy. */
   forget(process: Pick<Process, 'member'>): void {
     this.#shadows.delete(keyOf(process.member));
     this.#disks = [...this.#shadows.values()];
   }
 
-  /** What is wrong with what a start of this member would find now; undefined when that is what it must be. */
+  /** Describes how `loaded` differs from what a restart of this member must find. Returns undefined if it matches. */
   wouldStart(member: Member, loaded: Loaded): string | undefined {
     return this.#shadows.get(keyOf(member))?.faultOf(loaded);
   }
 
-  /** Whether something was promised from this member's disk. */
+  /** Whether this member's disk has expectations to meet. */
   knows(member: Member): boolean {
     return this.#shadows.has(keyOf(member));
   }
 
-  /** Compares a whole state with those that others had at the same index. */
+  /** Compares the process's whole state with the state that other members had at the same index. */
   compareNow(process: Process, context: Readonly<Context>): void {
     this.#compareState(process, context.lease, context.applied);
   }
 
-  /** Most steps carry heartbeats and leave everything as it was; what a leader knows of others changes by their replies. */
+  /** Skips the many steps that only carry heartbeats. An append reply counts as a change to the leader's state. */
   #hasChanged({ process, events, context }: Step): boolean {
     const { raft, applied } = context;
     const { log, persistence, snapshot, commit, hard, role } = raft;
@@ -162,7 +162,7 @@ export class Safety implements Observer {
     if (applied === before) return;
     const { member, run, genesis } = process;
     this.#applied.set(run, applied);
-    // The log begins behind what was applied: a snapshot took its place.
+    // If the log now starts after the previously applied index, a snapshot was installed.
     const installed = before < raft.log.anchor.index;
     if (installed || applied < before) this.#invariants.restored(member, run, Math.min(applied, raft.snapshot.index));
     const from = Math.max(installed ? raft.snapshot.index : before, raft.log.anchor.index);
@@ -176,7 +176,7 @@ export class Safety implements Observer {
       this.#facts.entry(entry, command, revision);
       if (command?.type !== 'expire') continue;
       for (const { domain, token } of command.leases) {
-        // Another entry may have ended it before: the state says why it is over.
+        // Another entry may have ended the lease earlier, so the state decides whether this Expire did.
         if (leaseOf(context.lease, domain)?.token === token) {
           if (command.term === entry.term) this.#facts.outlived();
           continue;
@@ -193,7 +193,7 @@ export class Safety implements Observer {
     const known = this.#hashes.get(index);
     if (known === undefined) this.#hashes.set(index, hash);
     else if (known !== hash) {
-      this.#report({ code: 'SMS', text: `${member.node} has another state at ${index} than a member before it` });
+      this.#report({ code: 'SMS', text: `${member.node}'s state at index ${index} differs from another member's` });
     }
   }
 }

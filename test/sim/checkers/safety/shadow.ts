@@ -1,8 +1,4 @@
-/**
- * What a member's disk must hold: kept from what its replica handed over and what was reported durable, by code that
- * knows nothing of the store. A start is held against it: exactly what was reported, or that and some of what was
- * handed over after it, in order (a write that had reached the disk and was not reported any more).
- */
+/** A model of what a member's disk must contain after a crash. */
 import type { HardState, LogWrite, Member, Position } from '../../../../src/raft/types.js';
 import type { Loaded } from '../../../../src/replica/types.js';
 import type { DiskView } from '../../../scenario/harness/invariants.js';
@@ -11,7 +7,7 @@ import type { DiskView } from '../../../scenario/harness/invariants.js';
 interface Image {
   readonly hard: HardState;
   readonly anchor: Position;
-  /** Terms of the entries behind the anchor. */
+  /** The terms of the entries after the compaction point. */
   readonly terms: readonly number[];
 }
 
@@ -19,11 +15,15 @@ type Waiting =
   | { readonly type: 'log'; readonly write: LogWrite }
   | { readonly type: 'cut'; readonly index: number; readonly keepFrom: number };
 
-/** See the head of the file. */
+/**
+ * Tracks the writes that a replica submitted and the ones that its store reported as durable. It shares no code with
+ * the store. A restart must find exactly the durable writes, optionally followed by a prefix of the pending ones: a
+ * write can reach the disk just before a crash without being reported.
+ */
 export class Shadow implements DiskView {
   readonly member: Member;
   #image: Image;
-  /** The newest durable state of the machine. */
+  /** The index of the newest durable snapshot. */
   cut: number;
   #waiting: Waiting[] = [];
 
@@ -46,27 +46,27 @@ export class Shadow implements DiskView {
     return index === anchor.index ? anchor.term : terms[index - anchor.index - 1];
   }
 
-  /** The replica handed a write over. */
+  /** Records a log write that the replica submitted. */
   submitted(write: LogWrite): void {
     this.#waiting.push({ type: 'log', write });
   }
 
-  /** The replica handed a cut over. */
+  /** Records a snapshot that the replica submitted. */
   cutSubmitted(index: number, keepFrom: number): void {
     this.#waiting.push({ type: 'cut', index, keepFrom });
   }
 
-  /** The store reported a write, and with it all before it. */
+  /** Marks a log write as durable, along with everything submitted before it. */
   written(seq: number): void {
     this.#perform((waiting) => waiting.type === 'log' && waiting.write.seq === seq);
   }
 
-  /** The store reported a cut. */
+  /** Marks a snapshot as durable, along with everything submitted before it. */
   cutWritten(index: number): void {
     this.#perform((waiting) => waiting.type === 'cut' && waiting.index === index);
   }
 
-  /** What is wrong with what a start found; undefined when it is what it must be. Afterwards that is what counts. */
+  /** Checks the state that a restart loaded, then adopts it. Returns the mismatch, or undefined if there is none. */
   restarted(loaded: Loaded): string | undefined {
     const fault = this.faultOf(loaded);
     this.#image = imageOf(loaded);
@@ -75,7 +75,7 @@ export class Shadow implements DiskView {
     return fault;
   }
 
-  /** Likewise, of what a start would find now. */
+  /** Describes how `loaded` differs from every allowed disk state. Returns undefined if it matches one. */
   faultOf(loaded: Loaded): string | undefined {
     const found = imageOf(loaded);
     let image = this.#image;
@@ -89,7 +89,7 @@ export class Shadow implements DiskView {
         if (waiting.write.install !== undefined) cut = waiting.write.install.index;
       } else cut = Math.max(cut, waiting.index);
     }
-    return `found ${textOf(found)}, reported durable was ${textOf(this.#image)}`;
+    return `found ${textOf(found)}, but the store had reported as durable ${textOf(this.#image)}`;
   }
 
   #perform(isLast: (waiting: Waiting) => boolean): void {
@@ -114,7 +114,7 @@ function written(image: Image, { hard, cutFrom, entries, install }: LogWrite): I
   return { hard, anchor, terms: entries.length === 0 ? kept : [...kept, ...entries.map(({ term }) => term)] };
 }
 
-/** Equal, but that `found` may have been compacted further: what lies behind a cut may go, whole blocks at a time. */
+/** Whether the images are equal. `found` may be compacted further, since blocks that a snapshot covers may be gone. */
 function sameImage(image: Image, found: Image): boolean {
   const { hard } = image;
   if (hard.term !== found.hard.term || hard.vote?.node !== found.hard.vote?.node) return false;

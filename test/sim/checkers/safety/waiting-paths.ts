@@ -1,9 +1,9 @@
-/** Counts what entries make of those who wait, of closed domains and of slots, as the reference tables show it. */
+/** Coverage counters for waiters, cool-downs and semaphore slots, taken from the reference model. */
 import type { Command } from '../../../../src/lease/commands.js';
 import type { Coverage } from '../../coverage.js';
 import type { LeaseModel } from '../../reference/lease-model.js';
 
-/** `command` was applied and made `state`. */
+/** Counts an applied `command`, given the resulting `state`. */
 export function countWaiting(command: Command, state: LeaseModel, coverage: Coverage): void {
   const { granted, left, waiting, revision } = state;
   for (const { requestId, domain } of granted) {
