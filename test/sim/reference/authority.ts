@@ -1,7 +1,10 @@
 /**
- * Why an answer may leave (design 7 and 8; F5, F7, F8, S5, S9): something that came after its call confirmed that this
- * member led, in this term: an own entry that was applied, or a round that was sent after it. Who is told that it holds
- * a lease waits besides for the Void of a flagged one and for the outcome of an open Expire.
+ * Checks that a member had the authority to send each response. A deposed leader must not serve stale state, so its
+ * leadership must be confirmed in this term after the call arrived. Either one of its own later entries was applied,
+ * or a later ReadIndex round completed.
+ *
+ * A response that confirms a lease must also wait for a pending Expire of that lease, and for a ClearCheckpoint if the
+ * lease is checkpointed. Otherwise the lease could end before its holder's deadline.
  */
 import type { AcquireAnswer, AcquireCall } from '../../../src/base/api.js';
 import type { CallResult } from '../../../src/replica/types.js';
@@ -14,15 +17,15 @@ import { isSame } from './limits.js';
 import type { RaftModel } from './raft-state.js';
 import type { Leaving } from './waits.js';
 
-/** Rounding of doubles. */
+/** Tolerance for floating-point rounding. */
 const EPSILON_MS = 1e-6;
 
-/** What an answer is judged by. */
+/** The model state that a response is checked against. */
 export interface Grounds {
   readonly model: RaftModel;
   readonly leases: LeaseModel;
   readonly calls: Calls;
-  /** Of the leadership that the process has, or lost in this step; undefined when it is not ready. */
+  /** The leader term that the process has, or lost in this step. Undefined until its no-op is applied. */
   readonly reign: Reign | undefined;
   readonly step: number;
   readonly nowMs: number;
@@ -31,7 +34,7 @@ export interface Grounds {
 
 type Answered = Extract<CallResult, { readonly type: 'answer' }>;
 
-/** Judges a result that this process found itself. */
+/** Checks a result that this process produced itself, as opposed to one that it relays from the leader. */
 export function checkAuthority(grounds: Grounds, call: OpenCall, result: CallResult): void {
   if (result.type === 'answer') checkAnswer(grounds, call, result);
   else {
@@ -45,18 +48,18 @@ export function checkAuthority(grounds: Grounds, call: OpenCall, result: CallRes
   }
 }
 
-/** That nothing was done is said only when nothing can have been. */
+/** A call may be reported as `not-done` only if it cannot have taken effect. */
 function checkNotDone({ calls, fail }: Grounds, call: OpenCall): void {
   if (call.attempted || call.forwardedTo !== undefined)
-    fail(`says that nothing came of call ${call.id}, which was passed on`);
+    fail(`reports call ${call.id} as not done, although it was forwarded`);
   const subject = subjectOf(call.call);
   if (subject === undefined) return;
   const did = calls.decided
     .get(subject)
     ?.some(({ index, outcome: { type } }) => index > call.since.index && type !== 'reused' && type !== 'overQuota');
-  // Of several calls of one subject it is not known which one the entry was for.
+  // With several calls for one subject, the entry may belong to another of them.
   if (calls.taken.get(subject) === 1 && did === true)
-    fail(`says that nothing came of call ${call.id}, whose entry did something`);
+    fail(`reports call ${call.id} as not done, although its entry took effect`);
 }
 
 function checkAnswer(grounds: Grounds, call: OpenCall, result: Answered): void {
@@ -64,7 +67,8 @@ function checkAnswer(grounds: Grounds, call: OpenCall, result: Answered): void {
   const { type } = call.call;
   const local = ('freshness' in call.call && call.call.freshness === 'local') || type.startsWith('getSta');
   if (local) {
-    if (call.since.step !== step || call.from !== '') fail(`answers call ${call.id} late, or for another node`);
+    if (call.since.step !== step || call.from !== '')
+      fail(`responds to local read ${call.id} late or for another node`);
     return;
   }
   if (type === 'transferLeadership') return;
@@ -119,7 +123,7 @@ function checkAnswer(grounds: Grounds, call: OpenCall, result: Answered): void {
   }
 }
 
-/** What became of an Acquire: decided by its own entry, or by one that took its request out of the queue. */
+/** Checks an Acquire's outcome. It must come from the call's own entry, or from the entry that dequeued its request. */
 function checkAcquired(
   grounds: Grounds,
   reign: Reign,
@@ -131,7 +135,7 @@ function checkAcquired(
   const { waits, clock } = reign;
   const { requestId } = call.call as AcquireCall;
   if (waits.isEnding(requestId, step, revision - leases.base + leases.start)) {
-    fail(`answers call ${call.id} ${outcome.type}, while an EndWait of ${requestId} is open`);
+    fail(`responds ${outcome.type} to call ${call.id} while an EndWait for ${requestId} is pending`);
   }
   switch (outcome.type) {
     case 'granted': {
@@ -143,9 +147,9 @@ function checkAcquired(
       return;
     }
     case 'queued':
-      // It claims nothing: it says that the caller is to call again.
+      // This response needs no authority, because it only tells the client to call again.
       if (nowMs < call.holdUntil - EPSILON_MS) {
-        fail(`answers call ${call.id} queued, ${call.holdUntil - nowMs} ms before its hold is over`);
+        fail(`responds queued to call ${call.id} ${call.holdUntil - nowMs} ms before its long poll ends`);
       }
       return;
     case 'ended':
@@ -164,7 +168,10 @@ function checkAcquired(
   }
 }
 
-/** An own entry decided it, or one that took its request out of the queue; and something after the call confirmed that. */
+/**
+ * Requires that the call's own entry, or the entry that dequeued its request, produced this outcome. If that entry
+ * precedes the call, a later ReadIndex round must confirm the leadership.
+ */
 function needDecisionOr(
   grounds: Grounds,
   { waits, clock }: Reign,
@@ -175,19 +182,20 @@ function needDecisionOr(
   if (decisionOf(grounds, call, fits) !== undefined) return;
   const { requestId } = call.call as AcquireCall;
   const leaving = waits.groundFor(requestId, how);
-  if (leaving === undefined) grounds.fail(`answers call ${call.id} ${how}; no entry of this leader came to that`);
+  if (leaving === undefined)
+    grounds.fail(`responds ${how} to call ${call.id}, but none of its entries had that outcome`);
   else if (leaving.index <= call.since.index) needRound(grounds, clock, call);
 }
 
-/** The leadership in whose name it is answered: ready, and not lost before. */
+/** Returns the leader term behind a response. The leader must be ready and must not have stepped down earlier. */
 function leading({ model, leases, reign, fail }: Grounds, call: OpenCall, result: Answered): Reign | undefined {
   if (reign === undefined || !model.facts.led.has(reign.term)) {
-    fail(`answers call ${call.id} and does not lead, or has not applied its no-op`);
+    fail(`responds to call ${call.id}, but is not the leader or has not applied its no-op`);
     return undefined;
   }
   const index = result.revision - leases.base + leases.start;
   const { lostAt } = model.facts;
-  if (lostAt !== undefined && index > lostAt) fail(`answers call ${call.id} after it stopped leading`);
+  if (lostAt !== undefined && index > lostAt) fail(`responds to call ${call.id} after it stepped down`);
   return reign;
 }
 
@@ -196,14 +204,15 @@ function needRound({ model, fail }: Grounds, clock: LeaderClock, call: OpenCall)
   const sent = clock.rounds[confirmed] ?? 0;
   if (sent < call.since.step) {
     fail(
-      `answers call ${call.id}, confirmed by round ${confirmed} of step ${sent}; the call came in step ${call.since.step}`,
+      `responds to call ${call.id}, confirmed by round ${confirmed} of step ${sent}, but the call arrived in step ${call.since.step}`,
     );
   }
 }
 
 function needDecision(grounds: Grounds, call: OpenCall, what: string, fits: (outcome: Outcome) => boolean): void {
   const found = decisionOf(grounds, call, fits);
-  if (found === undefined) grounds.fail(`answers call ${call.id} ${what}; no own entry after it came to that`);
+  if (found === undefined)
+    grounds.fail(`responds ${what} to call ${call.id}, but none of its later entries had that outcome`);
 }
 
 function decisionOf(
@@ -218,7 +227,7 @@ function decisionOf(
   });
 }
 
-/** Who is told that it holds a lease is not told it while the lease may already be ending. */
+/** A leader must not confirm a lease while a pending Expire or an uncleared checkpoint could end it early. */
 function needFate(
   { leases, step, fail }: Grounds,
   clock: LeaderClock,
@@ -228,16 +237,18 @@ function needFate(
   const key = leaseKey(lease);
   const expire = clock.expires.get(key);
   if (expire !== undefined && expire.step < step)
-    fail(`says that ${key} lives while its Expire ${expire.index} is open`);
+    fail(`says that ${key} is live while its Expire at index ${expire.index} is pending`);
   if (!call.flagged.has(key)) return;
   const live = leases.live.get(lease.domain);
-  // It has ended since, within this step.
+  // The lease ended later in this step.
   if (live?.token !== lease.token) return;
   const { voided, leftMs, checkpointed } = live;
-  // What confirms a repeated Acquire is an entry of its own: a Void before that one is enough.
+  // A repeated Acquire is confirmed by its own entry, so any ClearCheckpoint before that entry is enough.
   const open = leftMs !== undefined && checkpointed <= call.since.index;
   const missed = voided?.term !== clock.term || voided.index <= call.since.index;
   if (call.call.type === 'acquire' ? open : missed) {
-    fail(`says that ${key} lives, which was flagged when call ${call.id} came, and no Void came since`);
+    fail(
+      `says that ${key} is live, but it was checkpointed when call ${call.id} arrived and no ClearCheckpoint followed`,
+    );
   }
 }

@@ -1,4 +1,4 @@
-/** The calls that a process has taken and not answered, and what they have been through. */
+/** The reference model of a process's open calls and their forwarding. */
 import type { Call } from '../../../src/base/api.js';
 import { ANSWER_BEFORE_DEADLINE_MS, MAX_HOLD_MS, MEMBER_CHANGE_HOLD_MS } from '../../../src/base/limits.js';
 import type { Command } from '../../../src/lease/commands.js';
@@ -6,42 +6,42 @@ import type { ChangeableLimits } from '../../../src/lease/types.js';
 import type { CallResult, Effect, Event, Principal } from '../../../src/replica/types.js';
 import type { Outcome } from './lease-model.js';
 
-/** A call until its answer. */
+/** A call from its arrival to its response. */
 export interface OpenCall {
-  /** '' for a client of this node, else the node that passed it on. */
+  /** The node that forwarded the call, or '' for a client of this node. */
   readonly from: string;
   readonly id: number;
   readonly principal: Principal;
   readonly call: Call;
   readonly arrivedAt: number;
   readonly timeoutMs: number;
-  /** Until when an acquire that is queued may be held. */
+  /** When the long poll of a queued acquire or of a membership change ends. */
   readonly holdUntil: number;
-  /** End of the log when it arrived, or a little before. */
+  /** The last log index at the start of the step in which the call arrived. */
   readonly arrivalIndex: number;
-  /** The seen revision that it has to carry from here on; undefined where it has none. */
+  /** The seen revision that an acquire must carry from here on. Undefined for other calls. */
   readonly seen: number | undefined;
-  /** Another call had its number when it came: which of the two an answer is for is not known. */
+  /** Another open call had the same id on arrival, so a response could belong to either. */
   readonly twin: boolean;
-  /** Step and end of the log since it could first be served: entries and rounds of before confirm nothing for it. */
+  /** The step and log index at which the call could first be served. Earlier entries and rounds do not confirm it. */
   since: { step: number; index: number };
-  /** Leases that were flagged when it came: `domain token`. */
+  /** The call's leases that were checkpointed on arrival, as `domain token`. */
   readonly flagged: Set<string>;
-  /** The leadership for which another node passed it on; undefined for a client's call here. */
+  /** The term that the forwarding node addressed. Undefined for a client of this node. */
   readonly meantFor: number | undefined;
   forwardedTo: string | undefined;
-  /** It was passed on in a step in which the way there broke: in which order is not known, so it may be back here. */
+  /** The call was forwarded in the step in which that link broke. The order is unknown, so it may be back here. */
   doubtful: boolean;
-  /** An attempt elsewhere is over and may have reached a log. */
+  /** An earlier forwarding attempt has ended and may have reached a log. */
   attempted: boolean;
-  /** What came back for it from the node that it was passed to. */
+  /** The result that came back from the node that the call was forwarded to. */
   passed: CallResult | undefined;
-  /** Answered, or given up: gone after this step. */
+  /** The call got its response or was cancelled. It is removed after this step. */
   over: boolean;
   answered: boolean;
 }
 
-/** An entry of this leader that was applied. */
+/** An applied entry of this leader, with its outcome. */
 export interface Decided {
   readonly index: number;
   readonly term: number;
@@ -50,7 +50,7 @@ export interface Decided {
 
 type Taken = Extract<Event, { readonly type: 'call' | 'forwarded' }>;
 
-/** Everything that an entry of a call is known by; undefined for calls that need none. */
+/** Returns the key that links a call to its log entry, or undefined if the call or command has no such counterpart. */
 export function subjectOf(call: Call | Command): string | undefined {
   switch (call.type) {
     case 'acquire':
@@ -86,13 +86,16 @@ export function subjectOf(call: Call | Command): string | undefined {
   }
 }
 
-/** A change of limits has no name but what it changes. */
+/** A change of limits has no id, so its content serves as the key. */
 function limitsSubject(change: { readonly [K in keyof ChangeableLimits]?: ChangeableLimits[K] | undefined }): string {
   const { queue, leasesPerPrincipal, waitersPerPrincipal, prefixes } = change;
   return `limits ${JSON.stringify([queue, leasesPerPrincipal, waitersPerPrincipal, prefixes])}`;
 }
 
-/** Counted at the node that took it: half its TTL, 20 s (a change of the members: 1 s), and until shortly before its deadline (design 8). */
+/**
+ * Returns when a call's long poll ends, counted at the node that received it from the client. An acquire is held for
+ * half its TTL and at most 20 s, a membership change for 1 s. Both end shortly before the call's deadline.
+ */
 function holdUntil(event: Taken, now: number): number {
   const { call, timeoutMs } = event;
   if (event.type === 'forwarded') return now + event.holdMs;
@@ -101,22 +104,22 @@ function holdUntil(event: Taken, now: number): number {
   return call.type === 'acquire' ? now + Math.min(call.ttlMs / 2, MAX_HOLD_MS, before) : now;
 }
 
-/** A leader may wait for something before it answers. */
+/** Whether a leader may hold this kind of call open as a long poll. */
 function isHeld({ type }: Call): boolean {
   return type === 'acquire' || type === 'changeMembers';
 }
 
-/** See the head of the file. */
+/** The calls that one process has received and not yet responded to. */
 export class Calls {
-  /** In the order of their arrival. */
+  /** In arrival order. */
   #open: OpenCall[] = [];
-  /** Entries of this leader by subject, while a call of that subject is open. */
+  /** This leader's applied entries by subject, kept while a call with that subject is open. */
   readonly decided = new Map<string, Decided[]>();
-  /** How many calls of each subject ever came. */
+  /** The number of calls that have arrived for each subject. */
   readonly taken = new Map<string, number>();
-  /** When each request id first came here. */
+  /** When each request id first arrived at this process. */
   readonly firstSeen = new Map<string, number>();
-  /** Nodes to which the way broke in the step under way. */
+  /** The nodes whose forwarding link broke in the current step. */
   readonly #lost = new Set<string>();
 
   take(event: Taken, arrivedAt: number, step: number, index: number, seen: number | undefined): OpenCall {
@@ -150,17 +153,17 @@ export class Calls {
     return taken;
   }
 
-  /** More than one only where a node's number is used again. */
+  /** Returns the open calls with this origin and id. There are several only if a node reused an id. */
   find(from: string, id: number): readonly OpenCall[] {
     return this.#open.filter((call) => call.id === id && call.from === from);
   }
 
-  /** The node that passed it on does not wait for it. The end of a hand-over is told all the same: it outlives a leadership. */
+  /** Ends a call that its forwarder gave up. A leadership transfer stays open: its response outlives the term. */
   dropped(call: OpenCall): void {
     if (call.call.type !== 'transferLeadership') this.end(call);
   }
 
-  /** Nothing more may come for it after this step. */
+  /** Marks the call as ended. No response to it is allowed after this step. */
   end(call: OpenCall): void {
     call.over = true;
   }
@@ -169,7 +172,7 @@ export class Calls {
     return this.#open;
   }
 
-  /** The step is over: what was ended in it is gone. */
+  /** Runs at the end of a step and removes the calls that ended in it. */
   settle(): void {
     if (this.#lost.size > 0) this.#lost.clear();
     if (!this.#open.some(({ over }) => over)) return;
@@ -180,7 +183,7 @@ export class Calls {
     for (const subject of this.decided.keys()) if (!subjects.has(subject)) this.decided.delete(subject);
   }
 
-  /** What came back, or was lost, of calls that were passed on. */
+  /** Records the result that came back for a forwarded call. */
   returned(from: string, id: number, result: CallResult): void {
     for (const call of this.find('', id)) {
       if (call.forwardedTo !== from) continue;
@@ -199,7 +202,7 @@ export class Calls {
     }
   }
 
-  /** A call leaves for `effect.to`: only an own one, to the leader, unchanged but for its stamp. */
+  /** Checks a forwarded call. It must be from a local client, go to the leader, and change only its seen revision. */
   forwarded(
     effect: Extract<Effect, { readonly type: 'forward' }>,
     leaders: readonly string[],
@@ -207,41 +210,41 @@ export class Calls {
     fail: (text: string) => void,
   ): void {
     const [call] = this.find('', effect.id);
-    // One that was given up later in the step left before.
+    // A call that was cancelled in this step is still listed, because it may have been forwarded first.
     if (call === undefined) {
-      fail(`passes on call ${effect.id}, which no client of it waits for`);
+      fail(`forwards call ${effect.id}, which no client is waiting for`);
       return;
     }
     if (call.forwardedTo !== undefined) {
-      if (!call.doubtful) fail(`passes call ${effect.id} to two nodes`);
+      if (!call.doubtful) fail(`forwards call ${effect.id} to two nodes`);
       call.attempted = true;
     }
-    if (!leaders.includes(effect.to)) fail(`passes call ${effect.id} to ${effect.to}, which does not lead`);
+    if (!leaders.includes(effect.to)) fail(`forwards call ${effect.id} to ${effect.to}, which is not the leader`);
     if (effect.call.type === 'acquire') {
       if (effect.call.seenRevision !== call.seen) {
-        fail(`passes call ${effect.id} on with seen revision ${effect.call.seenRevision}, not ${call.seen ?? 'none'}`);
+        fail(`forwards call ${effect.id} with seen revision ${effect.call.seenRevision}, not ${call.seen ?? 'none'}`);
       }
-    } else if (effect.call !== call.call) fail(`passes call ${effect.id} on with other contents`);
-    if (effect.principal !== call.principal) fail(`passes call ${effect.id} on for another principal`);
+    } else if (effect.call !== call.call) fail(`forwards call ${effect.id} with different contents`);
+    if (effect.principal !== call.principal) fail(`forwards call ${effect.id} with a different principal`);
     if (effect.timeoutMs > Math.max(1, call.arrivedAt + call.timeoutMs - nowMs + 1e-6)) {
-      fail(`passes call ${effect.id} on with ${effect.timeoutMs} ms, more than it has left`);
+      fail(`forwards call ${effect.id} with a timeout of ${effect.timeoutMs} ms, more than the call has left`);
     }
     if (effect.holdMs > Math.max(0, call.holdUntil - nowMs) + 1e-6) {
-      fail(`passes call ${effect.id} on to be held for ${effect.holdMs} ms, longer than it may`);
+      fail(`forwards call ${effect.id} with a long poll of ${effect.holdMs} ms, more than the call has left`);
     }
     call.forwardedTo = effect.to;
     call.passed = undefined;
     call.doubtful = this.#lost.has(effect.to);
   }
 
-  /** Looked at every 20 ms: a call is answered before its deadline. */
+  /** Checks that local calls get a response before their deadline. The replica checks deadlines every 20 ms. */
   checkDeadlines(nowMs: number, fail: (text: string) => void): void {
     for (const { from, id, over, arrivedAt, timeoutMs, call } of this.all()) {
       if (from !== '' || over) continue;
       const marginMs = Math.min(ANSWER_BEFORE_DEADLINE_MS, timeoutMs / 4);
-      // A leader may hold such a call until then: its answer has to come back.
+      // A leader may hold a long poll until the margin begins, so its response needs part of the margin to come back.
       const answerBy = arrivedAt + timeoutMs - (isHeld(call) ? 0.6 : 1) * marginMs;
-      if (nowMs - answerBy >= 20) fail(`has not answered call ${id}, due ${nowMs - answerBy} ms ago`);
+      if (nowMs - answerBy >= 20) fail(`has not responded to call ${id}, which was due ${nowMs - answerBy} ms ago`);
     }
   }
 }

@@ -1,10 +1,10 @@
-/** What a watcher must be told of an entry, from the reference tables: ends first, then grants, then queues. */
+/** Derives the expected watch events of an entry from the reference model. */
 import type { LeaseRef } from '../../../src/base/api.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { ChangeView } from '../../../src/base/watch.js';
 import type { LeaseModel } from './lease-model.js';
 
-/** The changes of the entry that made `state`, in the order of the API. */
+/** Returns the changes of the entry that produced `state`, in API order: ended leases, then grants, then queues. */
 export function changesOf(state: LeaseModel): ChangeView[] {
   const { granted, left, over, waiting } = state;
   const revision = state.revision as Revision;
@@ -13,7 +13,7 @@ export function changesOf(state: LeaseModel): ChangeView[] {
   while (over[first - 1]?.finishedAt === revision) first--;
   for (const request of over.slice(first)) {
     const { domain, token } = request;
-    // One who only waited, or never came, had no lease.
+    // A request that only waited, or was withdrawn before it arrived, had no lease.
     if (token === undefined) continue;
     const lease: LeaseRef = { domain, token };
     changes.push({ revision, type: 'ended', ended: { ...state.viewOf(request), lease } });

@@ -1,4 +1,4 @@
-/** Faults and clients over the memory cluster, all fixed by one seed: what the relation must accept. */
+/** Runs seeded faults and clients on the in-memory cluster, to test the refinement check itself. */
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';
@@ -9,10 +9,10 @@ import type { Fault, Observer } from '../observation.js';
 import { ObservedCluster } from './observed-cluster.js';
 import { Relation } from './refinement.js';
 
-/** What a run came to. */
+/** The result of one run. */
 export interface ChaosResult {
   readonly fault: Fault | undefined;
-  /** Of the product: an assertion, or no service at the end. */
+  /** An error that the product or the cluster harness threw, such as a failed assertion. */
   readonly error: Error | undefined;
   readonly steps: number;
   readonly grants: number;
@@ -22,7 +22,7 @@ export interface ChaosResult {
 
 class Stop extends Error {}
 
-/** What is asked of each domain where clients wait. */
+/** The acquire options for each of the three domains, in runs where clients wait. */
 const KINDS = [
   { waitMs: [200, 4_000], coolDownMs: 0, slots: 1 },
   { waitMs: [200, 4_000], coolDownMs: 700, slots: 1 },
@@ -30,8 +30,8 @@ const KINDS = [
 ] as const;
 
 /**
- * Runs one seed to its end or its first fault. `between` may stand between the run and the relation, to show it
- * something else than what happened. `waiting`: clients wait, walk away, take slots and close domains for a while.
+ * Runs one seed until `virtualMs` or its first violation. `between` may wrap the checker to show it altered steps.
+ * With `waiting`, clients also queue, cancel calls, use a semaphore and request cool-downs.
  */
 export async function runChaos(
   seed: number,

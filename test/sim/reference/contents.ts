@@ -1,4 +1,4 @@
-/** What an answer says is what the state was at the revision that it names. */
+/** Checks that the contents of a response match the model's state at the response's revision. */
 import {
   type AcquireAnswer,
   type AcquireCall,
@@ -18,15 +18,16 @@ import type { LeaseModel } from './lease-model.js';
 import type { Live } from './lease-state.js';
 import { isSame } from './limits.js';
 
-/** Checks an answer against the state at its revision. What an entry decided is checked with its outcome elsewhere. */
+/** Checks a response against `model`, which must be at its revision. `authority.ts` checks the outcomes of entries. */
 export function checkContents(model: LeaseModel, call: Call, answer: Answer, fail: (text: string) => void): void {
   if (answer.type !== call.type) {
-    fail(`answers a ${call.type} by a ${answer.type}`);
+    fail(`responds to ${call.type} with ${answer.type}`);
     return;
   }
   if (answer.type === 'verify' && call.type === 'verify') checkState(model, call.lease, answer.outcome, fail);
   if (answer.type === 'renew' && call.type === 'renew') {
-    if (answer.results.length !== call.leases.length) fail(`answers ${answer.results.length} of ${call.leases.length}`);
+    if (answer.results.length !== call.leases.length)
+      fail(`has ${answer.results.length} results for ${call.leases.length} leases`);
     for (const [at, ref] of call.leases.entries()) {
       const result = answer.results[at];
       if (result !== undefined) checkState(model, ref, result, fail);
@@ -40,10 +41,10 @@ export function checkContents(model: LeaseModel, call: Call, answer: Answer, fai
       const shown = answer.waiters[at];
       return shown?.holder === holder && shown.queuedAtUnixMs === queuedAtUnixMs;
     });
-    if (answer.waiters.length !== waiters.length || !same) fail(`shows others than those who wait for ${call.domain}`);
+    if (answer.waiters.length !== waiters.length || !same) fail(`shows the wrong waiters for ${call.domain}`);
   }
   if (answer.type === 'getStatus' && (answer.limits === undefined || !isSame(model.limits, answer.limits))) {
-    fail('shows other limits than those in force');
+    fail('shows limits that differ from the current ones');
   }
   if (answer.type === 'list' && call.type === 'list') checkList(model, call, answer, fail);
   if (answer.type === 'acquire' && call.type === 'acquire') checkAcquired(model, call, answer, fail);
@@ -55,7 +56,7 @@ function checkAcquired(
   { requestId: answered, outcome }: AcquireAnswer,
   fail: (text: string) => void,
 ): void {
-  if (answered !== requestId) fail(`answers request ${requestId} as ${answered}`);
+  if (answered !== requestId) fail(`responds to request ${requestId} with the id ${answered}`);
   const known = model.ids.get(requestId);
   const inTheWay = model.inTheWay(domain);
   switch (outcome.type) {
@@ -79,8 +80,8 @@ function checkAcquired(
       if (!sameView(inTheWay, current) || (reason === 'held' && !model.isTaken(domain))) {
         fail(`says that ${domain} is held by ${current?.token ?? 'nobody'}, not ${inTheWay?.token ?? 'nobody'}`);
       }
-      if (queueLength !== model.queueOf(domain).length) fail(`says that ${queueLength} wait for ${domain}`);
-      if (coolDownLeftMs > 0 && !model.coolsDown(domain)) fail(`says that ${domain} cools down`);
+      if (queueLength !== model.queueOf(domain).length) fail(`says that ${domain} has ${queueLength} waiters`);
+      if (coolDownLeftMs > 0 && !model.coolsDown(domain)) fail(`says that ${domain} is in cool-down`);
       const holds: Readonly<Record<NotGrantedReason, boolean>> = {
         held: true,
         wait_over: known !== undefined && 'finishedAt' in known && known.reason === 'left_queue',
@@ -89,28 +90,28 @@ function checkAcquired(
         slots_differ: model.isOtherwise(domain, slots),
         recovering: model.holding,
       };
-      if (!holds[reason]) fail(`answers ${reason} to the acquire of ${domain}, which is not so`);
+      if (!holds[reason]) fail(`rejects the acquire of ${domain} with ${reason}, which does not apply`);
       return;
     }
     case 'ended':
       if (known === undefined) return;
-      if (!('finishedAt' in known)) fail(`says that ${requestId} is over, which is not`);
-      else if (!sameEnd(model.viewOf(known), outcome.ended)) fail(`says that ${requestId} ended otherwise`);
+      if (!('finishedAt' in known)) fail(`says that ${requestId} has ended, but it has not`);
+      else if (!sameEnd(model.viewOf(known), outcome.ended)) fail(`misreports how ${requestId} ended`);
   }
 }
 
-/** One domain, name or slot as a Get or a List shows it. */
+/** Checks one domain, semaphore or slot in a Get or List response. */
 function checkDomain(model: LeaseModel, view: DomainView, fail: (text: string) => void): void {
   const { domain, lease, queueLength, coolDownLeftMs } = view;
   const live = model.live.get(domain);
   if (!sameView(live, lease)) {
     fail(`says that ${domain} is held by ${lease?.token ?? 'nobody'}, not ${live?.token ?? 'nobody'}`);
   }
-  if (queueLength !== model.queueOf(domain).length) fail(`says that ${queueLength} wait for ${domain}`);
-  if (coolDownLeftMs > 0 && !model.coolsDown(domain)) fail(`says that ${domain} cools down`);
+  if (queueLength !== model.queueOf(domain).length) fail(`says that ${domain} has ${queueLength} waiters`);
+  if (coolDownLeftMs > 0 && !model.coolsDown(domain)) fail(`says that ${domain} is in cool-down`);
 }
 
-/** A page: what is held, closed or waited for, in byte order, and where the next one begins. */
+/** Checks a List page and its cursor. It must list, in byte order, the domains with a lease, cool-down or waiter. */
 function checkList(
   model: LeaseModel,
   { prefix, after, pageSize }: ListCall,
@@ -124,10 +125,10 @@ function checkList(
   if (shown.join(' ') !== page.join(' ')) fail(`lists ${shown.join(' ')}, not ${page.join(' ')}`);
   for (const view of domains) checkDomain(model, view, fail);
   const last = wanted.length > pageSize ? page.at(-1) : '';
-  if (next !== last) fail(`says that the next page begins behind '${next}', not '${last ?? ''}'`);
+  if (next !== last) fail(`says that the next page starts after '${next}', not '${last ?? ''}'`);
 }
 
-/** Names are ASCII. */
+/** Names are ASCII, so string order equals byte order. */
 function byteOrder(left: string, right: string): number {
   return left < right ? -1 : Number(left > right);
 }
@@ -141,13 +142,13 @@ function checkState(
   const live = model.live.get(ref.domain);
   const lives = live?.token === ref.token;
   if (state.type === 'live') {
-    if (!lives || state.ttlMs !== live.ttlMs) fail(`says that ${ref.domain} ${ref.token} lives`);
+    if (!lives || state.ttlMs !== live.ttlMs) fail(`says that ${ref.domain} ${ref.token} is live`);
   } else if (lives || !sameEnd(model.endOf(ref), state.ended)) {
     fail(`says that ${ref.domain} ${ref.token} ended: ${state.ended.reason}`);
   }
 }
 
-/** True when both tell of one end. */
+/** Whether both views describe the same end of a request. */
 export function sameEnd(own: EndedView, other: EndedView): boolean {
   return (
     own.reason === other.reason &&

@@ -1,22 +1,25 @@
-/** Cool-downs at one leader (design 7): each domain stays closed for its full time, by this leader's clock, and no longer. */
+/** The reference model of one leader's cool-down timers. */
 import type { Command } from '../../../src/lease/commands.js';
 import type { LeaseModel } from './lease-model.js';
 
-/** Rounding of doubles. */
+/** Tolerance for floating-point rounding. */
 const EPSILON_MS = 1e-6;
-/** What is due is looked at in steps of so many milliseconds, at a tick, and what was refused is tried again after so many. */
+/** Milliseconds that a leader may be late: it checks its timers only at ticks, and retries a rejected proposal. */
 const LATE_MS = 60;
 
 interface Closed {
   readonly since: number;
   readonly until: number;
-  /** The EndCoolDown on its way. */
+  /** The index of the pending EndCoolDown. */
   opening: number | undefined;
-  /** The step at whose end it was found overdue. */
+  /** The step at whose end the cool-down was first found overdue. */
   overdueIn: number | undefined;
 }
 
-/** See the head of the file. One for each leadership, from the apply of its no-op. */
+/**
+ * Checks that each cool-down lasts its full time on this leader's clock, and no longer. Each leader term gets an
+ * instance when its no-op is applied.
+ */
 export class CoolDowns {
   readonly #term: number;
   readonly #closed = new Map<string, Closed>();
@@ -26,7 +29,7 @@ export class CoolDowns {
     this.follow(leases, nowMs);
   }
 
-  /** An entry was applied. */
+  /** Updates the timers after an entry was applied. */
   follow(leases: LeaseModel, nowMs: number): void {
     for (const [domain, { since }] of this.#closed) {
       if (leases.closed.get(domain)?.since !== since) this.#closed.delete(domain);
@@ -37,7 +40,7 @@ export class CoolDowns {
     }
   }
 
-  /** This leader appended an EndCoolDown at `index`. */
+  /** Checks an EndCoolDown that this leader appended at `index`. */
   proposed(
     { term, domains }: Extract<Command, { readonly type: 'endCoolDown' }>,
     index: number,
@@ -48,23 +51,23 @@ export class CoolDowns {
     for (const { domain, since } of domains) {
       const closed = this.#closed.get(domain);
       if (closed?.since !== since) {
-        fail(`opens ${domain}, which is not closed since ${since}`);
+        fail(`ends a cool-down of ${domain} from revision ${since}, which does not exist`);
         continue;
       }
-      if (nowMs < closed.until - EPSILON_MS) fail(`opens ${domain} ${closed.until - nowMs} ms early`);
-      if (closed.opening !== undefined) fail(`opens ${domain} twice`);
+      if (nowMs < closed.until - EPSILON_MS) fail(`ends the cool-down of ${domain} ${closed.until - nowMs} ms early`);
+      if (closed.opening !== undefined) fail(`ends the cool-down of ${domain} twice`);
       closed.opening = index;
     }
   }
 
-  /** At the end of a step; `quiet`: since when it can propose what it likes. */
+  /** Runs at the end of a step. `blockedAt` is the last time at which the leader was unable to propose. */
   checkOverdue(step: number, nowMs: number, quietAt: number, ticked: boolean, fail: (text: string) => void): void {
     for (const [domain, closed] of this.#closed) {
       const { until, opening, overdueIn } = closed;
       const over = opening === undefined && nowMs > Math.max(until, quietAt) + LATE_MS;
       closed.overdueIn = over ? (overdueIn ?? step) : undefined;
       if (over && ticked && overdueIn !== undefined && overdueIn < step) {
-        fail(`keeps ${domain} closed, ${nowMs - until} ms longer than it asked for`);
+        fail(`keeps ${domain} in cool-down ${nowMs - until} ms longer than requested`);
       }
     }
   }

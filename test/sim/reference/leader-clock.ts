@@ -1,8 +1,4 @@
-/**
- * A leader's lease clock, counted from what it was told (design 7, Time; F5, S9): the earliest moment at which it may
- * end a lease and the latest at which it has to, the flags of its checkpoints, its rounds. Each moment here lies at or
- * before that of the member, and each "latest" at or after it.
- */
+/** The reference model of one leader's lease timers. */
 import { CLOCK_DRIFT, EXPIRY_MARGIN_MS } from '../../../src/base/limits.js';
 import type { Command } from '../../../src/lease/commands.js';
 import type { LeaseModel } from './lease-model.js';
@@ -13,47 +9,48 @@ interface Timed {
   readonly ttlMs: number;
   deadline: number;
   renewedAt: number;
-  /** Whatever renewed it, its time is over by then. */
+  /** The latest possible deadline, assuming that every call that named the lease renewed it. */
   latest: number;
-  /** The step at whose end it was found overdue. */
+  /** The step at whose end the lease was first found overdue. */
   overdueIn: number | undefined;
 }
 
-/** Time enough for rounding of doubles. */
+/** Tolerance for floating-point rounding. */
 const EPSILON_MS = 1e-6;
-/**
- * A lease whose Checkpoint is refused for load, or its Expire because of a hand-over, is looked at again after this, in
- * milliseconds.
- */
+/** Milliseconds after which a leader retries a Checkpoint rejected for load, or an Expire blocked by a transfer. */
 const RETRY_MS = 50;
 
-/** A lease as a key. */
+/** Returns the map key of a lease. */
 export function leaseKey({ domain, token }: { readonly domain: string; readonly token: number }): string {
   return `${domain} ${token}`;
 }
 
-/** How long a leader lets a lease live after a renewal came: TTL × 1.01 + 100 ms. */
+/** Returns how long a leader keeps a lease after a renewal arrives: TTL × 1.01 + 100 ms. */
 export function patience(ttlMs: number): number {
   return ttlMs * (1 + CLOCK_DRIFT) + EXPIRY_MARGIN_MS;
 }
 
-/** See the head of the file. One for each leadership, from the apply of its no-op. */
+/**
+ * Tracks when a leader may expire each lease at the earliest, and when it must at the latest. It also tracks pending
+ * checkpoints and ReadIndex rounds. The times come from the calls that the leader received. The member's real deadline
+ * always lies between `deadline` and `latest`. Each leader term gets an instance when its no-op is applied.
+ */
 export class LeaderClock {
   readonly term: number;
   readonly readyAt: number;
   readonly timed = new Map<string, Timed>();
-  /** Index of this leader's Expire, Void and Checkpoint of a lease that are not applied. */
+  /** This leader's unapplied Expire, ClearCheckpoint and Checkpoint entries, by lease key. */
   readonly expires = new Map<string, { readonly index: number; readonly step: number }>();
   readonly voids = new Map<string, { readonly index: number }>();
   readonly checkpoints = new Map<string, number>();
-  /** By round: the step in which it was sent first. */
+  /** The step in which each ReadIndex round was first sent, by round number. */
   readonly rounds: number[] = [0];
-  /** When a hand-over was last under way: nothing can be proposed then. */
+  /** When a leadership transfer was last in progress. The leader cannot propose during a transfer. */
   handoverAt = -Infinity;
-  /** After so many ticks the leader has got to every lease that it found, if nobody called for it before. */
+  /** The ticks left until the leader must have started a timer for every inherited lease. */
   #ticksToAll: number;
 
-  /** Every lease gets its full time, or what its checkpoint left, from here. */
+  /** Starts every lease's timer at `nowMs`, with its full time or with its checkpointed remainder. */
   constructor(term: number, state: LeaseModel, nowMs: number, timedPerTick: number) {
     this.term = term;
     this.readyAt = nowMs;
@@ -68,13 +65,13 @@ export class LeaderClock {
     this.timed.set(domain, { token, ttlMs, deadline, renewedAt: from, latest, overdueIn: undefined });
   }
 
-  /** An entry of this term was applied. */
+  /** Records an applied entry of this term. */
   applied(state: LeaseModel, command: Command, arrivedAt: (requestId: string) => number, nowMs: number): void {
     for (const domain of state.touched) {
       if (this.timed.get(domain)?.token !== state.live.get(domain)?.token) this.timed.delete(domain);
     }
     for (const lease of state.granted) {
-      // A waiter's time begins with its grant, whenever it called.
+      // A waiter's lease time starts at its grant, not at the arrival of its call.
       const waited = state.left.some(({ requestId }) => requestId === lease.requestId);
       const from = waited ? nowMs : arrivedAt(lease.requestId);
       this.#start(lease, from, from + patience(lease.ttlMs), nowMs + patience(lease.ttlMs));
@@ -95,7 +92,7 @@ export class LeaderClock {
     for (const key of leases) if (open.get(leaseKey(key))?.index === index) open.delete(leaseKey(key));
   }
 
-  /** A renewal that came at `at` counts, unless the fate of the lease is open. */
+  /** Records a renewal that arrived at `at`. It has no effect while an Expire of the lease is pending. */
   renew(lease: { readonly domain: string; readonly token: number }, at: number): void {
     const timed = this.timed.get(lease.domain);
     if (timed?.token !== lease.token || this.expires.has(leaseKey(lease))) return;
@@ -103,15 +100,15 @@ export class LeaderClock {
     timed.renewedAt = Math.max(timed.renewedAt, at);
   }
 
-  /** A call that may renew the lease is here at `at`, whatever becomes of it. */
+  /** Records that a call that may renew the lease was here at `at`, whatever its outcome. */
   named(lease: { readonly domain: string; readonly token: number }, at: number): void {
     const timed = this.timed.get(lease.domain);
     if (timed?.token === lease.token) timed.latest = Math.max(timed.latest, at + patience(timed.ttlMs));
   }
 
   /**
-   * At the end of a step: a lease whose time is over, by whatever may have renewed it, has its Expire at the next tick
-   * (contract 6; L5). `ticked`: there was one in this step.
+   * Runs at the end of a step. A lease past its latest possible deadline must get its Expire at the next tick, or the
+   * takeover bound would not hold. `ticked` tells whether this step had a tick.
    */
   checkOverdue(step: number, nowMs: number, ticked: boolean, fail: (text: string) => void): void {
     if (this.#ticksToAll > 0) {
@@ -124,17 +121,17 @@ export class LeaderClock {
         nowMs > Math.max(latest, this.handoverAt) + RETRY_MS && !this.expires.has(leaseKey({ domain, token }));
       timed.overdueIn = over ? (overdueIn ?? step) : undefined;
       if (over && ticked && overdueIn !== undefined && overdueIn < step) {
-        fail(`has not ended ${leaseKey({ domain, token })}, whose time was over ${nowMs - latest} ms ago`);
+        fail(`has not expired ${leaseKey({ domain, token })}, which was due ${nowMs - latest} ms ago`);
       }
     }
   }
 
-  /** True while a Checkpoint is decided and not applied, or applied and not voided. */
+  /** Whether the lease has a Checkpoint that is pending, or is applied and not yet cleared. */
   isFlagged(lease: Live | undefined): boolean {
     return lease !== undefined && (lease.leftMs !== undefined || this.checkpoints.has(leaseKey(lease)));
   }
 
-  /** Judges a command that this leader appended by itself at `index`, with the state as it was at the tick. */
+  /** Checks a command that this leader appended on its own initiative at `index`, against the state at the tick. */
   proposed(
     command: Command,
     index: number,
@@ -165,24 +162,25 @@ export class LeaderClock {
           this.checkpoints.set(leaseKey(key), index);
           if (timed === undefined) continue;
           const silent = nowMs - timed.renewedAt;
-          if (silent < timed.ttlMs / 2 - EPSILON_MS) fail(`checkpoints ${leaseKey(key)} after ${silent} ms of silence`);
+          if (silent < timed.ttlMs / 2 - EPSILON_MS)
+            fail(`checkpoints ${leaseKey(key)} only ${silent} ms after a renewal`);
           const left = Math.max(0, timed.deadline - nowMs - EPSILON_MS);
           if (key.leftMs < left || !Number.isInteger(key.leftMs)) {
-            fail(`checkpoints ${leaseKey(key)} with ${key.leftMs} ms, ${left} are left`);
+            fail(`checkpoints ${leaseKey(key)} with ${key.leftMs} ms, but ${left} ms are left`);
           }
         }
         return;
       case 'void':
         for (const key of command.leases) {
-          this.#timed(state, key, 'Void', fail);
+          this.#timed(state, key, 'ClearCheckpoint', fail);
           this.voids.set(leaseKey(key), { index });
         }
         return;
       case 'endHold':
         if (command.term !== this.term) fail(`proposes an EndHold of term ${command.term} in term ${this.term}`);
-        if (!state.holding) fail('ends a hold that there is not');
+        if (!state.holding) fail('proposes an EndHold without a grant freeze');
         if (nowMs - this.readyAt < holdMs - EPSILON_MS)
-          fail(`ends the hold after ${nowMs - this.readyAt} of ${holdMs} ms`);
+          fail(`ends the grant freeze after ${nowMs - this.readyAt} of ${holdMs} ms`);
         return;
       case 'acquire':
       case 'withdraw':
@@ -203,7 +201,7 @@ export class LeaderClock {
   ): Timed | undefined {
     const timed = this.timed.get(key.domain);
     if (timed?.token === key.token && state.live.get(key.domain)?.token === key.token) return timed;
-    fail(`proposes a ${what} of ${leaseKey(key)}, which does not live`);
+    fail(`proposes ${what} for ${leaseKey(key)}, which is not live`);
     return undefined;
   }
 }

@@ -1,4 +1,4 @@
-/** What the relation knows of one leadership, from the apply of its no-op: its clock, who waits, what is closed. */
+/** The reference model of one leader term. */
 import type { Command } from '../../../src/lease/commands.js';
 import { isPlanted } from '../faults/old-expiry.js';
 import { type Calls, type OpenCall, subjectOf } from './calls.js';
@@ -8,7 +8,7 @@ import type { LeaseModel, Outcome } from './lease-model.js';
 import { asksFor } from './matching.js';
 import { type Moment, Waits } from './waits.js';
 
-/** When a leadership began to serve, and what its member is configured with. */
+/** When a leader began to serve, and the member's settings that the model needs. */
 interface Begun {
   readonly nowMs: number;
   readonly step: number;
@@ -16,7 +16,7 @@ interface Begun {
   readonly timedPerTick: number;
 }
 
-/** See the head of the file. */
+/** Holds a leader's lease timers, waiters and cool-downs, from the step in which its no-op is applied. */
 export class Reign {
   readonly term: number;
   readonly clock: LeaderClock;
@@ -40,7 +40,7 @@ export class Reign {
     this.coolDowns = new CoolDowns(term, leases, nowMs);
   }
 
-  /** An entry of this term was applied, and came to `outcome`. */
+  /** Records an applied entry of this term and its `outcome`. */
   applied(leases: LeaseModel, command: Command, outcome: Outcome, at: Pick<Moment, 'step' | 'nowMs'>): void {
     const { nowMs } = at;
     const subject = subjectOf(command);
@@ -56,12 +56,12 @@ export class Reign {
     this.coolDowns.follow(leases, nowMs);
   }
 
-  /** A call came that this leader serves. */
+  /** Records a call that this leader serves. */
   came(call: OpenCall): void {
     this.waits.came(call);
   }
 
-  /** An entry that this leader appended by itself at `index`: a call asked for it, or its clock did. */
+  /** Checks an entry that this leader appended at `index`. A call or a timer must justify it. */
   proposed(command: Command, index: number, leases: LeaseModel, moment: Moment, holdMs: number): void {
     if (isPlanted(command)) return;
     const subject = subjectOf(command);
@@ -73,10 +73,10 @@ export class Reign {
       return;
     }
     for (const call of this.#calls.all()) if (asksFor(call, command, subject)) return;
-    this.#fail(`proposes a ${subject}, which nobody asked for`);
+    this.#fail(`proposes ${subject}, which no call requested`);
   }
 
-  /** The step is over. */
+  /** Runs the checks for the end of a step. */
   settle(leases: LeaseModel, moment: Moment): void {
     const { step, nowMs, ticked, handover } = moment;
     if (handover) this.clock.handoverAt = nowMs;
@@ -85,7 +85,7 @@ export class Reign {
     this.coolDowns.checkOverdue(step, nowMs, this.clock.handoverAt, ticked, this.#fail);
   }
 
-  /** Requests of which some acquire is here, or was in the step under way. */
+  /** Returns the request ids that had an open acquire at this leader during the current step. */
   called(): Set<string> {
     const ids = new Set<string>();
     for (const each of this.#calls.all()) {

@@ -1,4 +1,4 @@
-/** Holds a member's lease tables, and what it saves of them, against the model. */
+/** Compares a member's lease state, and the snapshots that it saves, with the model. */
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import type { State } from '../../../src/lease/state.js';
 import type {
@@ -16,10 +16,10 @@ import type { LeaseModel } from './lease-model.js';
 import type { Known, Live, Over } from './lease-state.js';
 import { limitsText } from './limits.js';
 
-/** Compares what changed since the last time; with `all`, everything. */
+/** Compares the parts that changed since the previous comparison, or the whole state if `all` is true. */
 export function compareLeases(model: LeaseModel, state: State, all: boolean, fail: (text: string) => void): void {
   compareLimits(model, state.limits, fail);
-  if (state.revision !== model.revision) fail(`its tables are at ${state.revision}, ${model.revision} is applied`);
+  if (state.revision !== model.revision) fail(`has its state at revision ${state.revision}, not ${model.revision}`);
   const names = all
     ? new Set([...model.live.keys(), ...model.closed.keys(), ...model.waiting.map(({ domain }) => domain)])
     : new Set([...model.touched, ...model.touchedNames]);
@@ -31,24 +31,24 @@ export function compareLeases(model: LeaseModel, state: State, all: boolean, fai
   }
   model.touchedIds.clear();
   if (model.touchedNames.size > 0) model.touchedNames.clear();
-  if (state.leases.size !== model.live.size) fail(`${state.leases.size} leases live, not ${model.live.size}`);
+  if (state.leases.size !== model.live.size) fail(`has ${state.leases.size} live leases, not ${model.live.size}`);
   if (state.coolDowns.size !== model.closed.size) {
-    fail(`${state.coolDowns.size} domains are closed, not ${model.closed.size}`);
+    fail(`has ${state.coolDowns.size} domains in cool-down, not ${model.closed.size}`);
   }
-  if (state.slots.size !== model.counting.size) fail(`${state.slots.size} names count, not ${model.counting.size}`);
+  if (state.slots.size !== model.counting.size) fail(`has ${state.slots.size} semaphores, not ${model.counting.size}`);
   if (state.queues.size !== new Set(model.waiting.map(({ domain }) => domain)).size) {
-    fail(`there are ${state.queues.size} queues`);
+    fail(`has ${state.queues.size} queues, unlike the model`);
   }
   if (state.requests.order.length !== model.over.length) {
-    fail(`${state.requests.order.length} finished requests are known, not ${model.over.length}`);
+    fail(`has ${state.requests.order.length} finished requests, not ${model.over.length}`);
   }
   if (state.requests.forgotten !== model.forgotten) {
-    fail(`has forgotten up to ${state.requests.forgotten}, not ${model.forgotten}`);
+    fail(`has forgotten requests up to revision ${state.requests.forgotten}, not ${model.forgotten}`);
   }
-  if (state.holding !== model.holding) fail(state.holding ? 'still holds grants back' : 'grants during the hold');
+  if (state.holding !== model.holding) fail(state.holding ? 'still freezes grants' : 'has lost the grant freeze');
 }
 
-/** The limits in force, or those in a cut. */
+/** Compares a member's current limits, or those in a snapshot, with the model's. */
 export function compareLimits(model: LeaseModel, limits: StateLimits, fail: (text: string) => void): void {
   if (limits === model.limits) return;
   const has = limitsText(limits);
@@ -56,7 +56,7 @@ export function compareLimits(model: LeaseModel, limits: StateLimits, fail: (tex
   if (has !== wanted) fail(`has the limits ${has}, not ${wanted}`);
 }
 
-/** Who holds it, who waits for it in which order, whether it is closed, how many slots it has. */
+/** Compares a domain's lease, queue order, cool-down and slot count. */
 function compareDomain(model: LeaseModel, state: State, name: string, fail: (text: string) => void): void {
   const domain = name as Domain;
   const lease = state.leases.get(domain);
@@ -67,23 +67,24 @@ function compareDomain(model: LeaseModel, state: State, name: string, fail: (tex
     .queueOf(name)
     .map(({ requestId }) => requestId)
     .join(', ');
-  if (queue !== own) fail(`${name} is waited for by ${queue}, not ${own}`);
+  if (queue !== own) fail(`${name} has the queue ${queue}, not ${own}`);
   const closed = state.coolDowns.get(domain);
-  if (!sameCoolDown(model.closed.get(name), closed)) fail(`${name} is ${closed === undefined ? 'open' : 'closed'}`);
+  if (!sameCoolDown(model.closed.get(name), closed))
+    fail(`${name} has ${closed === undefined ? 'no cool-down' : 'a wrong cool-down'}`);
   const counting = state.slots.get(domain)?.counting;
   if (!sameName(model.counting.get(name), counting)) fail(`${name} has ${counting?.slots ?? 'no'} slots`);
 }
 
-/** The table of a member as its cuts make it: which records it has, and up to where it knows what is over. */
+/** The on-disk table that a member's incremental snapshots build up. It has finished requests up to `revision`. */
 export interface Table {
-  /** Kind and key of each record but those of what is over. */
+  /** The kind and key of each record, except for finished requests. */
   readonly records: Set<string>;
-  /** Domains, slots and names that changed since the last cut. */
+  /** The domains and slots that changed since the previous snapshot. */
   readonly changed: Set<string>;
   revision: number;
 }
 
-/** The records of a state but those of what is over. */
+/** Returns the kind and key of each record of a state, except for finished requests. */
 export function recordsOf(model: LeaseModel): Set<string> {
   return new Set([
     ...[...model.live.keys()].map((domain) => `domain ${domain}`),
@@ -93,10 +94,11 @@ export function recordsOf(model: LeaseModel): Set<string> {
   ]);
 }
 
-/** A cut is the state at its index: every change since the one before is in it. */
+/** Checks that a snapshot has every change since the previous one, so that the table equals the state at its index. */
 export function checkCut(model: LeaseModel, table: Table, { changes }: Cut, fail: (text: string) => void): void {
   const { summary, put, remove } = changes;
-  if (summary.forgotten !== model.forgotten || summary.holding !== model.holding) fail('a cut has another summary');
+  if (summary.forgotten !== model.forgotten || summary.holding !== model.holding)
+    fail('a snapshot has a wrong summary');
   compareLimits(model, summary.limits, fail);
   const over = new Set<Known>();
   const fresh = new Set<string>();
@@ -104,7 +106,7 @@ export function checkCut(model: LeaseModel, table: Table, { changes }: Cut, fail
     if (record.type === 'finished') {
       for (const request of record.requests) {
         const own = model.ids.get(request.requestId);
-        if (own === undefined || !sameKnown(own, request)) fail(`a cut has another end of ${request.requestId}`);
+        if (own === undefined || !sameKnown(own, request)) fail(`a snapshot has a wrong end of ${request.requestId}`);
         else over.add(own);
       }
       continue;
@@ -112,7 +114,7 @@ export function checkCut(model: LeaseModel, table: Table, { changes }: Cut, fail
     const key = keyOf(record);
     table.records.add(key);
     fresh.add(key);
-    if (!sameRecord(model, record)) fail(`a cut has another ${key}`);
+    if (!sameRecord(model, record)) fail(`a snapshot has a wrong record for ${key}`);
   }
   for (const key of remove) if (key.type !== 'finished') table.records.delete(keyOf(key));
   for (const domain of table.changed) {
@@ -120,14 +122,15 @@ export function checkCut(model: LeaseModel, table: Table, { changes }: Cut, fail
       ['domain', model.live],
       ['coolDown', model.closed],
     ] as const) {
-      if (own.has(domain) && !fresh.has(`${kind} ${domain}`)) fail(`a cut lacks the changed ${kind} ${domain}`);
+      if (own.has(domain) && !fresh.has(`${kind} ${domain}`)) fail(`a snapshot lacks the changed ${kind} ${domain}`);
     }
   }
   const wanted = recordsOf(model);
-  for (const key of table.records) if (!wanted.has(key)) fail(`the table has a ${key}, which is over`);
+  for (const key of table.records) if (!wanted.has(key)) fail(`the table has an obsolete record for ${key}`);
   for (const key of wanted) if (!table.records.has(key)) fail(`the table lacks ${key}`);
   for (const request of model.over) {
-    if (request.finishedAt > table.revision && !over.has(request)) fail(`a cut lacks the end of ${request.requestId}`);
+    if (request.finishedAt > table.revision && !over.has(request))
+      fail(`a snapshot lacks the end of ${request.requestId}`);
   }
   table.changed.clear();
   table.revision = model.revision;
@@ -158,7 +161,7 @@ function sameCoolDown(own: CoolDown | undefined, other: CoolDown | undefined): b
   return own?.since === other?.since && own?.ms === other?.ms && own?.domain === other?.domain;
 }
 
-/** A member knows a holder's id by its domain, the others by what they are. */
+/** A member maps a holder's request id to its domain, and other ids to their waiter or finished request. */
 function sameKnown(own: Known | undefined, known: string | Waiter | FinishedRequest | undefined): boolean {
   if (own === undefined || known === undefined) return own === known;
   if ('version' in own) return known === own.domain;
@@ -190,7 +193,7 @@ function sameAsked(own: Waiter | Live, other: Waiter | Lease): boolean {
   );
 }
 
-/** The same pairs in the same order. */
+/** Whether both have the same pairs in the same order. */
 export function sameMetadata(own: Lease['metadata'], other: Lease['metadata']): boolean {
   return own.length === other.length && own.every((pair, at) => pair[0] === other[at]?.[0] && pair[1] === other[at][1]);
 }
@@ -233,5 +236,7 @@ function idText(known: string | Known | undefined): string {
   if (known === undefined) return 'unknown';
   if (typeof known === 'string') return `live in ${known}`;
   if ('version' in known) return `live in ${known.domain}`;
-  return 'finishedAt' in known ? `over at ${known.finishedAt} (${known.reason})` : `waiting since ${known.queuedAt}`;
+  return 'finishedAt' in known
+    ? `finished at ${known.finishedAt} (${known.reason})`
+    : `waiting since ${known.queuedAt}`;
 }

@@ -1,10 +1,10 @@
-/** The one committed log of an incarnation, as all members that applied it showed it, and the state at each of its indexes. */
+/** The committed log of one incarnation, and the lease state at each of its indexes. */
 import type { Command } from '../../../src/lease/commands.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { LeaseModel, type Outcome } from './lease-model.js';
 import { sameEntry } from './log.js';
 
-/** Copies of the state are kept so many entries apart. */
+/** The number of entries between two cached copies of the state. */
 const EVERY = 64;
 
 interface Recorded {
@@ -12,10 +12,13 @@ interface Recorded {
   readonly command: Command | undefined;
 }
 
-/** Told of each entry once, in order, of the state that it made and of what it came to; a no-op and a configuration are no command. */
+/**
+ * Is called once for each entry, in order, with the resulting state and the entry's outcome. `command` is undefined for
+ * a no-op or a configuration.
+ */
 export type Decided = (command: Command | undefined, state: LeaseModel, outcome: Outcome) => void;
 
-/** See the head of the file. */
+/** Collects the entries that members apply, and checks that all members apply the same ones. */
 export class LeaseHistory {
   readonly #entries = new Map<number, Recorded>();
   readonly #states = new Map<number, LeaseModel>();
@@ -23,7 +26,7 @@ export class LeaseHistory {
   readonly #first: number;
   readonly #decided: Decided;
 
-  /** Begins with the state at the start of the history. */
+  /** `state` is the incarnation's initial state. */
   constructor(state: LeaseModel, decided: Decided) {
     this.#decided = decided;
     this.#first = state.index;
@@ -31,7 +34,7 @@ export class LeaseHistory {
     this.#states.set(state.index, state.copy());
   }
 
-  /** A member applies `entry`: what it says. Every member applies the same (state machine safety). */
+  /** Records that a member applies `entry`, checks Raft's State Machine Safety, and returns the entry's command. */
   applied(entry: Entry, decode: (payload: Uint8Array) => Command, fail: (text: string) => void): Command | undefined {
     const known = this.#entries.get(entry.index);
     if (known !== undefined) {
@@ -54,7 +57,7 @@ export class LeaseHistory {
     return command;
   }
 
-  /** The state at `index`, built from the log; undefined where some of the log was never seen. */
+  /** Rebuilds the state at `index` from the log. Returns undefined if some of the entries were never seen. */
   stateAt(index: number): LeaseModel | undefined {
     if (index < this.#first || index > this.#frontier.index) return undefined;
     let from = index - (index % EVERY);

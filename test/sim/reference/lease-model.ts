@@ -1,8 +1,4 @@
-/**
- * The lease state machine once more, from the text of design 7 and as plain as it can be: what each command does to the
- * domains, to those who wait, and to the request ids. Nothing of `src/lease` runs here: every question is a walk over
- * lists.
- */
+/** An independent and deliberately naive implementation of the lease state machine (docs/internals/leases.md). */
 import type { EndedView } from '../../../src/base/api.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type { Command, Passing } from '../../../src/lease/commands.js';
@@ -10,7 +6,7 @@ import type { CoolDown, RefusalReason, StateLimits, Waiter } from '../../../src/
 import type { Loaded } from '../../../src/replica/types.js';
 import { LeaseState, type Live, nameOf, type Over } from './lease-state.js';
 
-/** What an entry came to, for whoever asked for it. */
+/** The result of an entry for the call that requested it. */
 export type Outcome =
   | { readonly type: 'granted'; readonly token: number }
   | { readonly type: 'queued' }
@@ -29,13 +25,13 @@ type CommandOf<Type extends Command['type']> = Extract<Command, { readonly type:
 
 const DONE: Outcome = { type: 'done' };
 
-/** See the head of the file. */
+/** Applies commands to domains, waiters and request ids. It runs no code from `src/lease` and uses linear scans. */
 export class LeaseModel extends LeaseState {
-  /** What the last entry granted. */
+  /** The leases that the last entry granted. */
   granted: Live[] = [];
-  /** Who left a queue by the last entry, granted or not. */
+  /** The waiters that the last entry removed from a queue, with or without a grant. */
   left: Waiter[] = [];
-  /** Domains and slots, names with their queues, and ids that changed since somebody emptied it. */
+  /** The domains and slots that changed since a caller cleared the set. The next two do so for queues and for ids. */
   readonly touched = new Set<string>();
   readonly touchedNames = new Set<string>();
   readonly touchedIds = new Set<string>();
@@ -46,7 +42,7 @@ export class LeaseModel extends LeaseState {
     return copy;
   }
 
-  /** The next entry, of `term`; a no-op and a configuration are no command. */
+  /** Applies the next entry, which has `term`. `command` is undefined for a no-op or a configuration. */
   apply(term: number, command: Command | undefined): Outcome {
     this.index++;
     this.granted = [];
@@ -199,8 +195,8 @@ export class LeaseModel extends LeaseState {
   }
 
   /**
-   * Whatever is free now of the names of `freed` goes to who waits for it and is not passed over by any list of the entry:
-   * first come first, lowest slot first.
+   * Grants the free domains and slots of the names in `freed` to their waiters, in queue order and lowest slot first.
+   * Skips every waiter that one of the entry's `lists` marks as disconnected.
    */
   #handOver(freed: readonly string[], lists: readonly Passing[], atUnixMs: number): void {
     if (this.holding) return;
@@ -311,7 +307,7 @@ export class LeaseModel extends LeaseState {
     this.touchedIds.add(over.requestId);
   }
 
-  /** The oldest go, all of one revision together, while at least as many remain as are to be kept. */
+  /** Drops the oldest finished requests, a whole revision at a time, as long as the configured number remains. */
   #forget(): void {
     const keep = this.limits.finishedRequests;
     while (this.over.length > keep) {
@@ -333,7 +329,7 @@ export class LeaseModel extends LeaseState {
   }
 }
 
-/** The state that a disk held at a start. */
+/** Builds the model from the state that a process loaded from its disk. */
 export function stateOnDisk({ genesis, snapshot, summary, records }: Loaded): LeaseModel {
   const model = new LeaseModel(genesis.history, snapshot.index, summary);
   model.load(records);

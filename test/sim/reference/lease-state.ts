@@ -1,7 +1,4 @@
-/**
- * What the lease tables hold, as the relation keeps it: plain lists and maps, and the questions that can be asked of them,
- * each a walk. Nothing of `src/lease` runs here. What commands do to it is in `lease-model.ts`.
- */
+/** The data and queries of the reference lease model. Its commands are in `lease-model.ts`. */
 import type { EndedView, EndReason, LeaseRef } from '../../../src/base/api.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type {
@@ -15,48 +12,48 @@ import type {
   Waiter,
 } from '../../../src/lease/types.js';
 
-/** A lease that lives. */
+/** A live lease. */
 export interface Live extends Omit<Lease, 'version' | 'checkpointLeftMs'> {
   version: number;
   leftMs: number | undefined;
-  /** Index of the last Checkpoint that was applied. */
+  /** The index of the last applied Checkpoint. */
   checkpointed: number;
-  /** Index and term of the last Void that was applied. */
+  /** The index and term of the last applied ClearCheckpoint. */
   voided: { readonly index: number; readonly term: number } | undefined;
 }
 
-/** A request that is over. */
+/** A finished request. */
 export type Over = FinishedRequest;
 
-/** What is known of a request id. */
+/** The state of a known request id. */
 export type Known = Live | Waiter | Over;
 
-/** Whose quota it counts against, and below which prefixes. */
+/** The principal and domain that decide which quotas apply to a request. */
 interface Asking {
   readonly principal: string;
   readonly domain: string;
 }
 
-/** See the head of the file. */
+/** The lease state in plain lists and maps. Queries are linear scans and run no code from `src/lease`. */
 export class LeaseState {
   /** Raft index of the last entry applied. */
   index: number;
   readonly start: number;
   readonly base: number;
-  /** Replaced by each entry that changes them. */
+  /** An entry that changes the limits replaces this object. */
   limits: StateLimits;
   forgotten: number;
   holding: boolean;
   /** By domain or slot. */
   readonly live = new Map<string, Live>();
-  /** Everybody who waits for anything, in the order in which they came. */
+  /** The waiters of all domains, in arrival order. */
   waiting: Waiter[] = [];
-  /** Domains and slots that are closed. */
+  /** The domains and slots in cool-down. */
   readonly closed = new Map<string, CoolDown>();
-  /** Names whose slots are counted. */
+  /** The semaphores by name. */
   readonly counting = new Map<string, CountingName>();
   readonly ids = new Map<string, Known>();
-  /** In the order of their ends. */
+  /** The finished requests, oldest first. */
   over: Over[] = [];
 
   constructor(history: { readonly start: number; readonly base: number }, index: number, summary: StateSummary) {
@@ -77,7 +74,7 @@ export class LeaseState {
     return { forgotten: forgotten as StateSummary['forgotten'], holding, limits };
   }
 
-  /** Fills in what a table holds. */
+  /** Fills the state from stored records. */
   load(records: Iterable<StateRecord>): void {
     for (const record of records) {
       switch (record.type) {
@@ -107,7 +104,7 @@ export class LeaseState {
     for (const request of this.over) this.ids.set(request.requestId, request);
   }
 
-  /** Fills in what `other` holds. */
+  /** Fills the state with a copy of `other`. */
   copyFrom(other: LeaseState): void {
     for (const lease of other.live.values()) {
       const own = { ...lease };
@@ -121,7 +118,7 @@ export class LeaseState {
     for (const request of [...this.waiting, ...this.over]) this.ids.set(request.requestId, request);
   }
 
-  /** How (domain, token), which does not live, ended. */
+  /** Returns how a lease ended. The lease must not be live. */
   endOf({ domain, token }: { readonly domain: string; readonly token: number }): EndedView {
     const request = this.over.find((each) => each.token === token && each.domain === domain);
     if (request !== undefined) return this.viewOf(request);
@@ -136,33 +133,33 @@ export class LeaseState {
     return { lease, reason, by, note, currentToken: this.tokenOf(domain) };
   }
 
-  /** Who waits for `name`, first come first. */
+  /** Returns the waiters for `name` in queue order. */
   queueOf(name: string): readonly Waiter[] {
     return this.waiting.filter(({ domain }) => domain === name);
   }
 
-  /** What may be granted to somebody who asks for `name`: itself, or each of its slots, the lowest first. */
+  /** Returns the domains that an acquire of `name` can get: `name` itself, or a semaphore's slots, lowest first. */
   placesOf(name: string): readonly string[] {
     const slots = this.counting.get(name)?.slots;
     return slots === undefined ? [name] : Array.from({ length: slots }, (_, at) => `${name}#${at}`);
   }
 
-  /** The first place of `name` that nobody holds and that is not closed. */
+  /** Returns the first slot of `name` that is neither held nor in cool-down. An exclusive lock is its own only slot. */
   freePlace(name: string): string | undefined {
     return this.placesOf(name).find((place) => !this.live.has(place) && !this.closed.has(place));
   }
 
-  /** True when no place of `name` is free and at least one is closed. */
+  /** Whether no slot of `name` is free and at least one is in cool-down. */
   coolsDown(name: string): boolean {
     return this.isTaken(name) && this.placesOf(name).some((place) => this.closed.has(place));
   }
 
-  /** True when each place of `name` is held or closed. */
+  /** Whether every slot of `name` is held or in cool-down. */
   isTaken(name: string): boolean {
     return this.freePlace(name) === undefined;
   }
 
-  /** The first lease that stands in the way of whoever wants `name`. */
+  /** Returns the lease on the lowest held slot of `name`. */
   inTheWay(name: string): Live | undefined {
     for (const place of this.placesOf(name)) {
       const lease = this.live.get(place);
@@ -180,7 +177,7 @@ export class LeaseState {
     return lease?.token === token ? lease : undefined;
   }
 
-  /** A name is exclusive or counting, never both, and has one number of slots for good. */
+  /** Whether `slots` conflicts with the use of `name`. A name is a lock or a semaphore, and a slot count is fixed. */
   isOtherwise(name: string, slots: number): boolean {
     const known = this.counting.get(name);
     if (known !== undefined) return known.slots !== slots;
@@ -188,19 +185,19 @@ export class LeaseState {
     return slots > 1 && exclusive;
   }
 
-  /** True when one more lease would be more than whoever asks for it, or a prefix of what is asked for, may have. */
+  /** Whether one more lease would exceed the principal's quota or a prefix quota. */
   isFullOfLeases(asked: Asking): boolean {
     return this.#hasAll(asked) || this.#isFullBelow(asked, 'leases', [...this.live.values()]);
   }
 
-  /** Likewise for one more waiter, which may become a lease. */
+  /** Whether one more waiter would exceed a quota. A waiter also counts against the principal's lease quota. */
   isFullOfWaiters(asked: Asking): boolean {
     const own = this.waiting.filter(({ principal }) => principal === asked.principal);
     if (own.length >= this.limits.waitersPerPrincipal) return true;
     return this.#hasAll(asked) || this.#isFullBelow(asked, 'waiters', this.waiting);
   }
 
-  /** Likewise for one more counting name: whoever begins one leaves as many to others as it has itself. */
+  /** Whether the principal may not create another semaphore. It must own fewer than remain available. */
   isFullOfNames({ principal }: Asking): boolean {
     const left = this.limits.countingNames - this.counting.size;
     const own = [...this.counting.values()].filter((each) => each.principal === principal);
@@ -219,7 +216,7 @@ export class LeaseState {
     });
   }
 
-  /** The field in which an Acquire is not what its id stands for. */
+  /** Returns the first field in which an Acquire differs from the earlier request with the same id. */
   difference(
     known: Known,
     command: Pick<Waiter, 'owner' | 'domain' | 'ttlMs' | 'holder' | 'coolDownMs' | 'slots'>,
@@ -240,7 +237,7 @@ export class LeaseState {
   }
 }
 
-/** What somebody asked for who was granted `domain`: itself, or the name in front of the number of a slot. */
+/** Returns the name that a client acquires to get `domain`, which is `domain` without its slot number. */
 export function nameOf(domain: string): string {
   return domain.split('#')[0] ?? domain;
 }

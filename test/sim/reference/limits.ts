@@ -1,11 +1,11 @@
-/** The limits of a lease model, held against what a member has, saves and tells. */
+/** Compares the model's limits with those that a member holds, saves or reports. */
 import type { SharedLimits } from '../../../src/base/shared-limits.js';
 import type { StateLimits } from '../../../src/lease/types.js';
 
-/** Limits are never changed, only replaced, and asked for at every step. */
+/** A cache for the comparison at every step. A limits object is immutable, so it can be the key. */
 const texts = new WeakMap<StateLimits, string>();
 
-/** One text for equal limits. */
+/** Returns a canonical string, which is equal for equal limits. */
 export function limitsText(limits: StateLimits): string {
   const known = texts.get(limits);
   if (known !== undefined) return known;
@@ -17,7 +17,7 @@ export function limitsText(limits: StateLimits): string {
   return text;
 }
 
-/** Whether that is what operators are told of these limits. */
+/** Whether the limits that a response reports to an operator match `own`. */
 export function isSame(own: StateLimits, told: SharedLimits): boolean {
   const { queueLimit: queue, leasesPerPrincipal, waitersPerPrincipal, prefixQuotas: prefixes } = told;
   return limitsText(own) === limitsText({ ...own, queue, leasesPerPrincipal, waitersPerPrincipal, prefixes });

@@ -1,7 +1,7 @@
-/** A log as the relation believes it to be. */
+/** The reference model of a Raft log. */
 import type { Entry, Position } from '../../../src/raft/types.js';
 
-/** Entries from `anchor` on. What lies before the anchor is committed and stands in a durable state. */
+/** The entries after the compaction point. Earlier entries are committed and covered by a durable snapshot. */
 export class ModelLog {
   anchor: Position;
   readonly entries: Entry[];
@@ -31,26 +31,26 @@ export class ModelLog {
     this.entries.push(entry);
   }
 
-  /** Removes what stands at and above `from`. */
+  /** Removes the entries from index `from` on. */
   cut(from: number): void {
     this.entries.length = Math.max(0, from - this.anchor.index - 1);
   }
 
-  /** Forgets what stands at and below `index`. */
+  /** Removes the entries up to and including `index`. */
   compact(index: number): void {
     const term = this.termAt(index) ?? 0;
     this.entries.splice(0, index - this.anchor.index);
     this.anchor = { index, term };
   }
 
-  /** Begins anew behind a snapshot. */
+  /** Empties the log, which then continues after a snapshot. */
   reset({ index, term }: Position): void {
     this.entries.length = 0;
     this.anchor = { index, term };
   }
 }
 
-/** True when both say the same. */
+/** Whether both entries have the same index, term, kind and payload. */
 export function sameEntry(left: Entry | undefined, right: Entry | undefined): boolean {
   if (left === right) return true;
   if (left?.index !== right?.index || left?.term !== right?.term || left?.kind !== right?.kind) return false;

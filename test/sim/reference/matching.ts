@@ -1,10 +1,10 @@
-/** Which leases a call speaks of, and which entry may have been appended for it. */
+/** Matches calls to the leases that they name and to the entries that were appended for them. */
 import type { Command } from '../../../src/lease/commands.js';
 import { type OpenCall, subjectOf } from './calls.js';
 import type { LeaseModel } from './lease-model.js';
 import type { Live } from './lease-state.js';
 
-/** The live leases that a call speaks of. */
+/** Returns the live leases that a call would renew. */
 export function leasesOf({ call }: OpenCall, state: LeaseModel): Live[] {
   if (call.type === 'acquire') {
     const known = state.ids.get(call.requestId);
@@ -17,7 +17,7 @@ export function leasesOf({ call }: OpenCall, state: LeaseModel): Live[] {
   });
 }
 
-/** Whether the call is what the command carries out, with all that counts. */
+/** Whether `command` carries out this call, with the same arguments and principal. */
 export function asksFor({ call, principal, seen }: OpenCall, command: Command, subject: string): boolean {
   if (subjectOf(call) !== subject) return false;
   const owner = principal.authenticated ? principal.name : '';

@@ -1,33 +1,34 @@
 /**
- * How a leader may change who counts (paper 6, thesis 4): by one step at a time, each committed before the next; voters by
- * a joint configuration, in which a majority of each half counts, and which it leaves by itself. It counts from the append.
+ * The rules for membership changes (Raft paper §6, thesis chapter 4). A leader makes one change at a time and commits
+ * it before the next. A change of voters goes through a joint configuration, which needs a majority of both the
+ * incoming and the outgoing voters, and which the leader leaves on its own. A configuration applies once appended.
  */
 import type { Configuration, Member } from '../../../src/raft/types.js';
 import type { Calls } from './calls.js';
 import { keyOf, nodeOf } from './members.js';
 import { inForce, type RaftModel } from './raft-state.js';
 
-/** Judges a configuration that a leader is about to append. */
+/** Checks a configuration that a leader is about to append. */
 export function checkChange(model: RaftModel, next: Configuration, fail: (text: string) => void): void {
   const { index, configuration: current } = inForce(model);
-  // Two leaders could each begin one, and no majority of one would meet one of the other (M1).
+  // Otherwise two successive leaders could each start a change, and the two majorities might not overlap.
   if (model.commit < (model.leading?.termStart ?? 0))
-    fail('changes the members before an entry of its term is committed');
-  if (index > model.commit) fail(`changes the members while the change at ${index} is not committed`);
+    fail('changes the membership before an entry of its term is committed');
+  if (index > model.commit) fail(`changes the membership while the change at index ${index} is uncommitted`);
   const before = textOf(current.voters);
   if (current.outgoing.length > 0) {
-    // Nothing else may come of a joint one.
+    // A joint configuration may only be followed by its incoming voters, with the same learners.
     const left = next.outgoing.length === 0 && textOf(next.voters) === before;
     if (!left || textOf(next.learners) !== textOf(current.learners))
-      fail('leaves a joint configuration for another one');
+      fail('leaves a joint configuration for a configuration other than its target');
     return;
   }
   const outgoing = textOf(next.voters) === before ? '' : before;
   if (textOf(next.outgoing) !== outgoing)
-    fail(`goes on with the outgoing half ${textOf(next.outgoing)}, not ${outgoing}`);
+    fail(`appends a configuration with the outgoing voters ${textOf(next.outgoing)}, not ${outgoing}`);
 }
 
-/** A leader speaks with whoever is listed since the step before. Who comes again later is new to it. */
+/** Updates a leader's peers to the configuration as of the previous step. A re-added member starts from scratch. */
 export function followMembers(model: RaftModel): void {
   const { leading, key, ticks } = model;
   const who = inForce(model);
@@ -42,18 +43,18 @@ export function followMembers(model: RaftModel): void {
 }
 
 /**
- * At the end of a step a leader has left a joint configuration that is committed (M4: not before), and hands over when it
- * counts no more (M7). `handover`: it does.
+ * Runs at the end of a step. A leader must have left a committed joint configuration. It must also be transferring
+ * leadership once its own removal is committed. `transferring` tells whether it is.
  */
 export function checkMembersSettled(model: RaftModel, handover: boolean, fail: (text: string) => void): void {
   const { leading, commit, key } = model;
   const { index, configuration, halves } = inForce(model);
   if (leading === undefined || handover || index > commit || commit < leading.termStart) return;
-  if (configuration.outgoing.length > 0) fail(`stays in the joint configuration at ${index}, which is committed`);
-  else if (!halves.some((half) => half.includes(key))) fail('leads on and does not count any more');
+  if (configuration.outgoing.length > 0) fail(`stays in the committed joint configuration at index ${index}`);
+  else if (!halves.some((half) => half.includes(key))) fail('remains leader although it is no longer a voter');
 }
 
-/** Everybody whom a configuration names, and how each counts. */
+/** Returns a canonical string of a configuration's voters, outgoing voters and learners. */
 export function whoText({ voters, outgoing, learners }: Configuration): string {
   return [voters, outgoing, learners].map(textOf).join(' | ');
 }
@@ -63,25 +64,26 @@ function textOf(members: readonly Member[]): string {
 }
 
 /**
- * Judges a change that was just appended at `index` by what an operator is promised: it was asked for, who is to vote has
- * what the leader has, and unless it is forced the leader hears a majority of those who are to vote.
+ * Checks the change just appended at `index` against the promises to an operator. A call must have requested it, and
+ * every new voter must have caught up. Unless it is forced, the leader must hear from a majority of the new voters.
  */
 export function checkAsked(model: RaftModel, index: number, calls: Calls, fail: (text: string) => void): void {
   const { leading, electorates, key, ticks, minTicks } = model;
   const at = electorates.findIndex((each) => each.index === index);
   const [before, next] = [electorates[at - 1], electorates[at]];
-  // The leader leaves a joint one by itself.
+  // Leaving a joint configuration needs no request.
   if (leading === undefined || before === undefined || next === undefined || before.halves.length > 1) return;
   const asked = [...calls.all()].flatMap(({ call }) => (call.type === 'changeMembers' ? [call] : []));
-  if (asked.length === 0) fail(`changes the members at ${index}, and nobody asked for it`);
+  if (asked.length === 0) fail(`changes the membership at index ${index}, which no call requested`);
   if (next.halves.length === 1) return;
   const voters = next.configuration.voters.map(keyOf);
   const matchOf = (voter: string): number => leading.match.get(voter) ?? 0;
   const early = voters.find((voter) => before.halves[0]?.includes(voter) === false && matchOf(voter) < before.index);
-  if (early !== undefined) fail(`lets ${nodeOf(early)} vote, which has ${matchOf(early)} of ${index - 1} entries`);
+  if (early !== undefined) fail(`promotes ${nodeOf(early)}, which has only ${matchOf(early)} of ${index - 1} entries`);
   const heard = voters.filter(
     (voter) => voter === key || (ticks - (leading.heardAt.get(voter) ?? 0) < minTicks && matchOf(voter) > 0),
   );
   const isForced = asked.some(({ force }) => force);
-  if (!isForced && 2 * heard.length <= voters.length) fail(`hears ${heard.length} of ${voters.length} who are to vote`);
+  if (!isForced && 2 * heard.length <= voters.length)
+    fail(`changes the voters while it hears from only ${heard.length} of ${voters.length}`);
 }

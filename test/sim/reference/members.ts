@@ -1,10 +1,10 @@
-/** Who is who, and what a majority is, in words of this folder. */
+/** Member keys and quorum arithmetic for the reference model. */
 import type { Configuration, Member } from '../../../src/raft/types.js';
 
-/** The last key of each node: most members have one directory for a whole run, and every message names two members. */
+/** Caches each node's last key. Most nodes keep one directory for a whole run, and every message needs two keys. */
 const KEYS = new Map<string, { readonly directory: string; readonly key: string }>();
 
-/** A (node, directory) pair as one string. */
+/** Returns a (node, directory) pair as one string. */
 export function keyOf({ node, directory }: Member): string {
   const known = KEYS.get(node);
   if (known?.directory === directory) return known.key;
@@ -13,40 +13,40 @@ export function keyOf({ node, directory }: Member): string {
   return key;
 }
 
-/** The pair, or undefined for none. */
+/** Returns the member's key, or undefined without a member. */
 export function optionalKey(member: Member | undefined): string | undefined {
   return member === undefined ? undefined : keyOf(member);
 }
 
-/** The node of a pair. */
+/** Returns the node part of a key. */
 export function nodeOf(key: string): string {
   return key.slice(0, key.indexOf('/'));
 }
 
-/** A configuration as the relation counts it. */
+/** A configuration, prepared for counting quorums. */
 export interface Electorate {
-  /** Of the entry that set it. */
+  /** The index of the configuration's entry. */
   readonly index: number;
   readonly configuration: Configuration;
-  /** The voters of each half; one half unless it is joint. */
+  /** One set of voters, or the incoming and the outgoing voters of a joint configuration. */
   readonly halves: readonly (readonly string[])[];
-  /** Everybody whom it names. */
+  /** All members, including learners. */
   readonly listed: ReadonlySet<string>;
 }
 
-/** Who counts under `configuration`, set by the entry at `index`. */
+/** Prepares the configuration of the entry at `index`. */
 export function electorate(index: number, configuration: Configuration): Electorate {
   const halves = [configuration.voters, configuration.outgoing].filter((half) => half.length > 0);
   const all = [...configuration.voters, ...configuration.outgoing, ...configuration.learners];
   return { index, configuration, halves: halves.map((half) => half.map(keyOf)), listed: new Set(all.map(keyOf)) };
 }
 
-/** True when more than half of every half satisfies `yes`. */
+/** Whether a majority of every voter set satisfies `yes`. */
 export function majority({ halves }: Electorate, yes: (voter: string) => boolean): boolean {
   return halves.every((half) => 2 * half.filter(yes).length > half.length);
 }
 
-/** The greatest of `values` that a majority has reached, 0 if none. */
+/** Returns the highest value that a majority of every voter set has reached, or 0 if there is none. */
 export function reached(who: Electorate, valueOf: (voter: string) => number): number {
   let best = 0;
   for (const half of who.halves) {

@@ -1,15 +1,15 @@
-/** The memory cluster of the tests under the relation: every step of every replica is shown to it. */
+/** Connects the in-memory test cluster to a simulator observer. */
 import type { ClusterSettings } from '../../support/cluster-node.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import type { Observer, Process, Step } from '../observation.js';
 
-/** See the head of the file. */
+/** A memory cluster that passes every step of every replica to an observer. */
 export class ObservedCluster extends MemoryCluster {
   /** Undefined while the base class starts its first nodes. */
   declare private observer: Observer | undefined;
   declare private runs: number;
   declare private processes: Map<string, Process>;
-  /** Steps shown so far. */
+  /** The number of steps observed so far. */
   declare steps: number;
 
   constructor(observer: Observer, settings: ClusterSettings) {

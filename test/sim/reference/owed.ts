@@ -1,7 +1,6 @@
 /**
- * What a process owes at the end of a step (S5, L2; design 7 and 8). The other checks say what may be done; these say
- * what may not be left undone, so that a call that is forgotten, or a lease that never ends, shows at once and not when
- * somebody's patience is over.
+ * Checks the work that a process must have finished by the end of a step. Most other checks restrict what a process may
+ * do. These detect a forgotten call at once, instead of when its client times out.
  */
 import type { LeaseRef } from '../../../src/base/api.js';
 import type { Calls } from './calls.js';
@@ -9,7 +8,7 @@ import { type LeaderClock, leaseKey } from './leader-clock.js';
 import type { LeaseModel } from './lease-model.js';
 import type { RaftModel } from './raft-state.js';
 
-/** What the debts of a step are judged by. */
+/** The model state that the obligations are checked against. */
 export interface Ledger {
   readonly model: RaftModel;
   readonly leases: LeaseModel;
@@ -18,7 +17,7 @@ export interface Ledger {
   readonly fail: (text: string) => void;
 }
 
-/** After each step. */
+/** Runs after each step. */
 export function checkOwed(ledger: Ledger): void {
   const { model, clock } = ledger;
   if (model.leading === undefined) checkHandedBack(ledger);
@@ -29,30 +28,30 @@ export function checkOwed(ledger: Ledger): void {
 }
 
 /**
- * A node that does not lead has no call of another node open: what it served as leader went back with its leadership.
- * The end of a hand-over is told by itself.
+ * A node that is not the leader must have no forwarded call open: it returns such calls when it steps down. A
+ * leadership transfer is exempt, because it gets its response when it ends.
  */
 function checkHandedBack({ calls, fail }: Ledger): void {
   for (const { from, id, over, twin, call } of calls.all()) {
     if (from === '' || over || twin || call.type === 'transferLeadership') continue;
-    fail(`keeps call ${id} of ${from}, and does not lead`);
+    fail(`keeps call ${id} from ${from} although it is not the leader`);
   }
 }
 
 /**
- * A leader keeps no copy of a call that was meant for another leadership: the node that took the call may have passed it
- * to the leader in between, and have its answer. The end of a hand-over is told by itself.
+ * A leader must not keep a call that was forwarded for another term. The forwarder may have sent it to an intermediate
+ * leader and already have a response. A leadership transfer is exempt.
  */
 function checkMeantFor({ calls, fail }: Ledger, term: number): void {
   for (const { from, id, over, twin, call, meantFor } of calls.all()) {
     if (meantFor === undefined || over || twin || meantFor === term || call.type === 'transferLeadership') continue;
-    fail(`serves call ${id} of ${from}, which was meant for term ${meantFor}, in term ${term}`);
+    fail(`serves call ${id} from ${from} in term ${term}, although it was forwarded for term ${meantFor}`);
   }
 }
 
 /**
- * A renewal that waits for nothing any more, because all that it names is over, is answered: neither for an Expire, whose
- * outcome is known, nor for a Void that was appended for it and goes its way.
+ * A renewal whose leases have all ended must get its response once a later ReadIndex round is confirmed. It must not
+ * keep waiting for an Expire or a ClearCheckpoint that has already been applied.
  */
 function checkFatesTold(
   { leases, calls, fail }: Ledger,
@@ -64,11 +63,11 @@ function checkFatesTold(
     const waits = ({ domain, token }: LeaseRef): boolean =>
       leases.live.get(domain)?.token === token || clock.voids.has(leaseKey({ domain, token }));
     if (call.leases.some(waits)) continue;
-    // Of several rounds of one step it is not known for which the call waits.
+    // If one step sent several rounds, the model cannot tell which of them the call waits for.
     const sent = clock.rounds[confirmed] ?? 0;
     if (sent > since.step || (confirmed === issued && sent === since.step)) {
       const names = call.leases.map(leaseKey).join(', ');
-      fail(`does not answer renewal ${id} of ${names}, which are over, though round ${confirmed} is confirmed`);
+      fail(`does not respond to renewal ${id} of the ended ${names}, although round ${confirmed} is confirmed`);
     }
   }
 }

@@ -1,15 +1,15 @@
-/** Ticks, stalls and the disk: what a core does without being spoken to. */
+/** The Raft model's rules for events other than messages: ticks, stalls and completed writes. */
 import type { Context } from '../../../src/replica/state.js';
 import { majority } from './members.js';
 import { advance } from './raft-messages.js';
 import { askPreVotes, askWhetherListed, countVote, follow, mayCampaign } from './raft-roles.js';
 import { inForce, type RaftModel } from './raft-state.js';
 
-/** The ticks of a process: no faster than its clock. */
+/** Checks that a process counts ticks no faster than its clock runs. */
 export class TickCount {
   #firstAt: number | undefined;
 
-  /** `ticks` were counted in a step at `nowMs`. */
+  /** Checks a step at `nowMs` in which the core counted `ticks` ticks. */
   check(
     ticks: number,
     ticked: boolean,
@@ -25,7 +25,7 @@ export class TickCount {
   }
 }
 
-/** A process that did not run for longer than an election time-out does not lead or campaign (P15). */
+/** A leader or candidate that was paused for longer than an election timeout becomes a follower. */
 export function noticeGap(model: RaftModel, nowMs: number, electionMaxMs: number): void {
   const gap = model.lastStepAt === undefined ? 0 : nowMs - model.lastStepAt;
   model.lastStepAt = nowMs;
@@ -33,7 +33,7 @@ export function noticeGap(model: RaftModel, nowMs: number, electionMaxMs: number
   if (gap > electionMaxMs && !model.stalled && model.role !== 'follower') follow(model, model.term, undefined);
 }
 
-/** A write that is not done after an election time-out: likewise, until it is. */
+/** A write pending for longer than an election timeout makes the member a follower until the write completes. */
 export function noticeDisk(model: RaftModel, nowMs: number, electionMaxMs: number): void {
   let oldest = nowMs;
   for (const at of model.pendingWrites.values()) oldest = Math.min(oldest, at);
@@ -43,7 +43,7 @@ export function noticeDisk(model: RaftModel, nowMs: number, electionMaxMs: numbe
   if (stalled && model.role !== 'follower') follow(model, model.term, undefined);
 }
 
-/** `count` ticks pass. */
+/** Advances the model by `count` ticks. */
 export function passTicks(model: RaftModel, count: number): void {
   for (let i = 0; i < count; i++) {
     model.ticks++;
@@ -51,7 +51,7 @@ export function passTicks(model: RaftModel, count: number): void {
       const { heardAt } = model.leading;
       const heard = (voter: string): boolean =>
         voter === model.key || model.ticks - (heardAt.get(voter) ?? 0) < model.minTicks;
-      // Check-quorum (E8).
+      // Check-quorum: a leader that does not hear from a majority steps down (Raft thesis §6.2).
       if (!majority(inForce(model), heard)) follow(model, model.term, undefined);
       continue;
     }
@@ -76,11 +76,11 @@ function passEarly(model: RaftModel): void {
   askPreVotes(model, true);
 }
 
-/** The write is done. The own vote is one of the votes, but only now. */
+/** Records a completed write. A candidate's own vote counts only now that it is durable. */
 export function writeDone(model: RaftModel, seq: number, fail: (text: string) => void): void {
   const { write } = model;
   if (write?.seq !== seq) {
-    fail(`write ${seq} is reported, ${write?.seq ?? 'none'} is under way`);
+    fail(`completed write ${seq}, but the write in flight is ${write?.seq ?? 'none'}`);
     return;
   }
   model.write = undefined;

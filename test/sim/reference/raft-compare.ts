@@ -1,4 +1,4 @@
-/** Holds the member that ran against the one that the rules allow. */
+/** Compares a member's Raft core with the state that the model's rules produce. */
 import type { Context } from '../../../src/replica/state.js';
 import type { Effect } from '../../../src/replica/types.js';
 import { sameEntry } from './log.js';
@@ -10,8 +10,8 @@ import { inForce, type RaftModel } from './raft-state.js';
 type Persist = Extract<Effect, { readonly type: 'persist' }>['write'];
 
 /**
- * Takes what a leader appended by itself into the model; says how long the log was before. In a step whose outcome is
- * not known exactly the rest is taken over too, within bounds.
+ * Copies the entries that a leader appended in this step into the model. If the model cannot predict the step's
+ * outcome, it copies the rest of the state too, after a plausibility check.
  */
 export function adopt(model: RaftModel, context: Readonly<Context>, fail: (text: string) => void): void {
   const { raft } = context;
@@ -25,19 +25,20 @@ export function adopt(model: RaftModel, context: Readonly<Context>, fail: (text:
     const entry = entries[index - anchor.index - 1];
     if (entry === undefined) break;
     if (!model.facts.led.has(entry.term)) {
-      fail(`entry ${index} of term ${entry.term} is in the log, and nobody sent it`);
+      fail(`has entry ${index} of term ${entry.term} in its log, which no leader sent`);
       return;
     }
-    if (entry.kind === 'noop') fail(`a no-op at ${index} inside term ${entry.term}`);
+    if (entry.kind === 'noop') fail(`appends a no-op at index ${index} in the middle of term ${entry.term}`);
     if (entry.configuration !== undefined) checkChange(model, entry.configuration, fail);
     append(model, entry);
   }
 }
 
-/** The step had an outcome that depends on the order of what was not seen: it is believed if it is possible at all. */
+/** Accepts the member's state if it is plausible. The step's outcome depends on an order that was not observable. */
 function takeOver(model: RaftModel, context: Readonly<Context>, fail: (text: string) => void): void {
   const { raft } = context;
-  if (raft.commit < model.commit && raft.log.anchor.index < model.commit) fail(`commit fell to ${raft.commit}`);
+  if (raft.commit < model.commit && raft.log.anchor.index < model.commit)
+    fail(`lowered its commit index to ${raft.commit}`);
   model.log.reset(raft.log.anchor);
   for (const entry of raft.log.entries) model.log.push(entry);
   model.electorates = raft.configurations.map(({ index, configuration }) => electorate(index, configuration));
@@ -52,10 +53,10 @@ function takeOver(model: RaftModel, context: Readonly<Context>, fail: (text: str
   model.random.state = raft.random.state;
 }
 
-/** What is handed to the disk is all that waits, in order, with the hard state that holds now. */
+/** Checks and records a log write. It must contain all unwritten changes, in order, and the current hard state. */
 export function takeWrite(model: RaftModel, write: Persist, nowMs: number, fail: (text: string) => void): void {
   const vote = optionalKey(write.hard.vote);
-  if (model.write !== undefined) fail(`write ${write.seq} is handed over while ${model.write.seq} is under way`);
+  if (model.write !== undefined) fail(`submits write ${write.seq} while write ${model.write.seq} is in flight`);
   if (write.seq !== model.seq + 1) fail(`write ${write.seq} follows write ${model.seq}`);
   if (write.hard.term !== model.term || vote !== model.vote) {
     fail(`write ${write.seq} has term ${write.hard.term}, vote ${vote ?? 'none'}; ${told(model)}`);
@@ -63,15 +64,15 @@ export function takeWrite(model: RaftModel, write: Persist, nowMs: number, fail:
   let end = write.entries.at(-1)?.index;
   if (!model.facts.unsure) {
     if (write.cutFrom !== model.cutFrom) {
-      fail(`write ${write.seq} cuts from ${write.cutFrom ?? 'nothing'}, ${model.cutFrom ?? 'nothing'} waits to be cut`);
+      fail(`write ${write.seq} truncates from ${write.cutFrom ?? 'nothing'}, not from ${model.cutFrom ?? 'nothing'}`);
     }
     if (write.install?.index !== model.install?.index) {
-      fail(`write ${write.seq} switches to ${write.install?.index ?? 'nothing'}`);
+      fail(`write ${write.seq} installs the wrong snapshot: ${write.install?.index ?? 'nothing'}`);
     }
     let next = model.handed + 1;
     for (const entry of write.entries) {
       if (entry.index !== next || !sameEntry(entry, model.log.at(next))) {
-        fail(`write ${write.seq} holds another entry ${entry.index} than the log at ${next}`);
+        fail(`write ${write.seq} has an entry ${entry.index} that differs from the log at index ${next}`);
         break;
       }
       next++;
@@ -93,7 +94,7 @@ export function takeWrite(model: RaftModel, write: Persist, nowMs: number, fail:
   model.pendingWrites.set(`log ${write.seq}`, nowMs);
 }
 
-/** After the step: the core is what the rules make it. `all`: the whole kept log is compared, not only what is new. */
+/** Compares the core with the model after a step. It compares the log after `from`, or the whole log with `all`. */
 export function compareRaft(
   model: RaftModel,
   context: Readonly<Context>,
@@ -110,21 +111,21 @@ export function compareRaft(
   const leader = optionalKey(raft.leader);
   if (role !== model.role || leader !== model.leader) fail(`is ${role} under ${leader ?? 'nobody'}; ${told(model)}`);
   const members = raft.configurations.at(-1)?.index;
-  if (members !== inForce(model).index) fail(`goes by the members of ${members ?? 'nowhere'}; ${told(model)}`);
+  if (members !== inForce(model).index) fail(`uses the configuration at ${members ?? 'nowhere'}; ${told(model)}`);
   checkMembersSettled(model, raft.role.type === 'leader' && raft.role.handover !== undefined, fail);
   const { timeout } = raft.timer;
-  if (timeout !== model.timeout) fail(`waits ${timeout} ticks for a leader, not the ${model.timeout} that it drew`);
+  if (timeout !== model.timeout) fail(`has an election timeout of ${timeout} ticks, not the drawn ${model.timeout}`);
   if (raft.attempt !== model.attempt) fail(`has campaigned ${raft.attempt} times; ${told(model)}`);
   if (raft.commit !== model.commit) fail(`has committed ${raft.commit}; ${told(model)}`);
   if (context.applied !== model.commit) fail(`has applied ${context.applied} of ${model.commit} committed`);
   if (raft.persistence.stable !== model.stable) {
-    fail(`takes ${raft.persistence.stable} for durable; it is ${model.stable}`);
+    fail(`treats index ${raft.persistence.stable} as durable, but the durable index is ${model.stable}`);
   }
   compareLog(model, context, all ? 0 : from, fail);
   if (model.write !== undefined) return;
   const { hardWaits, cutFrom, install, handed, log } = model;
   if (hardWaits || cutFrom !== undefined || install !== undefined || handed < log.last) {
-    fail(`has something to save up to ${log.last} and saves nothing after ${handed}`);
+    fail(`has unsaved changes up to index ${log.last}, but submits no write after index ${handed}`);
   }
 }
 
@@ -133,14 +134,14 @@ function compareLog(model: RaftModel, { raft }: Readonly<Context>, from: number,
   const { log } = model;
   if (anchor.index !== log.anchor.index) {
     if (anchor.index < log.anchor.index || anchor.index > model.cut) {
-      fail(`forgot its log up to ${anchor.index}, the newest durable cut is at ${model.cut}`);
+      fail(`compacted its log up to ${anchor.index}, but the newest durable snapshot is at ${model.cut}`);
       return;
     }
     log.compact(anchor.index);
     while ((model.electorates[1]?.index ?? Infinity) <= model.cut) model.electorates.shift();
   }
   if (anchor.term !== log.anchor.term || entries.length !== log.entries.length) {
-    fail(`its log goes from ${anchor.index} (term ${anchor.term}) to ${anchor.index + entries.length}; ${told(model)}`);
+    fail(`has a log from ${anchor.index} (term ${anchor.term}) to ${anchor.index + entries.length}; ${told(model)}`);
     return;
   }
   for (let at = Math.max(0, from - anchor.index); at < entries.length; at++) {
@@ -148,7 +149,7 @@ function compareLog(model: RaftModel, { raft }: Readonly<Context>, from: number,
     if (entry === undefined || entry === log.entries[at]) continue;
     if (!sameEntry(entry, log.entries[at])) {
       fail(
-        `entry ${entry.index} of term ${entry.term} is not what it was given, of term ${log.entries[at]?.term ?? 0}`,
+        `has an entry ${entry.index} of term ${entry.term} that differs from the received one of term ${log.entries[at]?.term ?? 0}`,
       );
       return;
     }
@@ -158,7 +159,7 @@ function compareLog(model: RaftModel, { raft }: Readonly<Context>, from: number,
 
 function told({ term, vote, role, leader, attempt, commit, log }: RaftModel): string {
   return (
-    `by the rules it is ${role} of term ${term} under ${leader ?? 'nobody'}, vote ${vote ?? 'none'}, ` +
+    `in the model it is ${role} of term ${term} under ${leader ?? 'nobody'}, vote ${vote ?? 'none'}, ` +
     `${attempt} campaigns, log to ${log.last}, ${commit} committed`
   );
 }

@@ -1,13 +1,13 @@
-/** What a message may do to a member: Raft's rules in the order of the paper, each message one after the other. */
+/** The Raft model's rules for incoming messages, which it handles one at a time as in the paper. */
 import { nextInt } from '../../../src/base/random.js';
 import type { Append, InstallSnapshot, Message } from '../../../src/raft/types.js';
 import { electorate, keyOf, nodeOf, reached } from './members.js';
 import { append, askVotes, countVote, follow, hear, installing, mayCampaign, sticky, upToDate } from './raft-roles.js';
 import { inForce, isMember, type RaftModel } from './raft-state.js';
 
-/** Takes one message. `installed` is told of a snapshot that was accepted. */
+/** Applies one message to the model. `installed` is called with the index of an accepted snapshot. */
 export function receive(model: RaftModel, message: Message, installed: (index: number) => void): void {
-  // For a directory that this node no longer has (F10).
+  // Ignore a message for a directory that this node no longer has. A member is a (node, directory) pair.
   if (keyOf(message.to) !== model.key) return;
   const from = keyOf(message.from);
   switch (message.type) {
@@ -20,7 +20,7 @@ export function receive(model: RaftModel, message: Message, installed: (index: n
     case 'preVoteReply': {
       const { campaign } = model;
       if (campaign === undefined) return;
-      // A refusal with a greater term moves the asker there (E3).
+      // A rejection with a higher term moves the candidate to that term.
       if (!message.granted && message.term > model.term) follow(model, message.term, undefined);
       else if (campaign.stage !== 'pre' || campaign.attempt !== message.attempt) return;
       else if (!message.granted || message.term === campaign.term) countVote(model, from, message.granted);
@@ -29,7 +29,7 @@ export function receive(model: RaftModel, message: Message, installed: (index: n
     case 'vote':
       if (model.role === 'leader' && !isMember(model, from)) return;
       if (message.term > model.term) {
-        // A leader that is heard is not overthrown, unless it handed over.
+        // A member that hears from a leader ignores vote requests, except in a leadership transfer (thesis §4.2.3).
         if (!message.transfer && sticky(model)) return;
         follow(model, message.term, undefined);
       }
@@ -82,7 +82,7 @@ function takeHeartbeat(model: RaftModel, commit: number, round: number): void {
 function takeEntries(model: RaftModel, { prev, entries, commit, request, term }: Append): void {
   const { log } = model;
   if (model.facts.lostAt !== undefined) model.facts.unsure = true;
-  // What cannot be consecutive is no append of a leader.
+  // Ignore an append with non-consecutive entries, which no correct leader sends.
   let before = prev;
   for (const entry of entries) {
     if (entry.index !== before.index + 1 || entry.term < before.term) return;
@@ -108,7 +108,7 @@ function prove(model: RaftModel, request: number, index: number): void {
   proofs.set(request, Math.max(proofs.get(request) ?? 0, index));
 }
 
-/** The entries from `from` on are gone; what the disk has of them counts no more (P8, P9). */
+/** Truncates the log from `from` on. Copies of those entries on disk or in flight no longer count as durable. */
 function cutAt(model: RaftModel, from: number): void {
   model.log.cut(from);
   model.electorates = model.electorates.filter((each, at) => at === 0 || each.index < from);
@@ -160,16 +160,16 @@ function takeReply(
   advance(model);
 }
 
-/** A round is confirmed when a majority of each half answered it in this term; the leader counts itself where it votes. */
+/** Confirms the ReadIndex rounds that a quorum acknowledged in this term. The leader counts only if it is a voter. */
 export function confirm(model: RaftModel, who = inForce(model)): void {
   const { leading } = model;
   if (leading === undefined || leading.confirmed === leading.issued) return;
   const confirmed = reached(who, (voter) => (voter === model.key ? leading.issued : (leading.round.get(voter) ?? 0)));
-  // What those confirmed who counted then stays so, whoever counts now.
+  // A confirmed round stays confirmed when the configuration changes.
   leading.confirmed = Math.max(leading.confirmed, confirmed);
 }
 
-/** Commits what a majority of each half has durable, if it is of the own term (5.4.2). */
+/** Commits the highest index that is durable on a quorum, if its entry is from the current term (paper §5.4.2). */
 export function advance(model: RaftModel): void {
   const { leading } = model;
   if (leading === undefined || model.commit === model.log.last) return;
@@ -179,7 +179,7 @@ export function advance(model: RaftModel): void {
   if (index > model.commit && model.log.termAt(index) === model.term) model.commit = index;
 }
 
-/** The leader's process is gone, as this member saw itself (S1). */
+/** Schedules an early election, because this member has direct evidence that the leader's process is gone. */
 export function leaderDown(model: RaftModel, node: string): void {
   const { leader, early } = model;
   if (leader === undefined || nodeOf(leader) !== node || model.role !== 'follower') return;

@@ -1,10 +1,10 @@
-/** How a member changes its role and term (paper 5.1, 5.2; thesis 9.6), and when it may stand for election. */
+/** The Raft model's rules for roles, terms and campaigns (Raft paper §5.1 and §5.2, thesis §9.6). */
 import { nextInt } from '../../../src/base/random.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { electorate, majority } from './members.js';
 import { type Campaign, inForce, openElectorates, type RaftModel } from './raft-state.js';
 
-/** Follows in `term`. A greater term has no vote yet, and nobody was heard in it. */
+/** Becomes a follower in `term`. A higher term starts without a vote and without contact from a leader. */
 export function follow(model: RaftModel, term: number, leader: string | undefined): void {
   if (term > model.term) {
     model.term = term;
@@ -25,7 +25,7 @@ export function follow(model: RaftModel, term: number, leader: string | undefine
   model.ready = false;
 }
 
-/** A message came that only the leader of the present term sends. */
+/** Records a message that only the leader of the current term sends. */
 export function hear(model: RaftModel, leader: string): void {
   follow(model, model.term, leader);
   model.leaders.set(model.term, leader);
@@ -36,35 +36,35 @@ export function hear(model: RaftModel, leader: string): void {
   model.expelled = false;
 }
 
-/** A leader was heard within the least election time-out, or is this member. */
+/** Whether this member is the leader, or heard from a leader within the minimum election timeout. */
 export function sticky(model: RaftModel): boolean {
   return model.role === 'leader' || (model.heardAt !== undefined && model.ticks - model.heardAt < model.minTicks);
 }
 
-/** A log that ends at `last` holds at least as much as the own one (5.4.1). */
+/** Whether a log that ends at `last` is at least as up to date as this member's (Raft paper §5.4.1). */
 export function upToDate(model: RaftModel, last: { readonly index: number; readonly term: number }): boolean {
   if (model.facts.lostAt !== undefined) model.facts.unsure = true;
   const { log } = model;
   return last.term > log.lastTerm || (last.term === log.lastTerm && last.index >= log.last);
 }
 
-/** True from the acceptance of a snapshot to the completion of its switch. */
+/** Whether a snapshot has been accepted and the write that installs it has not completed. */
 export function installing(model: RaftModel): boolean {
   return model.install !== undefined || model.write?.install === true;
 }
 
-/** Only a voter that nobody has told otherwise, whose disk works and whose state is its own. */
+/** Whether the member may campaign. It must be a voter that is not removed, stalled or installing a snapshot. */
 export function mayCampaign(model: RaftModel): boolean {
   if (model.role === 'leader' || model.expelled || model.stalled || installing(model)) return false;
   return mayBeNeeded(model);
 }
 
-/** A voter, or one whose removal is not committed. */
+/** Whether the member is a voter, or was one and its removal is not yet committed. */
 function mayBeNeeded(model: RaftModel): boolean {
   return openElectorates(model).some(({ halves }) => halves.some((half) => half.includes(model.key)));
 }
 
-/** A time-out drawn anew for each attempt (E6). */
+/** Draws a new election timeout for each attempt, so that split votes do not repeat. */
 function restartTimer(model: RaftModel): void {
   model.elapsed = 0;
   model.timeout = nextInt(model.random, model.minTicks, model.maxTicks);
@@ -86,14 +86,14 @@ function begin(model: RaftModel, stage: 'pre' | 'real', term: number, transfer: 
   return campaign;
 }
 
-/** Who does not count asks as a candidate would, only to be told if it was removed (S3). */
+/** A non-voter sends pre-vote requests without campaigning, only so that the leader can report its removal. */
 export function askWhetherListed(model: RaftModel): void {
   if (model.expelled || mayBeNeeded(model)) return;
   restartTimer(model);
   ask(model, 'pre', model.term + 1, false);
 }
 
-/** Asks who would vote; `early` leaves the time-out running. */
+/** Starts a pre-vote. An `early` one leaves the election timer running. */
 export function askPreVotes(model: RaftModel, early: boolean): void {
   if (!early) {
     restartTimer(model);
@@ -102,7 +102,7 @@ export function askPreVotes(model: RaftModel, early: boolean): void {
   decide(model);
 }
 
-/** Stands in the next term. The own vote counts when it is durable. */
+/** Becomes a candidate in the next term. Its own vote counts once it is durable. */
 export function askVotes(model: RaftModel, transfer: boolean): void {
   follow(model, model.term + 1, undefined);
   model.vote = model.key;
@@ -110,7 +110,7 @@ export function askVotes(model: RaftModel, transfer: boolean): void {
   model.campaigns.set(model.term, begin(model, 'real', model.term, transfer));
 }
 
-/** A first answer to the campaign under way. */
+/** Counts a voter's first response to the current campaign. */
 export function countVote(model: RaftModel, voter: string, granted: boolean): void {
   const { campaign } = model;
   if (campaign === undefined || campaign.votes.has(voter)) return;
@@ -125,7 +125,7 @@ function decide(model: RaftModel): void {
   if (majority(who, (voter) => campaign.votes.get(voter) === true)) {
     if (campaign.stage === 'real') lead(model);
     else if (mayCampaign(model)) askVotes(model, false);
-    // Those who have not answered could no longer turn it.
+    // Otherwise the campaign ends as soon as the outstanding votes can no longer win it.
   } else if (!majority(who, (voter) => campaign.votes.get(voter) !== false)) follow(model, model.term, undefined);
 }
 
@@ -154,7 +154,7 @@ function lead(model: RaftModel): void {
   append(model, { index: log.last + 1, term, kind: 'noop', payload: new Uint8Array(0) });
 }
 
-/** An entry is at the end of the log; a configuration counts from here (M2). */
+/** Appends an entry. A configuration takes effect at once, before it is committed. */
 export function append(model: RaftModel, entry: Entry): void {
   model.log.push(entry);
   if (entry.configuration !== undefined) model.electorates.push(electorate(entry.index, entry.configuration));

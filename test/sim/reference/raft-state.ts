@@ -1,4 +1,4 @@
-/** What the relation believes of one process's consensus core: rebuilt from events and effects alone. */
+/** The state of the reference Raft model. */
 import type { Random } from '../../../src/base/random.js';
 import type { Member, SnapshotMeta } from '../../../src/raft/types.js';
 import type { Context } from '../../../src/replica/state.js';
@@ -6,10 +6,10 @@ import type { Loaded } from '../../../src/replica/types.js';
 import { ModelLog } from './log.js';
 import { electorate, type Electorate, keyOf, optionalKey } from './members.js';
 
-/** A campaign that was begun. */
+/** One pre-vote or vote round. */
 export interface Campaign {
   readonly stage: 'pre' | 'real';
-  /** The term that it would lead. */
+  /** The term that the candidate would lead. */
   readonly term: number;
   readonly attempt: number;
   readonly last: { readonly index: number; readonly term: number };
@@ -17,24 +17,24 @@ export interface Campaign {
   readonly votes: Map<string, boolean>;
 }
 
-/** A leadership. Thrown away when it ends. */
+/** A leader's state, which is discarded when it steps down. */
 export interface Leading {
   readonly term: number;
   readonly termStart: number;
-  /** The configuration that it speaks to, and the others that it lists; what a step appends counts here with the next one. */
+  /** The configuration whose `others` the leader replicates to. A newly appended one applies from the next step. */
   who: Electorate;
   others: ReadonlySet<string>;
   readonly match: Map<string, number>;
   readonly round: Map<string, number>;
-  /** Tick of the last reply. */
+  /** The tick of each peer's last reply. */
   readonly heardAt: Map<string, number>;
-  /** Number of the newest request to each. */
+  /** The number of the newest request to each peer. */
   readonly request: Map<string, number>;
   issued: number;
   confirmed: number;
 }
 
-/** A write that the disk has not completed. `end` falls with cuts. */
+/** A write in flight. A truncation lowers `end`. */
 export interface Write {
   readonly seq: number;
   readonly term: number;
@@ -43,26 +43,26 @@ export interface Write {
   end: number;
 }
 
-/** What happened within the step under way; effects are judged by it at the end. */
+/** The events of the current step. The step's effects are checked against them at its end. */
 export interface Facts {
-  /** Granted pre-votes: asker, term, attempt. */
+  /** The granted pre-votes, as `candidate term attempt`. */
   readonly preVotes: Set<string>;
   readonly campaigns: Campaign[];
-  /** Terms that this member led at some moment of the step. */
+  /** The terms in which this member was leader at some point of the step. */
   readonly led: Map<number, Leading>;
-  /** The greatest durable index and term at any moment of the step. */
+  /** The highest durable index at any point of the step. */
   stable: number;
-  /** Whom this member followed at some moment of the step. */
+  /** The leaders that this member knew at some point of the step. */
   readonly leaders: Set<string>;
-  /** The commit index at which a leader that may have proposed in this step lost its role: what it appended is not known. */
+  /** The commit index at which a serving leader stepped down. The entries that it appended first are unknown. */
   lostAt: number | undefined;
   /** The term at the beginning of the step. */
   termBefore: number;
-  /** Set when a decision depended on what is not known: the outcome is taken over, within bounds. */
+  /** A decision depended on those unknown entries, so the model copies the member's state if it is plausible. */
   unsure: boolean;
 }
 
-/** See the head of the file. */
+/** The expected state of one process's Raft core, rebuilt from its events and effects alone. */
 export interface RaftModel {
   readonly self: Member;
   readonly key: string;
@@ -78,7 +78,7 @@ export interface RaftModel {
   readonly log: ModelLog;
   electorates: Electorate[];
   commit: number;
-  /** Applied up to here at the moment; follows `commit` within the step. */
+  /** The member is the leader and has applied its no-op. */
   ready: boolean;
   seq: number;
   write: Write | undefined;
@@ -88,20 +88,20 @@ export interface RaftModel {
   cutFrom: number | undefined;
   install: SnapshotMeta | undefined;
   durable: { term: number; vote: string | undefined };
-  /** Votes that are durable, by term. */
+  /** The durable votes, by term. */
   readonly votes: Map<number, string>;
-  /** Own campaigns, by term. */
+  /** This member's campaigns, by term. */
   readonly campaigns: Map<number, Campaign>;
-  /** Whom each term is led by, as heard. */
+  /** The known leader of each term. */
   readonly leaders: Map<number, string>;
-  /** By term: request → index that it proved. */
+  /** The index that each append request matched, by term and request number. */
   readonly proofs: Map<number, Map<number, number>>;
-  /** The greatest round heard in each term. */
+  /** The highest ReadIndex round received in each term. */
   readonly rounds: Map<number, number>;
   ticks: number;
   elapsed: number;
   timeout: number;
-  /** As the core's: its numbers are drawn anew, in the order of the rules. Which they are is chance, not a rule. */
+  /** A copy of the core's generator. The model draws from it in the same order, and so predicts the timeouts. */
   readonly random: Random;
   heardAt: number | undefined;
   early: { dueAt: number | undefined; term: number | undefined; lastAt: number | undefined };
@@ -109,14 +109,14 @@ export interface RaftModel {
   stalled: boolean;
   lastStepAt: number | undefined;
   firstStepAt: number | undefined;
-  /** Index of the newest durable cut. */
+  /** The index of the newest durable snapshot. */
   cut: number;
   readonly pendingWrites: Map<string, number>;
   readonly peers: Map<string, { boot: string | undefined; silent: boolean }>;
   readonly facts: Facts;
 }
 
-/** Nothing has happened yet in the step that begins. One object serves all steps: they are many, and mostly empty. */
+/** Resets the facts for a new step. All steps reuse one object, because they are numerous and mostly empty. */
 export function resetFacts(model: RaftModel): void {
   const { facts, leading, leader } = model;
   if (facts.preVotes.size > 0) facts.preVotes.clear();
@@ -132,7 +132,7 @@ export function resetFacts(model: RaftModel): void {
   facts.unsure = false;
 }
 
-/** What a process is that has just read its disk: a follower that knows nothing else (P5). */
+/** Returns the model of a process that has just started: a follower that knows only the contents of its disk. */
 export function startRaft(self: Member, loaded: Loaded, context: Readonly<Context>): RaftModel {
   const { hard, snapshot } = loaded;
   const log = new ModelLog(loaded.anchor, loaded.entries);
@@ -199,21 +199,21 @@ export function startRaft(self: Member, loaded: Loaded, context: Readonly<Contex
   };
 }
 
-/** The configuration that counts now. */
+/** Returns the current configuration, which is the newest one in the log. */
 export function inForce(model: RaftModel): Electorate {
   const last = model.electorates.at(-1);
-  if (last === undefined) throw new Error('the relation knows no configuration');
+  if (last === undefined) throw new Error('the reference model has no configuration');
   return last;
 }
 
-/** The newest configuration that is known to be committed, and those behind it. */
+/** Returns the newest configuration that is known to be committed, and all later ones. */
 export function openElectorates(model: RaftModel): readonly Electorate[] {
   return model.electorates.filter((_each, at, all) => (all[at + 1]?.index ?? Infinity) > model.commit);
 }
 
 /**
- * Whether a leader still has to take `key` for a member: its removal may be taken back until it is committed. `upTo`: by the
- * configurations up to that index.
+ * Whether a leader must still treat `key` as a member. A removal can be undone until it is committed. Configurations
+ * after index `upTo` are ignored.
  */
 export function isMember(model: RaftModel, key: string, upTo = Infinity): boolean {
   return openElectorates(model).some(({ index, listed }) => index <= upTo && listed.has(key));

@@ -22,7 +22,7 @@ function sent<T extends Message['type']>(
   });
 }
 
-/** The relation does not see messages of this kind arrive. */
+/** Hides the arrival of these messages from the checker. */
 function unheard(hidden: (message: Message) => boolean): Tamper {
   return events((event) => (event.type === 'message' && hidden(event.message) ? [] : undefined));
 }
@@ -70,8 +70,8 @@ const STRANGER = { node: 'x', directory: 'y' } as unknown as Member;
 
 const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ['a term that nobody is in', /is in term/, core((raft) => ({ hard: { ...raft.hard, term: raft.hard.term + 1 } }))],
-  ['a leader without votes', /by the rules it is|nobody sent it/, unheard(({ type }) => type === 'voteReply')],
-  ['a campaign without pre-votes', /by the rules it is/, unheard(({ type }) => type === 'preVoteReply')],
+  ['a leader without votes', /in the model it is|no leader sent/, unheard(({ type }) => type === 'voteReply')],
+  ['a campaign without pre-votes', /in the model it is/, unheard(({ type }) => type === 'preVoteReply')],
   ['a vote that was not asked for', /vote/, unheard(({ type }) => type === 'vote')],
   [
     'a vote for another',
@@ -80,12 +80,12 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   [
     'a pre-vote that must not be given',
-    /would vote/,
+    /grants a pre-vote/,
     sent('preVoteReply', (reply) => ({ ...reply, granted: true, term: 99 })),
   ],
   [
     'a campaign with another log',
-    /does not campaign so/,
+    /without a matching campaign/,
     sent('vote', (vote) => ({ ...vote, last: { index: 99, term: 99 } })),
   ],
   [
@@ -98,7 +98,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ['more durable than is', /durable/, events((event) => (event.type === 'written' ? [] : undefined))],
   [
     'a write that is left out',
-    /has something to save/,
+    /has unsaved changes/,
     effects((effect) => (effect.type === 'persist' ? [] : undefined)),
   ],
   [
@@ -131,19 +131,19 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   [
     'a commit index that is not the own',
-    /tells of commit/,
+    /an append with commit/,
     sent('append', (append) => ({ ...append, commit: append.commit + 1 })),
   ],
   ['a heartbeat beyond the match', /commit index/, sent('heartbeat', (beat) => ({ ...beat, commit: beat.commit + 1 }))],
   [
     'an answer to a round that was not heard',
-    /answers round/,
+    /responds to round/,
     sent('heartbeatReply', (reply) => ({ ...reply, round: 99 })),
   ],
-  ['rounds that nobody answered', /takes round/, unheard(({ type }) => type === 'heartbeatReply')],
+  ['rounds that nobody answered', /treats round/, unheard(({ type }) => type === 'heartbeatReply')],
   [
     'a follower that leads on',
-    /by the rules it is|committed/,
+    /in the model it is|committed/,
     events((event, { context }) =>
       event.type === 'message' && event.message.type === 'append' && context.raft.role.type === 'follower'
         ? [{ ...event, message: { ...event.message, term: event.message.term + 1 } }]
@@ -172,8 +172,8 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     },
   ],
   [
-    'a cut that lacks a change',
-    /a cut lacks|the table has/,
+    'a snapshot that lacks a change',
+    /a snapshot lacks|the table has/,
     effects((effect) =>
       effect.type === 'cut' && effect.cut.changes.put.length > 0
         ? [{ ...effect, cut: { ...effect.cut, changes: { ...effect.cut.changes, put: [] } } }]
@@ -181,18 +181,18 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     ),
   ],
   [
-    'a cut that is ahead',
-    /cuts at/,
+    'a snapshot that is ahead',
+    /saves a snapshot at/,
     effects((effect) =>
       effect.type === 'cut'
         ? [{ ...effect, cut: { ...effect.cut, meta: { ...effect.cut.meta, index: effect.cut.meta.index + 1 } } }]
         : undefined,
     ),
   ],
-  ['an answer to nobody', /nobody waits for/, answered((effect) => [{ ...effect, id: 1_000_000 }])],
+  ['an answer to nobody', /which is not open/, answered((effect) => [{ ...effect, id: 1_000_000 }])],
   [
     'an answer given twice',
-    /nobody waits for/,
+    /which is not open/,
     (() => {
       let last: Effect | undefined;
       return (step) => {
@@ -206,7 +206,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   [
     'a grant of another token',
-    /says that .* holds|otherwise than the leader/,
+    /says that .* holds|differently from the leader/,
     answered((effect) => {
       if (effect.result.type !== 'answer' || effect.result.answer.type !== 'acquire') return undefined;
       const { outcome } = effect.result.answer;
@@ -218,7 +218,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   [
     'a lease that is said to be live',
-    /lives/,
+    /says that .* is live/,
     ledAnswer((effect) => {
       if (effect.result.type !== 'answer' || effect.result.answer.type !== 'renew') return undefined;
       const results = effect.result.answer.results.map(() => ({ type: 'live', ttlMs: 3_000 }) as const);
@@ -229,24 +229,24 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ['a read that an older round confirms', /confirmed by round/, lateReads()],
   [
     'a call of a client that never came',
-    /nobody asked for|nobody waits for|no client/,
+    /no call requested|which is not open|no client/,
     events((event) => (event.type === 'call' ? [] : undefined)),
   ],
   [
     'a call passed on that never came',
-    /nobody waits for|nobody asked for/,
+    /which is not open|no call requested/,
     events((event) => (isForeign(event) ? [] : undefined)),
   ],
   [
     'a call passed to a node that does not lead',
-    /does not lead/,
+    /is not the leader/,
     effects((effect, { process }) =>
       effect.type === 'forward' ? [{ ...effect, to: process.member.node }] : undefined,
     ),
   ],
   [
     'a lease that is not left its time after a renewal',
-    /early|of silence/,
+    /early|ms after a renewal/,
     events((event, { context: { lease, leadership } }) => {
       if (event.type !== 'tick' || leadership?.ready === undefined || lease.leases.size === 0) return undefined;
       const leases = [...lease.leases.values()].map(({ domain, token }) => ({ domain, token }));
@@ -270,7 +270,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   [
     'a renewal that is not answered though its leases are over',
-    /does not answer renewal/,
+    /does not respond to renewal/,
     ledAnswer(({ result }) => {
       if (result.type !== 'answer' || result.answer.type !== 'renew') return undefined;
       return result.answer.results.every(({ type }) => type === 'ended') ? [] : undefined;
@@ -278,7 +278,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
 ];
 
-describe('the reference relation', () => {
+describe('the refinement check', () => {
   it.each([1, 2, 3, 4, 5, 6])('accepts what the product does under faults, seed %i', async (seed) => {
     const { error, fault, at, steps, grants } = await runChaos(seed, 8_000);
     expect(error).toBeUndefined();

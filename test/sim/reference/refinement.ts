@@ -1,8 +1,8 @@
 /**
- * The reference relation: a slow, plain statement of what a member may do, held against every step of a run. It shares
- * no logic with the product: from events and effects it rebuilds what the core, the lease tables and the leader's clock
- * must be (`raft-*.ts`, `lease-*.ts`, `leader-clock.ts`), and compares. What chance decides (an election time-out) and
- * what a leader is free to do (when to propose) is read from the member and must lie within bounds.
+ * The refinement check: every step of every member must be a step that a slow, simple reference model allows. The model
+ * shares no logic with the product. From events and effects it rebuilds the Raft core (`raft-*.ts`), the lease state
+ * (`lease-*.ts`) and the leader's timers (`leader-clock.ts`), and compares them with the member's. The random seed and
+ * a leader's free choices, such as when to propose, are read from the member. Those choices must lie within bounds.
  */
 import type { Context } from '../../../src/replica/state.js';
 import type { Loaded } from '../../../src/replica/types.js';
@@ -11,10 +11,10 @@ import { type Decided, LeaseHistory } from './lease-history.js';
 import { stateOnDisk } from './lease-model.js';
 import { Watched } from './watched.js';
 
-/** As {@link Decided}, of every history. */
+/** Like {@link AppliedListener}, but for all incarnations. */
 export type DecidedIn = (...of: [...Parameters<Decided>, incarnation: string]) => void;
 
-/** See the head of the file. Reports the first fault only: what follows from a broken state says nothing. */
+/** Runs the refinement check. It reports only the first violation (REL), because later ones follow from that one. */
 export class Relation implements Observer {
   readonly #report: Report;
   readonly #decided: DecidedIn;
@@ -58,7 +58,7 @@ export class Relation implements Observer {
   }
 }
 
-/** The relation as a judge of one run. */
+/** Creates the refinement checker for one run. */
 export function createReference(report: Report, decided: DecidedIn): Observer {
   return new Relation(report, decided);
 }

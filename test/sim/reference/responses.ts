@@ -1,4 +1,4 @@
-/** The answers that leave in one step, held against the state that they speak of, the calls that wait, and the grounds. */
+/** Checks the responses that a process sends in one step. */
 import type { Effect } from '../../../src/replica/types.js';
 import { checkAuthority, type Grounds } from './authority.js';
 import type { Calls } from './calls.js';
@@ -7,11 +7,11 @@ import type { LeaseModel } from './lease-model.js';
 
 type Answer = Extract<Effect, { readonly type: 'answer' | 'forwardResult' }>;
 
-/** See the head of the file. */
+/** Checks each response against the state at its revision, the open calls, and the rules in `authority.ts`. */
 export class Answers {
   readonly #calls: Calls;
   readonly #fail: (text: string) => void;
-  /** Answers of the step under way, by the index of the state that they speak of. */
+  /** The current step's responses, by the log index of the state that they describe. Failures are under -1. */
   #answers = new Map<number, Answer[]>();
 
   constructor(calls: Calls, fail: (text: string) => void) {
@@ -19,7 +19,7 @@ export class Answers {
     this.#fail = fail;
   }
 
-  /** A step begins, at whose end the answers in `effects` leave. */
+  /** Starts a step and collects the responses in its `effects`. */
   begin(effects: readonly Effect[], { base, start }: LeaseModel): void {
     if (this.#answers.size > 0) this.#answers.clear();
     for (const effect of effects) {
@@ -32,7 +32,7 @@ export class Answers {
     }
   }
 
-  /** Checks the answers that speak of the state that has been reached. */
+  /** Checks the contents of the responses that describe the state that the model has just reached. */
   checkContents(leases: LeaseModel): void {
     const answers = this.#answers.get(leases.index);
     if (answers === undefined) return;
@@ -44,35 +44,37 @@ export class Answers {
     }
   }
 
-  /** All of the step leave. */
+  /** Checks that each of the step's responses may be sent, and ends its call. */
   leave(grounds: Grounds): void {
     for (const answers of this.#answers.values()) for (const answer of answers) this.#judge(grounds, answer);
   }
 
-  /** A result leaves: for a call that waits for it, once, and with good reason. */
+  /** A response must belong to an open call, be the only response to that call, and be justified. */
   #judge(grounds: Grounds, effect: Answer): void {
     const from = effect.type === 'answer' ? '' : effect.to;
     const call = this.#calls.find(from, effect.id).find((each) => !each.answered);
     const { result } = effect;
     if (call === undefined) {
-      this.#fail(`answers call ${effect.id} of ${from === '' ? 'a client' : from}, which nobody waits for`);
+      this.#fail(`responds to call ${effect.id} from ${from === '' ? 'a client' : from}, which is not open`);
       return;
     }
     if (effect.type === 'answer' && call.passed !== undefined) {
       const { passed } = call;
       const weaker =
         passed.type === 'failure' && result.type === 'failure' && passed.failure.reason === result.failure.reason;
-      // Taken back in the step in which it was passed on, before it was told that there was no room for it.
+      // The node took the call back in the step in which it forwarded it, before it learned that there was no room.
       const takenBack = call.doubtful && result.type === 'failure' && result.failure.outcome === 'unknown';
       if (passed !== result && !weaker && !takenBack)
-        this.#fail(`answers call ${effect.id} otherwise than the leader did`);
+        this.#fail(`responds to call ${effect.id} differently from the leader`);
       if (call.attempted && result.type === 'failure' && result.failure.outcome === 'not-done') {
-        this.#fail(`says that nothing came of call ${effect.id}, which was passed on before`);
+        this.#fail(`reports call ${effect.id} as not done, although an earlier attempt may have taken effect`);
       }
     } else {
       const { header } = effect.type === 'answer' ? effect : { header: undefined };
       if (header !== undefined && result.type === 'answer' && header.revision !== result.revision) {
-        this.#fail(`answers call ${effect.id} with revision ${header.revision}, of the state at ${result.revision}`);
+        this.#fail(
+          `responds to call ${effect.id} with header revision ${header.revision} but state at ${result.revision}`,
+        );
       }
       checkAuthority(grounds, call, result);
     }

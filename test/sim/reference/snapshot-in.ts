@@ -1,4 +1,4 @@
-/** A snapshot on its way in: installed only when every chunk came in order from one sender and the last is staged. */
+/** The reference model of receiving a snapshot. */
 import type { Message } from '../../../src/raft/types.js';
 import type { Event, SnapshotChunk } from '../../../src/replica/types.js';
 import { keyOf } from './members.js';
@@ -14,16 +14,16 @@ interface Incoming {
   last: number | undefined;
 }
 
-/** See the head of the file. */
+/** A snapshot may be installed only after all its chunks arrived in order from one sender and the last is staged. */
 export class SnapshotIn {
   #incoming: Incoming | undefined;
-  /** Accepted, and not yet handed to the disk. */
+  /** The accepted chunks that have not yet been submitted to the disk. */
   readonly #accepted: SnapshotChunk[] = [];
 
-  /** A chunk came: if it is the one that was expected it must be staged; every other must not. */
+  /** Records an incoming chunk. The member must stage it if it is the expected one, and must not otherwise. */
   chunk(model: RaftModel, event: Extract<Event, { readonly type: 'chunk' }>): void {
     if (this.#accepts(model, event)) this.#accepted.push(event.chunk);
-    // What was refused ends the transfer.
+    // A rejected chunk ends the transfer.
     else this.ended(keyOf(event.from));
   }
 
@@ -56,17 +56,17 @@ export class SnapshotIn {
     return true;
   }
 
-  /** The connection ended; what is whole may still be installed. */
+  /** Records that the sender's connection ended. A completely received snapshot may still be installed. */
   ended(from: string): void {
     if (this.#incoming?.from === from && this.#incoming.last === undefined) this.#incoming = undefined;
   }
 
-  /** A chunk is durable. The whole is, if it was the last: what the member may now be asked to install. */
+  /** Records that a chunk is durable. After the last chunk, returns the message that asks the core to install. */
   staged(model: RaftModel, request: number, sequence: number): Message | undefined {
     const incoming = this.#incoming;
     if (incoming?.first.request !== request || incoming.last !== sequence) return undefined;
     const { term, meta } = incoming.first;
-    // Behind its term nothing is decided, and the staged snapshot is dropped like one that is not wanted.
+    // If the sender's term is stale by now, the core ignores the message and the staged snapshot is dropped.
     this.#incoming = undefined;
     return { type: 'installSnapshot', from: incoming.sender, to: model.self, term, meta, request };
   }

@@ -1,4 +1,4 @@
-/** The cuts of one process: one at a time, of what is applied and handed to the disk, with every change in it. */
+/** Checks the snapshots that one process saves. */
 import type { Context } from '../../../src/replica/state.js';
 import type { Cut } from '../../../src/replica/types.js';
 import { checkCut, recordsOf, type Table } from './lease-compare.js';
@@ -6,43 +6,49 @@ import type { LeaseModel } from './lease-model.js';
 import { whoText } from './member-changes.js';
 import type { RaftModel } from './raft-state.js';
 
-/** See the head of the file. */
+/**
+ * A process saves one snapshot at a time. The snapshot is taken at the applied index and includes every change. The log
+ * entries up to that index must have been submitted to the disk first.
+ */
 export class Cuts {
-  /** Index of the cut under way. */
+  /** The index of the snapshot that is being saved. */
   #underWay: number | undefined;
   readonly #table: Table;
 
-  /** Begins with a table that holds `state`. */
+  /** Starts with an on-disk table that holds `state`. */
   constructor(state: LeaseModel) {
     this.#table = { records: recordsOf(state), changed: new Set(), revision: state.revision };
   }
 
-  /** These domains changed. */
+  /** Records that these domains changed. */
   changed(domains: Iterable<string>): void {
     for (const domain of domains) this.#table.changed.add(domain);
   }
 
-  /** The member cuts. */
+  /** Checks and records a snapshot that the member starts to save. */
   take(model: RaftModel, leases: LeaseModel, cut: Cut, nowMs: number, fail: (text: string) => void): void {
     const { index, term } = cut.meta;
-    if (this.#underWay !== undefined) fail(`cuts at ${index} while the cut at ${this.#underWay} is under way`);
+    if (this.#underWay !== undefined)
+      fail(`saves a snapshot at ${index} while the one at ${this.#underWay} is in flight`);
     if (index !== model.commit || (model.log.termAt(index) ?? term) !== term) {
-      fail(`cuts at ${index} of term ${term}, applied is ${model.commit}`);
+      fail(`saves a snapshot at ${index} of term ${term}, but the applied index is ${model.commit}`);
     }
-    if (index > model.handed) fail(`cuts at ${index}, the log was handed over up to ${model.handed}`);
-    if (cut.keepFrom > index + 1) fail(`a cut at ${index} forgets the log up to ${cut.keepFrom - 1}`);
+    if (index > model.handed) fail(`saves a snapshot at ${index}, but submitted the log only up to ${model.handed}`);
+    if (cut.keepFrom > index + 1) fail(`compacts the log up to ${cut.keepFrom - 1}, beyond its snapshot at ${index}`);
     const { configurationIndex, configuration } = cut.meta;
     const there = model.electorates.findLast((each) => each.index <= index);
-    // Whoever starts from it has no other: both halves of a joint one, and learners (M8).
+    // A member that starts from the snapshot has no other configuration, so it needs all voters and all learners.
     if (there?.index !== configurationIndex || whoText(there.configuration) !== whoText(configuration)) {
-      fail(`cuts at ${index} with the members ${whoText(configuration)} of ${configurationIndex}`);
+      fail(
+        `saves a snapshot at ${index} with the wrong configuration ${whoText(configuration)} from ${configurationIndex}`,
+      );
     }
     checkCut(leases, this.#table, cut, fail);
     this.#underWay = index;
     model.pendingWrites.set('cut', nowMs);
   }
 
-  /** A cut is durable; one of before an installed snapshot says nothing. */
+  /** Records that a snapshot is durable. It is ignored if a snapshot from the leader was installed in the meantime. */
   written(model: RaftModel, index: number): void {
     model.pendingWrites.delete('cut');
     if (this.#underWay !== index) return;
@@ -50,7 +56,7 @@ export class Cuts {
     this.#underWay = undefined;
   }
 
-  /** A snapshot took the place of the table. */
+  /** Records that a snapshot from the leader replaced the table. */
   replaced(model: RaftModel, state: LeaseModel): void {
     this.#underWay = undefined;
     model.cut = Math.max(model.cut, state.index);
@@ -61,10 +67,14 @@ export class Cuts {
     this.#table.revision = state.revision;
   }
 
-  /** A cut that waits behind one of before a snapshot counts as begun when that one is reported. */
+  /**
+   * Compares the snapshot in flight with the member's. A snapshot can be queued behind one from before an install. Its
+   * stall timer then starts when that earlier write completes.
+   */
   follow({ pendingWrites }: RaftModel, { cuts, time }: Readonly<Context>, fail: (text: string) => void): void {
     const { underWay } = cuts;
-    if (underWay?.meta.index !== this.#underWay) fail(`has a cut at ${underWay?.meta.index ?? 'none'} under way`);
+    if (underWay?.meta.index !== this.#underWay)
+      fail(`has the wrong snapshot in flight: ${underWay?.meta.index ?? 'none'}`);
     if (underWay !== undefined && !pendingWrites.has('cut')) pendingWrites.set('cut', time.nowMs);
   }
 }

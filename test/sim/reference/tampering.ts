@@ -1,14 +1,14 @@
-/** Shows the relation another step than the one that happened: it must notice. */
+/** Test helpers that show the refinement check an altered step, which it must reject. */
 import type { Context } from '../../../src/replica/state.js';
 import type { Effect, Event, Loaded } from '../../../src/replica/types.js';
 import type { Observer, Process, Step } from '../observation.js';
 
-/** What is shown instead of `step`; the step itself where there is nothing to change. */
+/** Returns the step to show instead of `step`, or `step` itself if there is nothing to alter. */
 export type Tamper = (step: Step) => Step;
 
-/** See the head of the file. */
+/** An observer that alters each step before it forwards the step to another observer. */
 export class Tampering implements Observer {
-  /** Steps that were shown otherwise than they were. */
+  /** The number of altered steps. */
   changed = 0;
   readonly #relation: Observer;
   readonly #tamper: Tamper;
@@ -33,7 +33,7 @@ export class Tampering implements Observer {
   }
 }
 
-/** Maps each effect to what is shown of it: itself, others, or none. */
+/** Replaces each effect with the list that `change` returns. An undefined result keeps the effect. */
 export function effects(change: (effect: Effect, step: Step) => readonly Effect[] | undefined): Tamper {
   return (step) => {
     const shown = mapped(step.effects, (effect) => change(effect, step));
@@ -41,7 +41,7 @@ export function effects(change: (effect: Effect, step: Step) => readonly Effect[
   };
 }
 
-/** Likewise for events. */
+/** Replaces each event with the list that `change` returns. An undefined result keeps the event. */
 export function events(change: (event: Event, step: Step) => readonly Event[] | undefined): Tamper {
   return (step) => {
     const shown = mapped(step.events, (event) => change(event, step));
@@ -49,14 +49,14 @@ export function events(change: (event: Event, step: Step) => readonly Event[] | 
   };
 }
 
-/** Undefined when nothing was changed. */
+/** Returns the replaced items, or undefined if none was replaced. */
 function mapped<T>(items: readonly T[], change: (item: T) => readonly T[] | undefined): T[] | undefined {
   const changed = items.map(change);
   if (changed.every((others) => others === undefined)) return undefined;
   return items.flatMap((item, at) => changed[at] ?? [item]);
 }
 
-/** Shows another core than the one that ran, where `change` gives fields of it. */
+/** Overrides the fields of the Raft core that `change` returns. */
 export function core(change: (raft: Context['raft'], step: Step) => Partial<Context['raft']> | undefined): Tamper {
   return (step) => {
     const changed = change(step.context.raft, step);

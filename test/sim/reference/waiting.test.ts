@@ -1,4 +1,4 @@
-/** The relation's rules of queues, slots and cool-downs: each notices what it is for. */
+/** Each of the reference model's rules for queues, slots and cool-downs detects the bug that it targets. */
 import { describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import { BigMap } from '../../../src/base/big-map.js';
@@ -51,7 +51,7 @@ function waitsAt({ context }: Step, { acquire }: Held): boolean {
   return queue.some(({ requestId }) => requestId === acquire.requestId);
 }
 
-/** The relation is told that the callers of waiters went away a while after they came. */
+/** Shows the checker that the clients of waiters cancelled their calls a while after they arrived. */
 function goneUnseen(): Tamper {
   return withHeld((step, held) => {
     const gone: Event[] = [];
@@ -94,18 +94,18 @@ function tables(change: (lease: Step['context']['lease']) => Partial<Step['conte
 const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   [
     'a waiter who is passed over while somebody calls for it',
-    /passes over|ends the wait of .* not over/,
+    /skips waiter|ends the wait of .* not timed out/,
     events((event) => (event.type === 'cancel' || event.type === 'forwardCancelled' ? [] : undefined)),
   ],
   [
     'a waiter who is kept, or granted, though nobody calls for it',
-    /for whom nobody calls|nobody waits for/,
+    /which is disconnected|which is not open/,
     goneUnseen(),
   ],
-  ['a waiter who is not told of its grant', /does not answer call|keeps call/, unanswered()],
+  ['a waiter who is not told of its grant', /does not respond to call|keeps call/, unanswered()],
   [
     'a call that is held for longer than its stream allows',
-    /longer than it may/,
+    /past the end of its long poll|a long poll of .* more than the call has left/,
     events((event) =>
       event.type === 'forwarded' && event.call.type === 'acquire' && event.call.waitMs > 0
         ? [{ ...event, holdMs: 100 }]
@@ -114,7 +114,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   [
     'a queue in another order',
-    /is waited for by/,
+    /has the queue/,
     tables(({ queues }) => {
       const turned = new Map([...queues].map(([domain, queue]) => [domain, [...queue].reverse()]));
       return [...queues.values()].some((queue) => queue.length > 1) ? { queues: turned } : undefined;
@@ -122,12 +122,12 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   [
     'a domain that is open before its cool-down ended',
-    /domains are closed|is open|is closed/,
+    /domains in cool-down|has no cool-down|has a wrong cool-down/,
     tables(({ coolDowns }) => (coolDowns.size === 0 ? undefined : { coolDowns: new BigMap() })),
   ],
   [
     'a cool-down of another length',
-    /is closed/,
+    /has a wrong cool-down/,
     tables(({ coolDowns }) => {
       const longer: typeof coolDowns = new BigMap();
       for (const [domain, closed] of coolDowns) longer.set(domain, { ...closed, ms: closed.ms + 1 });
@@ -149,7 +149,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   [
     'a slot that is given to two',
-    /says that .* holds|otherwise than the leader|waits for/,
+    /says that .* holds|differently from the leader|which is not open|no client is waiting for/,
     effects((effect, { context }) => {
       if (effect.type !== 'answer' || effect.result.type !== 'answer') return undefined;
       const { answer } = effect.result;
@@ -167,7 +167,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   [
     'a domain that is opened early',
-    /opens .* early/,
+    /ends the cool-down of .* early/,
     // It closed later than it did.
     (() => {
       const closed = new Map<number, ReadonlySet<string>>();
@@ -184,7 +184,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
 ];
 
-describe('the reference relation, where clients wait', () => {
+describe('the refinement check, where clients wait', () => {
   it.each([1, 2, 3, 4, 5, 6])('accepts what the product does under faults, seed %i', async (seed) => {
     const { error, fault, at, grants } = await runChaos(seed, 12_000, undefined, true);
     expect(error).toBeUndefined();

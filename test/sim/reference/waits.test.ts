@@ -1,4 +1,4 @@
-/** Who left its queue is told at once, but for the calls that may still have to wait for their own entry, or for a round. */
+/** A waiter that left its queue gets a response at once, unless the call must wait for its own entry or a round. */
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../src/lease/commands.js';
 import type { Waiter } from '../../../src/lease/types.js';
@@ -54,7 +54,9 @@ class Leader {
   }
 }
 
-const UNANSWERED = [expect.stringMatching(/^does not answer call \d, though r1 left its queue at 4$/) as string];
+const UNANSWERED = [
+  expect.stringMatching(/^does not respond to call \d, although r1 left its queue at index 4$/) as string,
+];
 
 describe('a call for a waiter that an entry granted', () => {
   it('is answered when that is applied', () => {

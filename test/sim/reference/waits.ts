@@ -1,68 +1,71 @@
-/**
- * Who waits, as one leader sees it (design 7 Hand-over and 8; F7): for whom a call is held, who is detached, whose wait is
- * over. Rebuilt from calls, answers and entries. A call is *surely held* when it came while its request was known to wait,
- * or was the request's only one; what may be held besides is left open.
- */
+/** The reference model of one leader's waiters. */
 import type { Command } from '../../../src/lease/commands.js';
 import type { Waiter } from '../../../src/lease/types.js';
 import type { OpenCall } from './calls.js';
 import type { LeaseModel } from './lease-model.js';
 import { nameOf } from './lease-state.js';
 
-/** Rounding of doubles. */
+/** Tolerance for floating-point rounding. */
 const EPSILON_MS = 1e-6;
-/** What is due is looked at in steps of so many milliseconds, at a tick, and what was refused is tried again after so many. */
+/** Milliseconds that a leader may be late: it checks its timers only at ticks, and retries a rejected proposal. */
 const LATE_MS = 50;
 
-/** An EndWait on its way. */
+/** An EndWait that is proposed but not yet applied. */
 export interface Ending {
   readonly index: number;
   readonly step: number;
-  /** The wait was over when it was proposed; else nobody called for it. */
+  /** True if the wait had timed out at the proposal. False if the waiter was dropped because it had stopped calling. */
   readonly over: boolean;
 }
 
-/** How a request left its queue, in this leader's own term. */
+/** How a request left its queue during this leader's term. */
 export interface Leaving {
   readonly index: number;
-  /** The step in which that entry was appended. */
+  /** The step in which the entry at `index` was appended. */
   readonly step: number;
   readonly how: 'granted' | 'waitOver' | 'ended';
 }
 
 interface Place {
   readonly waiter: Waiter;
-  /** This leader saw it join, in this step. */
+  /** The step in which this leader first saw the waiter. */
   readonly joinedIn: number;
   readonly waitUntil: number;
-  /** Calls that are surely held. */
+  /** The calls that are certainly held open for the waiter. */
   readonly held: Set<OpenCall>;
-  /** Since when none is, at the earliest. */
+  /** The earliest time since which no call may have been held. */
   silentSince: number;
-  /** This leader may have seen a call for it … */
+  /** This leader may have seen a call for the waiter. */
   maySeen: boolean;
-  /** … and has surely seen one end, or saw it join. */
+  /** This leader certainly saw one of the waiter's calls end, or queued the waiter itself. */
   seen: boolean;
-  /** When some call of it was last here. */
+  /** When a call for the waiter was last at this leader. */
   calledAt: number;
-  /** The step at whose end it was found to have stayed too long. */
+  /** The step at whose end the waiter was first found overdue. */
   overdueIn: number | undefined;
 }
 
-/** What the rules are judged by at the end of a step. */
+/** The conditions at the end of a step that the rules depend on. */
 export interface Moment {
   readonly step: number;
   readonly nowMs: number;
   readonly ticked: boolean;
-  /** Leadership is being handed over: nothing can be proposed. */
+  /** A leadership transfer is in progress, so the leader cannot propose. */
   readonly handover: boolean;
-  /** The leader may have refused work for its load. */
+  /** The leader may have rejected work because of load. */
   readonly loaded: boolean;
-  /** Requests of which some acquire is, or was in this step, here. */
+  /** The request ids that had an open acquire at this leader during the step. */
   readonly called: ReadonlySet<string>;
 }
 
-/** See the head of the file. One for each leadership, from the apply of its no-op. */
+/**
+ * Tracks which waiters have an open call, which are disconnected and which have timed out. The model rebuilds this
+ * from calls, responses and entries. A handoff must skip disconnected waiters, which would never learn of their grant,
+ * and must not skip connected ones.
+ *
+ * A call is "certainly held" if it arrived while its request was known to be queued, or is the request's only call.
+ * The model allows either behaviour for other calls. Each leader term gets an instance when its no-op is applied.
+ */
 export class Waits {
   readonly endings = new Map<string, Ending>();
   readonly leavings = new Map<string, Leaving>();
@@ -70,17 +73,17 @@ export class Waits {
   readonly #term: number;
   readonly #readyAt: number;
   readonly #graceMs: number;
-  /** Own acquires of waiters that were proposed, by request: their last entry. */
+  /** The index of the last unapplied Acquire that was proposed for each waiter. */
   readonly #offered = new Map<string, number>();
-  /** Entries of this leader that are not applied: the step of their append, by index. */
+  /** The step in which each of this leader's unapplied entries was appended, by index. */
   readonly #appendedIn = new Map<number, number>();
-  /** Names that are free though a call for a waiter of theirs is held: the step and the time since when. */
+  /** Since which step and time each domain has been free although one of its waiters has a held call. */
   readonly #free = new Map<string, { readonly step: number; readonly at: number }>();
   #quietAt = -Infinity;
-  /** A leader gets to know the waiters that it found by and by, one at each tick at least. */
+  /** The ticks left until the leader must have scanned all inherited waiters. It scans at least one per tick. */
   #ticksToAll: number;
 
-  /** Everybody who waits is attached for the grace. */
+  /** Every inherited waiter counts as connected for the grace period, so that it can find the new leader. */
   constructor(term: number, leases: LeaseModel, nowMs: number, graceMs: number, step: number) {
     this.#term = term;
     this.#readyAt = nowMs;
@@ -97,7 +100,7 @@ export class Waits {
     return place;
   }
 
-  /** A call came, or begins to be served here. */
+  /** Records a call that arrived, or a parked call that the leader begins to serve. */
   came(call: OpenCall): void {
     if (call.call.type !== 'acquire') return;
     const place = this.#places.get(call.call.requestId);
@@ -106,7 +109,7 @@ export class Waits {
     if (!this.endings.has(call.call.requestId)) place.held.add(call);
   }
 
-  /** An entry of this term was applied. `calls`: those that are here, with how many ever came of each request. */
+  /** Records an applied entry of this term. `calls` are the open calls. `taken` counts all calls ever for a request. */
   applied(
     leases: LeaseModel,
     command: Command,
@@ -132,7 +135,7 @@ export class Waits {
       const granted = leases.granted.some((lease) => lease.requestId === requestId);
       this.leavings.set(requestId, { index, step: appendedIn, how: granted ? 'granted' : 'ended' });
     }
-    // A request is over by its EndWait, which takes back what it was granted in between, or by a Withdraw that came before.
+    // A request ends either by its EndWait, which also takes back a grant made in between, or by an earlier Withdraw.
     for (const [requestId, { over }] of this.endings) {
       const known = leases.ids.get(requestId);
       if (known !== undefined && !('finishedAt' in known)) continue;
@@ -142,7 +145,7 @@ export class Waits {
     }
   }
 
-  /** An entry that this leader appended in this step at `index`. */
+  /** Checks an entry that this leader appended at `index` in this step. */
   proposed(command: Command, index: number, leases: LeaseModel, moment: Moment, fail: (text: string) => void): void {
     this.#appendedIn.set(index, moment.step);
     switch (command.type) {
@@ -166,7 +169,7 @@ export class Waits {
       case 'endWait':
         if (command.term !== this.#term) fail(`proposes an EndWait of term ${command.term} in term ${this.#term}`);
         for (const { requestId } of command.waits) this.#endsWait(requestId, index, moment, fail);
-        // From here they are detached.
+        // These come second, because the waiters that this entry ends count as disconnected from now on.
         for (const { detached } of command.waits) this.#checkPassed(detached, moment, fail);
         return;
       case 'checkpoint':
@@ -176,16 +179,16 @@ export class Waits {
     }
   }
 
-  /** A waiter that finds its domain free: in the order of the queue. */
+  /** Checks that a free domain is offered to connected waiters in queue order. */
   #offers(requestId: string, index: number, { step }: Moment, fail: (text: string) => void): void {
     const place = this.#places.get(requestId);
     if (place === undefined) return;
     this.#offered.set(requestId, index);
-    // A call that came in this step may have come before it was known to wait.
+    // A call from this step may have arrived before the request was known to be queued.
     if (!this.#isHeld(place, step)) return;
     for (const before of this.#inFrontOf(place.waiter)) {
       if (this.#isHeld(before, step)) {
-        fail(`proposes the call of ${requestId}, before that of ${before.waiter.requestId}, who came first`);
+        fail(`proposes the acquire of ${requestId} before that of ${before.waiter.requestId}, which was queued first`);
       }
     }
   }
@@ -196,31 +199,31 @@ export class Waits {
     }
   }
 
-  /** A call for it was held before this step and still is; nothing ends its wait. */
+  /** Whether a call for the waiter has been held since before this step, and no EndWait for it is pending. */
   #isHeld({ waiter, held }: Place, step: number): boolean {
     if (this.endings.has(waiter.requestId)) return false;
     for (const call of held) if (!call.over && call.since.step < step) return true;
     return false;
   }
 
-  /** Whether nobody can be there who would hear of a grant to it. */
+  /** Whether the waiter certainly has no client that would learn of a grant. */
   #isSurelyDetached({ waiter, joinedIn, seen, held }: Place, { step, nowMs, called }: Moment): boolean {
     if (joinedIn === step || held.size > 0 || called.has(waiter.requestId)) return false;
     return seen || nowMs - this.#readyAt >= this.#graceMs + EPSILON_MS;
   }
 
-  /** Nobody is passed over for whom a call is held, or may still come to a new leader. */
+  /** A waiter must not be skipped while it has a held call, or while it may still be looking for the new leader. */
   #checkPassed(detached: readonly string[], { step, nowMs }: Moment, fail: (text: string) => void): void {
     for (const requestId of detached) {
       const place = this.#places.get(requestId);
       if (place === undefined) continue;
-      if (this.#isHeld(place, step)) fail(`passes over ${requestId}, for whom a call is held`);
+      if (this.#isHeld(place, step)) fail(`skips waiter ${requestId}, which has a held call`);
       const unseen = !place.maySeen && nowMs - this.#readyAt < this.#graceMs - EPSILON_MS;
-      if (unseen && !this.endings.has(requestId)) fail(`passes over ${requestId}, of whom it has seen no call yet`);
+      if (unseen && !this.endings.has(requestId)) fail(`skips waiter ${requestId} within a new leader's grace period`);
     }
   }
 
-  /** Those in front of the first waiter who is not detached are passed over. */
+  /** Every disconnected waiter ahead of the first connected one must be skipped. */
   #checkOthers(
     domain: string,
     detached: readonly string[],
@@ -232,29 +235,29 @@ export class Waits {
       if (detached.includes(requestId) || this.endings.has(requestId)) continue;
       const place = this.#places.get(requestId);
       if (place === undefined || !this.#isSurelyDetached(place, moment)) return;
-      fail(`does not pass over ${requestId}, for whom nobody calls`);
+      fail(`does not skip waiter ${requestId}, which is disconnected`);
     }
   }
 
   #endsWait(requestId: string, index: number, { step, nowMs }: Moment, fail: (text: string) => void): void {
     const place = this.#places.get(requestId);
     if (place === undefined) {
-      fail(`ends the wait of ${requestId}, which does not wait`);
+      fail(`ends the wait of ${requestId}, which is not queued`);
       return;
     }
     if (this.endings.has(requestId)) fail(`ends the wait of ${requestId} twice`);
     const over = nowMs >= place.waitUntil;
     const silent = !this.#isHeld(place, step) && nowMs - place.silentSince >= this.#graceMs - EPSILON_MS;
     if (!over && !silent) {
-      fail(`ends the wait of ${requestId}, which is not over, and it has not been silent for long`);
+      fail(`ends the wait of ${requestId}, which has not timed out and has called within the grace period`);
     }
     if (!place.maySeen && nowMs - this.#readyAt < this.#graceMs - EPSILON_MS) {
-      fail(`ends the wait of ${requestId}, of whom it has seen no call yet, within the grace`);
+      fail(`ends the wait of ${requestId} before its first call, within a new leader's grace period`);
     }
     this.endings.set(requestId, { index, step, over });
   }
 
-  /** What the step left: calls that ended, waits that should have, and places that nobody was offered. */
+  /** Runs at the end of a step. Drops ended calls, and checks for overdue waits and for free domains not on offer. */
   settle(leases: LeaseModel, moment: Moment, fail: (text: string) => void): void {
     const { nowMs, called } = moment;
     for (const [requestId, place] of this.#places) {
@@ -278,7 +281,10 @@ export class Waits {
     }
   }
 
-  /** Calls that have ended are held no more. Who left is told at once, a call that was offered its place by its own entry. */
+  /**
+   * Removes ended calls from the held set. Once a waiter has left its queue, its held calls must get a response at
+   * once. The exception is one call whose own Acquire is pending: it waits for that entry.
+   */
   #drop(
     place: Place,
     waits: boolean,
@@ -297,17 +303,17 @@ export class Waits {
       }
       const leaving = this.leavings.get(requestId);
       if (waits || leaving === undefined || this.endings.has(requestId)) continue;
-      // What was appended in the step in which the call came may have been appended before it: then a round is due first.
+      // An entry from the call's own step may precede the call. The response then needs a ReadIndex round first.
       if (leaving.step <= call.since.step) continue;
       if (isOffered) {
         isOffered = false;
         continue;
       }
-      fail(`does not answer call ${call.id}, though ${requestId} left its queue at ${leaving.index}`);
+      fail(`does not respond to call ${call.id}, although ${requestId} left its queue at index ${leaving.index}`);
     }
   }
 
-  /** Nobody stays in a queue for whom nobody calls, or whose wait is over, and no call is held for longer than it may be. */
+  /** A disconnected or timed-out waiter must leave its queue, and a call must not be held past its long poll. */
   #checkOverdue(place: Place, { step, nowMs, ticked, called }: Moment, fail: (text: string) => void): void {
     const { waiter, held, waitUntil, silentSince, calledAt, seen } = place;
     const { requestId } = waiter;
@@ -320,11 +326,11 @@ export class Waits {
     const since = place.overdueIn;
     place.overdueIn = late ? (since ?? step) : undefined;
     if (!late || !ticked || since === undefined || since >= step) return;
-    if (holds) fail(`still holds a call for ${requestId}, longer than it may`);
-    else fail(`keeps ${requestId} in its queue, ${over ? 'whose wait is over' : 'for whom nobody calls'}`);
+    if (holds) fail(`holds a call for ${requestId} past the end of its long poll`);
+    else fail(`keeps ${requestId} in its queue, ${over ? 'whose wait has timed out' : 'which is disconnected'}`);
   }
 
-  /** No domain stays free while a call for one of its waiters is held. */
+  /** A domain must not stay free while one of its waiters has a held call. */
   #checkFree(
     leases: LeaseModel,
     { step, nowMs, ticked, loaded, handover }: Moment,
@@ -343,21 +349,21 @@ export class Waits {
       const since = this.#free.get(name);
       if (since === undefined) this.#free.set(name, { step, at: nowMs });
       else if (ticked && since.step < step && nowMs - since.at > LATE_MS) {
-        fail(`leaves ${name} free, for one of whose waiters a call is held`);
+        fail(`leaves ${name} free although one of its waiters has a held call`);
       }
     }
   }
 
   /**
-   * Why a call that was held is told what it is told; undefined when there is no ground. Who was granted, and is told after
-   * a round only, may find that it has ended by then.
+   * Returns the departure from the queue that justifies the response `how`, or undefined if there is none. A grant also
+   * justifies `ended`, because the lease may end while the response waits for a ReadIndex round.
    */
   groundFor(requestId: string, how: Leaving['how']): Leaving | undefined {
     const leaving = this.leavings.get(requestId);
     return leaving?.how === how || (how === 'ended' && leaving?.how === 'granted') ? leaving : undefined;
   }
 
-  /** An EndWait of it was open before this step, and its outcome is not known at `index`. */
+  /** Whether an EndWait for the request was proposed before this step and is not yet applied at `index`. */
   isEnding(requestId: string, step: number, index: number): boolean {
     const ending = this.endings.get(requestId);
     return ending !== undefined && ending.step < step && ending.index > index;

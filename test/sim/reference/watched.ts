@@ -1,4 +1,4 @@
-/** One process under the relation: walks through each step in the order in which the replica promises to handle it. */
+/** The refinement check for one process. */
 import { revisionAt } from '../../../src/base/revision.js';
 import type { Command } from '../../../src/lease/commands.js';
 import type { Context } from '../../../src/replica/state.js';
@@ -25,16 +25,16 @@ import { SnapshotIn } from './snapshot-in.js';
 import { Cuts } from './snapshots.js';
 import type { Moment } from './waits.js';
 
-/** Every so many steps of a process everything is compared, not only what changed. */
+/** The number of steps between two full comparisons. Other steps compare only the parts that changed. */
 const FULL_EVERY = 128;
-/** A leader with lower limits than these may refuse its clients' work. */
+/** A leader whose limits are below these two values may reject client work because of load. */
 const LITTLE_BYTES = 100_000;
 const FEW_ENTRIES = 1_000;
 const NOBODY: ReadonlySet<string> = new Set();
 
 type Taken = Extract<Event, { readonly type: 'call' | 'forwarded' }>;
 
-/** See the head of the file. */
+/** Replays each step of a process on the model, in the order in which the replica promises to handle it. */
 export class Watched {
   readonly #process: Process;
   readonly #history: LeaseHistory;
@@ -49,7 +49,7 @@ export class Watched {
   readonly #ticks = new TickCount();
   #stopping = false;
   #logBefore: number;
-  /** Calls that came, or could be served first, in the step under way. */
+  /** The calls that arrived, or could first be served, in the current step. */
   #fresh: OpenCall[] = [];
   #context: Readonly<Context>;
   #nowMs = 0;
@@ -71,13 +71,13 @@ export class Watched {
     this.#logBefore = this.#model.log.last;
     this.#leases = history.stateAt(loaded.snapshot.index) ?? stateOnDisk(loaded);
     compareLeases(this.#leases, context.lease, true, (text) => {
-      fail(`started from a table that differs from the log: ${text}`);
+      fail(`started from a state that differs from the log: ${text}`);
     });
     this.#cuts = new Cuts(this.#leases);
-    if (context.raft.commit !== this.#model.commit) fail(`starts with ${context.raft.commit} committed`);
+    if (context.raft.commit !== this.#model.commit) fail(`starts with the wrong commit index ${context.raft.commit}`);
   }
 
-  /** Judges one step. */
+  /** Checks one step. */
   stepped({ time, events, effects, context }: Step): void {
     const model = this.#model;
     const from = model.commit;
@@ -118,7 +118,7 @@ export class Watched {
     if (ticked) this.#calls.checkDeadlines(time.nowMs, this.#fail);
   }
 
-  /** What it proposed behind `own`, and what it owes. */
+  /** Checks the entries that the process proposed after index `own`, and its obligations at the end of the step. */
   #judgeLeader(own: number, ticked: boolean): void {
     const model = this.#model;
     if (model.facts.unsure) return;
@@ -150,7 +150,7 @@ export class Watched {
     if (model.proofs.size > 1) for (const term of model.proofs.keys()) if (term < model.term) model.proofs.delete(term);
     const led = model.leading;
     noticeGap(model, nowMs, context.options.electionMaxMs);
-    // It stopped leading before it handled anything.
+    // The leader stepped down before it handled any event, so it did not lead during this step.
     if (led !== undefined && model.leading === undefined) model.facts.led.clear();
     this.#answers.begin(effects, this.#leases);
   }
@@ -228,12 +228,12 @@ export class Watched {
   readonly #installed = (index: number): void => {
     const state = this.#history.stateAt(index);
     if (state === undefined) {
-      this.#fail(`installs a snapshot at ${index}, which nobody has applied`);
+      this.#fail(`installs a snapshot at index ${index}, which no member has applied`);
       return;
     }
     this.#leases = state;
     this.#cuts.replaced(this.#model, state);
-    // What came behind it in the same step is applied by now.
+    // The states are comparable only if the member applied no further entry in this step.
     if (this.#context.applied === index) compareLeases(state, this.#context.lease, true, this.#fail);
   };
 
@@ -257,13 +257,13 @@ export class Watched {
     if (call.type === 'renew') for (const ref of call.leases) this.#reign?.clock.renew(ref, this.#nowMs);
   }
 
-  /** Applies what has become committed, one entry after the other. */
+  /** Applies the newly committed entries one at a time. */
   #advance(): void {
     const model = this.#model;
     while (this.#leases.index < model.commit) {
       const entry = model.log.at(this.#leases.index + 1);
       if (entry === undefined) {
-        // The outcome of the step was taken over, with an installed snapshot in it.
+        // The model copied this step's outcome from the member, and the step installed a snapshot.
         this.#installed(model.commit);
         return;
       }
@@ -280,7 +280,7 @@ export class Watched {
 
   readonly #decode = (payload: Uint8Array): Command => this.#context.codec.decode(payload);
 
-  /** The own no-op is applied. What waited begins here: nothing of before confirms anything for it. */
+  /** Starts the term once its no-op is applied. Earlier entries and rounds confirm nothing for the parked calls. */
   #becomeReady(term: number): void {
     this.#model.ready = true;
     const { waiterGraceMs: graceMs, timedPerTick } = this.#context.options;
@@ -289,14 +289,14 @@ export class Watched {
     this.#fresh = [...this.#calls.all()];
     for (const call of this.#fresh) {
       call.since = { step: this.#step, index: this.#leases.index };
-      // Of an earlier leadership of this member.
+      // These marks are from an earlier term of this member.
       call.flagged.clear();
       for (const lease of leasesOf(call, this.#leases)) this.#reign.clock.named(lease, this.#nowMs);
       if (!call.over) this.#reign.came(call);
     }
   }
 
-  /** Rounds that left at the end of the step. */
+  /** Records the ReadIndex rounds sent at the end of the step, and compares the confirmed round. */
   #takeRounds(): void {
     const { leading } = this.#model;
     const { role } = this.#context.raft;
@@ -305,11 +305,11 @@ export class Watched {
       leading.issued++;
       if (this.#reign !== undefined) this.#reign.clock.rounds[leading.issued] = this.#step;
     }
-    // A lone voter confirms a round at once, and may go on to the next configuration by it.
+    // A single voter confirms a round at once, and may then move to the next configuration in the same step.
     if (leading.confirmed < role.rounds.confirmed) confirm(this.#model, leading.who);
     confirm(this.#model);
     if (leading.confirmed !== role.rounds.confirmed) {
-      this.#fail(`takes round ${role.rounds.confirmed} for confirmed; ${leading.confirmed} is`);
+      this.#fail(`treats round ${role.rounds.confirmed} as confirmed, but the confirmed round is ${leading.confirmed}`);
     }
   }
 
@@ -327,7 +327,7 @@ export class Watched {
         return;
       case 'sendSnapshot': {
         const leading = model.facts.led.get(effect.term);
-        if (leading === undefined) this.#fail(`sends a snapshot in term ${effect.term}, which it does not lead`);
+        if (leading === undefined) this.#fail(`sends a snapshot in term ${effect.term}, in which it is not the leader`);
         leading?.request.set(keyOf(effect.to), effect.request);
         return;
       }
@@ -342,7 +342,7 @@ export class Watched {
       }
       case 'forwardCancel':
         for (const call of this.#calls.find('', effect.id)) {
-          // A result that came in the same step was for a call that had been taken back before.
+          // A result that arrived in the same step belongs to an attempt that had already been cancelled.
           if (call.forwardedTo === effect.to || call.passed !== undefined) call.attempted = true;
           call.forwardedTo = undefined;
           call.passed = undefined;
@@ -368,14 +368,14 @@ export class Watched {
   #compareLeases(full: boolean): void {
     const { touched, touchedIds } = this.#leases;
     compareLimits(this.#leases, this.#context.lease.limits, this.#fail);
-    // Whatever changes a queue changes an id.
+    // Every change to a queue also changes a request id, so `touchedNames` needs no test here.
     if (full || touched.size > 0 || touchedIds.size > 0 || this.#leases.revision !== this.#context.lease.revision) {
       compareLeases(this.#leases, this.#context.lease, full, this.#fail);
       touched.clear();
     }
   }
 
-  /** Notes which leases were flagged when the calls of this step came. */
+  /** Records which leases were checkpointed when this step's calls arrived. */
   #flag(): void {
     if (this.#fresh.length === 0) return;
     const clock = this.#model.ready ? this.#reign?.clock : undefined;
@@ -387,7 +387,7 @@ export class Watched {
     this.#fresh = [];
   }
 
-  /** An entry that this leader appended by itself. */
+  /** Checks an entry that this leader appended in this step. */
   #proposed(index: number, moment: Moment): void {
     const entry = this.#model.log.at(index);
     const actual = this.#context.raft.log.entries[index - this.#context.raft.log.anchor.index - 1];
