@@ -1,10 +1,12 @@
 /*
- * Grant, renewal, checkpoint, expiry, leader change, crash, pause and re-forming, in every order of events within the
- * bounds: three members, two clients, one domain. README.md says what is left out and why that is sound.
+ * A Spin model of grant, renewal, checkpoint, expiry, leader change, crash, pause and a second bootstrap. It has three
+ * members, two clients and one domain. docs/testing/model.md says what is left out and why that is sound.
  *
- * One process; each of its alternatives is one step of one participant. Nothing is obliged to happen: a paused member
- * is one that takes no step, a lost message one that is never taken. Time is told by timers that count down, so it has
- * no bound; terms and the length of logs have.
+ * The model is one process, and each of its alternatives is one step of one participant. No step is forced: a paused
+ * member takes no step, and a lost message is a step that is never taken. Timers count down, so time is unbounded.
+ * Terms and log lengths are bounded.
+ *
+ * VOID is the ClearCheckpoint command, END_HOLD ends the grant freeze, and a "round" is a ReadIndex round.
  */
 #ifndef TTL
 #define TTL 2
@@ -18,26 +20,26 @@
 #define MEMBERS 3
 #define CLIENTS 2
 
-/* Never set: an assertion that fails prints one of these names. */
-bool NoOverlap;     /* 1: two clients act as holders at one time (contract 3) */
-bool NoEarlyExpiry; /* 2: a lease ended by time before its holder's safe deadline (contract 3) */
-bool NoDeadRenewal; /* 3: "you hold it" was said of a lease that another leader had ended (research 5.4) */
-bool TokensRise;    /* 4: a grant's token is not above all before it, of earlier incarnations too (contract 1) */
-bool OneLease;      /* 5: at a position of the log a second lease of the domain lives (contract 2) */
-bool Durable;       /* 6: a leader lacks what was committed (contract 4) */
-bool OneLeader;     /* 7: two members lead in one term (raft.md 1.3) */
-bool Reached;       /* no invariant: the event REACH happened, see README.md */
+/* These are never set. A failing assertion prints one of the names. Each comment describes the violation. */
+bool NoOverlap;     /* 1: two clients act as holders at the same time */
+bool NoEarlyExpiry; /* 2: a lease expires before its holder's safe deadline */
+bool NoDeadRenewal; /* 3: a renewal is acknowledged for a lease that another leader has ended */
+bool TokensRise;    /* 4: a token is not higher than all earlier tokens, including those of earlier incarnations */
+bool OneLease;      /* 5: the domain has two live leases at one log position */
+bool Durable;       /* 6: a leader lacks a committed entry */
+bool OneLeader;     /* 7: two members lead in the same term */
+bool Reached;       /* Not an invariant: the event REACH has happened (see model.test.ts). */
 
-/* With -DONLY=n claim n alone is checked: to see one fail behind another that fails earlier. */
+/* -DONLY=n checks only property n. That shows a violation which an earlier one would hide. */
 #ifndef ONLY
 #define ONLY 0
 #endif
 #define broken(number, claim) if :: ONLY == 0 || ONLY == number -> assert(claim) :: else fi
 
-/* Log entries, each one number. tok: index of the grant that is meant, of an Acquire the client + 1. */
+/* A log entry is packed into one number. tok is the index of the grant; in an Acquire it is the client + 1. */
 #define NOOP 1
 #define ACQUIRE 2
-#define CHECKPOINT 3 /* arg: time left */
+#define CHECKPOINT 3 /* arg: remaining time */
 #define VOID 4
 #define EXPIRE 5 /* arg: version; from: the proposer's term */
 #define END_HOLD 6
@@ -48,7 +50,7 @@ bool Reached;       /* no invariant: the event REACH happened, see README.md */
 #define argOf(e) (((e) >> 9) & 7)
 #define fromOf(e) (((e) >> 12) & 3)
 
-/* Members. Term, vote (by the term) and log are on the disk. Index i lies at place i - 1. */
+/* The durable state of each member. The term also stands for the vote. Log index i is stored at offset i - 1. */
 byte term[MEMBERS];
 byte length[MEMBERS];
 short logs[18];
@@ -56,38 +58,38 @@ short logs[18];
 #error "logs is too short"
 #endif
 
-/* A leadership (src/replica/leadership.ts): all zero while the member does not lead. */
+/* The leader's state (src/replica/leadership.ts). It is all zero while the member does not lead. */
 bool leads[MEMBERS];
-bool ready[MEMBERS];   /* its own no-op is applied */
-byte first[MEMBERS];   /* place of that no-op */
-byte applied[MEMBERS]; /* greatest index applied */
-byte owner[MEMBERS];   /* applied state: holder + 1, or 0 for free */
-byte token[MEMBERS];   /* ... index of the grant */
-byte version[MEMBERS]; /* ... Checkpoints and Voids of this lease so far */
-byte noted[MEMBERS];   /* ... its checkpoint, time left + 1, or 0 for none */
-bool closed[MEMBERS];  /* ... grants are held back until EndHold */
-byte left[MEMBERS];    /* lease clock: time until expiry; while closed, until the hold is over */
-byte decided[MEMBERS]; /* index of its newest Checkpoint of the lease (src/replica/expiry/clock.ts, checkpointIndex) */
-byte open[MEMBERS];    /* index of its Expire or EndHold without an outcome */
-byte round[MEMBERS];   /* confirmation round: 0 none under way, 1 sent, 2 answered by a majority, its answers on their way */
+bool ready[MEMBERS];   /* the leader's own no-op is applied */
+byte first[MEMBERS];   /* offset of that no-op */
+byte applied[MEMBERS]; /* highest applied index */
+byte owner[MEMBERS];   /* applied state: holder + 1, or 0 if the domain is free */
+byte token[MEMBERS];   /* applied state: index of the grant */
+byte version[MEMBERS]; /* applied state: number of Checkpoints and ClearCheckpoints of this lease */
+byte noted[MEMBERS];   /* applied state: checkpointed remaining time + 1, or 0 for no checkpoint */
+bool closed[MEMBERS];  /* applied state: grants are frozen until EndHold */
+byte left[MEMBERS];    /* lease timer: time until expiry; while closed, time until the freeze ends */
+byte decided[MEMBERS]; /* index of the leader's latest Checkpoint (src/replica/expiry/clock.ts, checkpointIndex) */
+byte open[MEMBERS];    /* index of the leader's pending Expire or EndHold */
+byte round[MEMBERS];   /* ReadIndex round: 0 none, 1 sent, 2 a majority has replied and the replies are in flight */
 
-/* Clients. A call arrives when it is sent: a delay would only take from what it gives. */
-byte called[CLIENTS]; /* the member + 1, or 0 */
+/* Clients. A call arrives as soon as it is sent, which is the worst case: a delay only shortens the holder's time. */
+byte called[CLIENTS]; /* the called member + 1, or 0 */
 byte age[CLIENTS];    /* time since the call was sent */
-byte waits[CLIENTS];  /* for a round: 0 no, 1 the next, 2 the one under way */
-byte needs[CLIENTS];  /* for the entry at this index */
-byte safe[CLIENTS];   /* time until the safe deadline; above 0 the client acts as holder */
-byte holds[CLIENTS];  /* index of the grant that it acts under, 0 for one of an earlier incarnation */
+byte waits[CLIENTS];  /* the round that the call waits for: 0 none, 1 the next, 2 the one in flight */
+byte needs[CLIENTS];  /* index of the entry that the call waits for */
+byte safe[CLIENTS];   /* time until the safe deadline; the client acts as holder while this is above 0 */
+byte holds[CLIENTS];  /* index of the client's grant, or 0 for a grant of an earlier incarnation */
 
-/* What nobody sees as a whole: the committed history, as far as any leader has applied it. */
+/* Ghost state that no participant sees: the committed log, as far as any leader has applied it. */
 byte committed;
 byte liveOwner;
 byte liveToken;
-byte issued; /* greatest token of all incarnations */
+byte issued; /* highest token of all incarnations */
 byte base;   /* token = base + index */
 bool formedAgain;
-bool begun;  /* somebody has called; before that the clients are alike */
-short stray; /* an Expire that was decided: any later leader may append it again */
+bool begun;  /* a client has called; until then the clients are symmetric */
+short stray; /* a proposed Expire, which any later leader may append again */
 
 #ifdef CLOCK_KEPT
 byte keptToken[MEMBERS];
@@ -112,7 +114,10 @@ hidden byte effect;
 #define reached(event) skip
 #endif
 
-/* A lease is flagged from the moment its Checkpoint is decided, whoever wrote it (F5; src/replica/expiry/renewal.ts, isFlagged). */
+/*
+ * A lease counts as checkpointed as soon as a Checkpoint is proposed, and regardless of which leader wrote it
+ * (src/replica/expiry/renewal.ts, isCheckpointed).
+ */
 #if defined(NO_VOID)
 #define flagged(n) false
 #elif defined(FLAG_AT_APPLY)
@@ -123,7 +128,7 @@ hidden byte effect;
 #define flagged(n) (decided[n] > applied[n] || noted[n] != 0)
 #endif
 
-/* An open Expire: nothing is answered for the lease before its outcome (L2, S9.4). */
+/* While an Expire is pending, no call about the lease gets a response. */
 #ifdef EXPIRING_RENEWED
 #define expiring(n) false
 #else
@@ -134,7 +139,7 @@ inline endCall(c) {
   called[c] = 0; age[c] = 0; waits[c] = 0; needs[c] = 0
 }
 
-/* Calls, rounds and the lease clock go with the leadership (S9.1; src/replica/leadership.ts, followRole). */
+/* A leader that steps down discards its calls, rounds and lease timer (src/replica/leadership.ts, syncLeadership). */
 inline stopLeading(n) {
 #ifdef CLOCK_KEPT
   keptToken[n] = token[n]; keptLeft[n] = left[n];
@@ -153,7 +158,7 @@ inline stopLeading(n) {
   od
 }
 
-/* A message of a term that is not lower (src/raft/receive.ts). */
+/* Member v receives a message whose term is at least its own (src/raft/receive.ts). */
 inline follow(v, t) {
   if
   :: leads[v] -> stopLeading(v)
@@ -162,7 +167,7 @@ inline follow(v, t) {
   term[v] = t
 }
 
-/* The first leader that applies an index shows what the history is. */
+/* Updates the ghost state and checks the properties when an index is applied for the first time. */
 inline judge(n) {
   committed = applied[n];
   if
@@ -198,7 +203,10 @@ inline renewClock(n, c) {
   fi
 }
 
-/* Appended after the call arrived; the answer waits until it is applied (F5; src/replica/expiry/renewal.ts, renewOne). */
+/*
+ * Appends a ClearCheckpoint after the call has arrived. The response waits until that entry is applied
+ * (src/replica/expiry/renewal.ts, renewOne).
+ */
 inline voidIfFlagged(n, c) {
   if
   :: flagged(n) && full(n) -> endCall(c)
@@ -211,7 +219,7 @@ inline voidIfFlagged(n, c) {
   fi
 }
 
-/* A call of c waited for the entry just applied (src/replica/apply.ts, settle). */
+/* Continues the call of client c if it waited for the entry just applied (src/replica/apply.ts, afterApply). */
 inline settleCall(n, c) {
   if
   :: called[c] == n + 1 && needs[c] == applied[n] ->
@@ -220,7 +228,7 @@ inline settleCall(n, c) {
     :: kindOf(e) == VOID && owner[n] == c + 1 -> reached(2)
     :: kindOf(e) == ACQUIRE && owner[n] != c + 1 -> endCall(c)
     :: kindOf(e) == ACQUIRE && owner[n] == c + 1 && effect -> left[n] = TTL - age[c]
-    /* The id is known: answered from the state now, which is a renewal (design 8). */
+    /* The request id is known, so the response comes from the current state and counts as a renewal. */
     :: kindOf(e) == ACQUIRE && owner[n] == c + 1 && !effect && open[n] == 0 -> renewClock(n, c); voidIfFlagged(n, c)
     :: kindOf(e) == ACQUIRE && owner[n] == c + 1 && !effect && open[n] != 0 -> endCall(c)
     :: else
@@ -229,7 +237,7 @@ inline settleCall(n, c) {
   fi
 }
 
-/* Expire is compare-and-set (src/lease/release.ts). */
+/* Expire is a compare-and-set on term and version (src/lease/release.ts). */
 #ifdef EXPIRE_OF_ANY_TERM
 #define ofItsTerm(e) true
 #else
@@ -241,7 +249,7 @@ inline settleCall(n, c) {
 #define unchanged(n, e) (argOf(e) == version[n])
 #endif
 
-/* The entry at index applied + 1 (src/lease/apply.ts), then who waits for it. */
+/* Applies the entry at index applied + 1 (src/lease/apply.ts), then continues the calls that wait for it. */
 inline applyNext(n) {
   e = at(n, applied[n]);
   applied[n]++;
@@ -283,7 +291,10 @@ inline applyNext(n) {
   settleCall(n, 1)
 }
 
-/* Its no-op is applied: the clock starts, the lease has its full time or its checkpoint (S9; becomeReady). */
+/*
+ * The leader's no-op is applied, so the lease timer starts with the full TTL or the checkpointed time
+ * (src/replica/leadership.ts, becomeReady).
+ */
 inline becomeReady(n) {
   ready[n] = 1;
   if
@@ -303,10 +314,10 @@ inline becomeReady(n) {
 #endif
 }
 
-/* The first index that a leader can count: its own no-op, then one by one. Nothing of earlier terms (raft.md 1.3). */
+/* The next offset that a leader may commit by counting: first its own no-op, never an entry of an earlier term. */
 #define countable(n) (applied[n] <= first[n] -> first[n] : applied[n])
 
-/* Own disk and one other member: a majority. */
+/* The leader and one other member are a majority. */
 inline commit(n) {
   to = countable(n);
   do
@@ -319,14 +330,14 @@ inline commit(n) {
   fi
 }
 
-/* Real votes of n and v in one step; a vote is durable before it is spoken of (raft.md 1.3; src/raft/election.ts). */
+/* The votes of n and v are one step, because a vote is durable before it is sent (src/raft/election.ts). */
 #ifdef VOTE_FOR_ANY_LOG
 #define upToDate(n, v) true
 #else
 #define upToDate(n, v) (lastTerm(n) > lastTerm(v) || lastTerm(n) == lastTerm(v) && length[n] >= length[v])
 #endif
 #define nextTerm(n, v) ((term[n] > term[v] -> term[n] : term[v]) + 1)
-/* Before a first term the members are alike: the first leader is 0, elected by 1. */
+/* The members are symmetric before the first term, so the first leader is always 0, elected by 1. */
 #define canElect(n, v, w) (!leads[n] && nextTerm(n, v) <= TERMS && !full(n) && upToDate(n, v) && (term[0] != 0 || n == 0 && v == 1))
 inline elect(n, v, w) {
   to = nextTerm(n, v);
@@ -356,7 +367,7 @@ inline elect(n, v, w) {
 #endif
 }
 
-/* One entry, the first at which v differs; what v had there and after is cut (src/raft/follower.ts). */
+/* Replicates the first entry at which v differs, and truncates v's log from there (src/raft/follower.ts). */
 #define canAppend(n, v) (leads[n] && term[v] <= term[n] && !(length[v] == length[n] && has(v, n, length[n] - 1)))
 inline appendTo(n, v) {
   follow(v, term[n]);
@@ -365,7 +376,7 @@ inline appendTo(n, v) {
   :: to < length[n] && has(v, n, to) -> to++
   :: else -> break
   od;
-  /* All that n has is there: what v has beyond it is of an earlier term and goes when n appends more. */
+  /* If v has all of n's log, any further entries are of an earlier term. They are truncated when n appends more. */
   if
   :: to < length[n] ->
     at(v, to) = at(n, to);
@@ -379,14 +390,14 @@ inline appendTo(n, v) {
   fi
 }
 
-/* A member answers the round that is under way; that needs no disk (research 5.4; src/raft/read-index.ts). */
+/* Member v replies to the round in flight, which needs no disk write (src/raft/read-index.ts). */
 #define canConfirm(n, v) (leads[n] && round[n] == 1 && term[v] <= term[n])
 inline confirm(n, v) {
   follow(v, term[n]);
   round[n] = 2
 }
 
-/* The answers are in: who waited for this round goes on, who came after it was sent gets one of its own. */
+/* The replies arrive. Calls that waited for this round continue. Calls that arrived later start the next round. */
 inline roundOver(n) {
   round[n] = 0;
   i = 0;
@@ -402,7 +413,7 @@ inline roundOver(n) {
   od
 }
 
-/* An Acquire, or a renewal (Renew and a repeated Acquire are alike, design 8). The first to call is client 0. */
+/* An Acquire or a renewal. Renew and a repeated Acquire behave alike. By symmetry, client 0 calls first. */
 #define canCall(n, c) (ready[n] && called[c] == 0 && (begun || c == 0) && !closed[n] && (owner[n] == 0 && !full(n) || owner[n] == c + 1 && !expiring(n)))
 inline call(n, c) {
   begun = 1;
@@ -429,7 +440,7 @@ inline call(n, c) {
   fi
 }
 
-/* The last look, then "you hold it". A later answer gives less, so it needs no way to the client. */
+/* The final check, then the response "live". It arrives at once, because a delay only shortens the holder's time. */
 #define canAnswer(c) (called[c] != 0 && waits[c] == 0 && needs[c] == 0 && !expiring(called[c] - 1))
 inline answer(c) {
   to = called[c] - 1;
@@ -458,7 +469,7 @@ inline answer(c) {
   endCall(c)
 }
 
-/* Half of the TTL is over (design 7). What is left is rounded up: the time on, what is left of it, is whole here. */
+/* A Checkpoint is due after half the TTL. The remaining time is rounded up: the current tick counts in full. */
 #ifdef CHECKPOINT_ROUNDED_DOWN
 #define remaining(n) (left[n] - 1)
 #else
@@ -477,7 +488,7 @@ inline expire(n) {
   open[n] = length[n]
 }
 
-/* An Expire of an earlier term reaches the log again (a late proposal of this member, a copy; L1). */
+/* An Expire of an earlier term reaches the log again, as a late proposal or a duplicate. */
 #define canRepeat(n) (ready[n] && stray != 0 && fromOf(stray) < term[n] && tokOf(stray) == token[n] && !full(n))
 inline repeat(n) {
   append(n, entry(EXPIRE, term[n], tokOf(stray), argOf(stray), fromOf(stray)));
@@ -490,7 +501,7 @@ inline endHold(n) {
   open[n] = length[n]
 }
 
-/* Everybody's clock goes on. Leaders measure TTL × 1.01 + ε, clients TTL × 0.99 − margin: one TTL here. */
+/* All clocks advance. Leaders measure TTL × 1.01 + ε and clients TTL × 0.99 − margin. Both are one TTL here. */
 #define anyTimer (left[0] + left[1] + left[2] + safe[0] + safe[1] + called[0] + called[1] > 0)
 inline tickClient(c) {
   down(safe[c]);
@@ -517,7 +528,10 @@ inline tick() {
   tickClient(1)
 }
 
-/* All members are emptied and form with --hold. Contract 1's condition: the greatest clock is ahead of all tokens. */
+/*
+ * All members are wiped and bootstrap again with a grant freeze (--hold-ms). Token order assumes that the highest
+ * clock among the members is ahead of all issued tokens.
+ */
 inline formAgain(greatest, own) {
   to = 0;
   do
@@ -540,7 +554,7 @@ inline formAgain(greatest, own) {
   formedAgain = 1
 }
 
-/* Crash, stall, lost quorum. */
+/* A leader stops leading: it crashes, stalls or loses its quorum. */
 #ifdef VOTE_NOT_DURABLE
 #define canStop(n) (leads[n] || term[n] > lastTerm(n))
 #else
@@ -553,7 +567,7 @@ inline stop(n) {
 #endif
 }
 
-/* A step ends in a statement, so that the loops in it end inside it. */
+/* A step ends with skip, so that a loop in the action exits inside the d_step. */
 #define STEP(guard, action) :: d_step { guard -> action; skip }
 
 #define MEMBER(n, v, w) \
@@ -580,7 +594,7 @@ active proctype world() {
   MEMBER(2, 0, 1)
   STEP(canAnswer(0), answer(0))
   STEP(canAnswer(1), answer(1))
-  /* The client gives the call up; it may call again. */
+  /* The client abandons its call. It may call again. */
   STEP(called[0] != 0, endCall(0))
   STEP(called[1] != 0, endCall(1))
   STEP(anyTimer, tick())

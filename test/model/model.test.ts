@@ -1,6 +1,6 @@
 /**
- * The model passes whole, fails for each removal by the claim that the rule protects, and reaches what it is about.
- * FENCEPOST_MODEL=full takes the greater bounds (README.md).
+ * Checks that the complete model holds, that each mutant violates the property that its rule protects, and that the
+ * relevant events are reachable. FENCEPOST_MODEL=full selects the larger bounds (docs/testing/model.md).
  */
 import { describe, expect, it, type TestContext } from 'vitest';
 import { type Defines, missingTool, search } from './spin.js';
@@ -30,7 +30,7 @@ const wholes: readonly (readonly [bounds: string, defines: Defines])[] = FULL
       ['log 3, terms 2, formed again', { LOG: 3, TERMS: 2, FORM_AGAIN: true }],
     ];
 
-/** Each removes one rule of the model. Bounds are the least that show it. */
+/** Each mutant removes one rule from the model. The bounds are the smallest that show the violation. */
 const removals: readonly (readonly [rule: string, fails: string, defines: Defines])[] = [
   ['NO_ROUND', 'NoEarlyExpiry', { LOG: 4, TERMS: 2 }],
   ['ROUND_UNDER_WAY_COUNTS', 'NoEarlyExpiry', { LOG: 4, TERMS: 2 }],
@@ -48,27 +48,27 @@ const removals: readonly (readonly [rule: string, fails: string, defines: Define
   ['BASE_NOT_RAISED', 'TokensRise', { LOG: 3, TERMS: 2, FORM_AGAIN: true }],
   ['BASE_OF_ONE_CLOCK', 'TokensRise', { LOG: 3, TERMS: 2, FORM_AGAIN: true }],
   ['NO_HOLD', 'NoOverlap', { LOG: 3, TERMS: 2, FORM_AGAIN: true }],
-  // ONLY: the claim of this number in the model. Others fail earlier, and would hide it.
+  // ONLY selects one property of the model by number. Other properties fail earlier and would hide it.
   ['NO_ROUND', 'NoDeadRenewal', { LOG: 4, TERMS: 2, ONLY: 3 }],
   ['EXPIRE_OF_ANY_TERM', 'NoOverlap', { LOG: 5, TERMS: 2, ONLY: 1 }],
   ['VOTE_FOR_ANY_LOG', 'OneLease', { LOG: 4, TERMS: 2, ONLY: 5 }],
-  // Needs a checkpoint and a third leader that finds it: two million states until it shows.
+  // This needs a checkpoint and a third leader that inherits it, which takes two million states.
   ...(FULL ? [['ONLY_WRITER_VOIDS', 'NoEarlyExpiry', { LOG: 6, TERMS: 3 }] as const] : []),
 ];
 
-/** Must happen in some order of events: were one impossible, the model could pass for want of the case. */
+/** Each event must be reachable. Otherwise the model could pass only because the case never occurs. */
 const events: readonly (readonly [event: string, defines: Defines])[] = [
   ['a renewal is confirmed by a later leader', { REACH: 1, LOG: 4, TERMS: 2 }],
-  ['a renewal waits for its Void', { REACH: 2, LOG: 4, TERMS: 2 }],
-  ['a lease ends by time, the domain is granted again', { REACH: 3, LOG: 4, TERMS: 2 }],
-  ['a leader takes over a checkpoint', { REACH: 4, LOG: 4, TERMS: 2 }],
-  ['an Expire is refused by its term', { REACH: 5, LOG: 4, TERMS: 2 }],
-  ['an Expire is refused by the version', { REACH: 6, LOG: 4, TERMS: 2 }],
+  ['a renewal waits for its ClearCheckpoint', { REACH: 2, LOG: 4, TERMS: 2 }],
+  ['a lease expires and the domain is granted again', { REACH: 3, LOG: 4, TERMS: 2 }],
+  ['a leader inherits a checkpoint', { REACH: 4, LOG: 4, TERMS: 2 }],
+  ['an Expire is rejected for its term', { REACH: 5, LOG: 4, TERMS: 2 }],
+  ['an Expire is rejected for its version', { REACH: 6, LOG: 4, TERMS: 2 }],
   ['a second incarnation grants', { REACH: 7, LOG: 3, TERMS: 2, FORM_AGAIN: true }],
 ];
 
 describe('in every order of events', () => {
-  it.for(wholes)('the contract is kept: %s', { timeout: TIMEOUT }, async ([bounds, defines], context) => {
+  it.for(wholes)('the guarantees hold: %s', { timeout: TIMEOUT }, async ([bounds, defines], context) => {
     needTools(context);
     expect(await violation(bounds, defines, '-O2')).toBeUndefined();
   });

@@ -8,10 +8,10 @@ const goldenFiles = ['raft', 'lease'].flatMap((folder) =>
   readdirSync(join(FOLDER, folder)).map((file) => (folder === 'raft' ? '' : 'lease/') + file.replace('.txt', '')),
 );
 
-/** The cells of the last column, split at what separates the places. */
+/** The items in the "tested by" column of every table. */
 const places = catalogue
   .split('\n')
-  .filter((line) => line.startsWith('| ') && !line.startsWith('| id') && !line.startsWith('| -'))
+  .filter((line) => line.startsWith('| ') && !/^\| (id|rule|-+) /.test(line))
   .flatMap((line) => (line.split('|')[3] ?? '').split(/[,;:(]/).map((place) => place.trim()));
 
 it('the catalogue names files that exist', () => {

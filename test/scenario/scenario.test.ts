@@ -1,7 +1,7 @@
 /**
- * Golden scenarios: published bugs of Raft systems as text files, run on real cores over a simulated disk and network.
- * The claims must hold by themselves; the recorded trace shows reviewers what a change of the protocol changes.
- * `UPDATE_GOLDEN=1` records anew; `SCENARIO_EXPECT_ONLY=1` leaves the traces out of the comparison.
+ * Runs the golden scenarios (docs/testing/scenarios.md). The `expect` lines must hold on their own. The recorded trace
+ * shows in a diff how a change affects the protocol.
+ * `UPDATE_GOLDEN=1` records the traces again. `SCENARIO_EXPECT_ONLY=1` skips their comparison.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,10 +13,10 @@ import { runScenario, WORLDS } from './harness/run.js';
 
 const FOLDER = import.meta.dirname;
 
-/** Hands the very object on; it is frozen, so a core that writes to it is caught. */
+/** Delivers the same object. The object is frozen, so a core that modifies it fails. */
 const direct = (message: Message): Message => message;
 
-/** Sends every message through the bytes of the wire. */
+/** Encodes and decodes every message in the wire format. */
 const encoded = (message: Message): Message => decodeMessage(encodeMessage(message));
 
 const folders = Object.keys(WORLDS).map((name) => join(FOLDER, name));

@@ -1,15 +1,15 @@
-/** What a claim is, in the scenarios of both worlds. */
+/** A claim is the assertion in an `expect` line. Raft and lease scenarios share these types. */
 
-/** Whether a claim holds, and what was found. */
+/** Whether a claim holds, and the actual value for the failure message. */
 export interface Finding {
   readonly holds: boolean;
   readonly found: string;
 }
 
-/** One kind of claims about a world. */
+/** Evaluates one kind of claim against a world. */
 export type Claim<W> = (world: W, words: readonly string[]) => Finding;
 
-/** Undefined when the claim holds, else why not. */
+/** Returns undefined if the claim holds, and otherwise the failure message. A leading `not` negates the claim. */
 export function judgeClaim<W>(
   claims: Readonly<Record<string, Claim<W>>>,
   world: W,
@@ -18,7 +18,7 @@ export function judgeClaim<W>(
   const negated = words[0] === 'not';
   const [name = '', ...rest] = negated ? words.slice(1) : words;
   const claim = claims[name];
-  if (claim === undefined) throw new Error(`no claim "${name}"`);
+  if (claim === undefined) throw new Error(`unknown claim "${name}"`);
   const { holds, found } = claim(world, rest);
   return holds !== negated ? undefined : `expect ${words.join(' ')}: found ${found}`;
 }

@@ -1,13 +1,10 @@
-/**
- * The clients of a raft scenario: each put, change of members, read and renewal has a name and one outcome. A read and a renewal are
- * served by a confirmation round; a read's answer also waits until what was committed when it came is applied.
- */
+/** The clients of a Raft scenario. */
 import type { Effect, Entry, Input, Rejection } from '../../../src/raft/types.js';
 import * as view from '../../../src/raft/view.js';
 import type { Invariants } from './invariants.js';
 import type { SimNode } from './node.js';
 
-/** What has become of an operation. `unknown`: its leader stopped leading or stopped, so nothing can be said. */
+/** The outcome of an operation. It is `unknown` if the leader stepped down or crashed first. Traces print it. */
 export type Outcome = 'pending' | 'acked' | 'unknown' | `refused ${Rejection}`;
 
 /** One call of a client. */
@@ -17,18 +14,21 @@ export interface Operation {
   readonly node: SimNode;
   readonly run: number;
   readonly term: number;
-  /** Of a put or change: where it was appended. Of a read: what was committed when it came. */
+  /** For a put or membership change, the index of its entry. For a read, the commit index at its arrival. */
   index: number;
-  /** Of a read or renewal: the round that it waits for, and whether that is confirmed. */
+  /** The ReadIndex round that a read or renewal waits for. */
   round: number;
   confirmed: boolean;
   outcome: Outcome;
-  /** Of a read: what was acknowledged to anybody before it began, and what it saw. */
+  /** For a read, the puts that were acknowledged to any client before it began. */
   readonly mustSee: readonly string[];
   sees: readonly string[] | undefined;
 }
 
-/** See the file's comment. */
+/**
+ * Tracks each put, membership change, read and renewal by name until its outcome. Reads and renewals wait for a
+ * ReadIndex round. A read also waits until the commit index at its arrival is applied.
+ */
 export class Clients {
   readonly operations = new Map<string, Operation>();
   readonly #invariants: Invariants;
@@ -40,9 +40,9 @@ export class Clients {
     this.#print = print;
   }
 
-  /** Begins an operation at `node`, with `input`. */
+  /** Starts an operation by giving `input` to `node`. */
   ask(name: string, kind: Operation['kind'], node: SimNode, input: Input = { type: 'confirm' }): void {
-    if (this.operations.has(name)) throw new Error(`there is a ${name} already`);
+    if (this.operations.has(name)) throw new Error(`an operation named ${name} already exists`);
     const { raft } = node.up();
     const operation: Operation = {
       name,
@@ -62,11 +62,11 @@ export class Clients {
     node.input(input);
     this.#asking = undefined;
     if (operation.outcome === 'pending' && operation.index === 0 && operation.round === 0) {
-      throw new Error(`${node.name} does not answer ${name}`);
+      throw new Error(`${node.name} neither accepted nor rejected ${name}`);
     }
   }
 
-  /** An effect of `node` that may concern its clients. */
+  /** Handles an effect of `node` that may concern its clients. */
   answered(node: SimNode, effect: Effect): void {
     const asking = this.#asking?.node === node ? this.#asking : undefined;
     if (effect.type === 'proposed' && asking !== undefined) asking.index = effect.index;
@@ -76,7 +76,7 @@ export class Clients {
       else this.#end(asking, `refused ${effect.reason}`);
     }
     if (effect.type === 'roleChanged') {
-      // A node that leads no longer, or in another term, answers nothing more of what it took before.
+      // A node that has stepped down, or leads a new term, never responds to operations that it accepted earlier.
       const term = view.isLeader(node.up().raft) ? node.view().term : undefined;
       for (const operation of this.#open(node)) if (operation.term !== term) this.#end(operation, 'unknown');
     }
@@ -90,7 +90,7 @@ export class Clients {
     }
   }
 
-  /** `node` has applied `entry`. */
+  /** Completes the operations that waited for `node` to apply `entry`. */
   applied(node: SimNode, entry: Entry): void {
     for (const operation of this.#open(node)) {
       if (operation.kind === 'read' || operation.index !== entry.index) continue;
@@ -99,7 +99,7 @@ export class Clients {
     this.#answerReads(node);
   }
 
-  /** The process of `node` is gone. */
+  /** Ends the pending operations of a crashed node as `unknown`. */
   stopped(node: SimNode): void {
     for (const operation of this.#open(node)) this.#end(operation, 'unknown');
   }

@@ -1,6 +1,6 @@
 /**
- * The commands of a raft scenario (see README.md for the language). A command changes the world; then
- * everything happens that nobody holds.
+ * The commands of a Raft scenario; docs/testing/scenarios.md describes the language. After each command, the world
+ * runs every event that the scenario does not hold back.
  */
 import type { Message } from '../../../src/raft/types.js';
 import * as view from '../../../src/raft/view.js';
@@ -12,13 +12,13 @@ import { member, parseChange, parseConfiguration, parseLog, parseMember, parsePo
 
 type Command = (world: RaftWorld, words: readonly string[]) => void;
 
-/** The words after `word`, or undefined when it is not there. */
+/** Returns the word that follows `word`, or undefined if `word` is absent. */
 function after(words: readonly string[], word: string): string | undefined {
   const at = words.indexOf(word);
   return at < 0 ? undefined : words[at + 1];
 }
 
-/** `first` of the words, which must be there. */
+/** Returns the first word. Throws if there is none. */
 function first(words: readonly string[], what: string): string {
   const [word] = words;
   if (word === undefined) throw new Error(`${what} is missing`);
@@ -38,15 +38,15 @@ function configurationIn(words: readonly string[]): string {
     .join(' ');
 }
 
-/** The client's node: `at B`, else the leader. */
+/** Returns the node named by `at B`, or else the leader. */
 function asked(world: RaftWorld, words: readonly string[]): SimNode {
   const at = after(words, 'at');
   const node = at === undefined ? world.leader() : world.node(at);
-  if (node === undefined) throw new Error('nobody leads: say at which member');
+  if (node === undefined) throw new Error('there is no leader: name a member with "at"');
   return node;
 }
 
-/** Ticks `node` until it campaigns or leads; says so when it does not within the greatest time-out. */
+/** Ticks `node` until it campaigns or leads. Prints a line if it does neither within the maximum election timeout. */
 function campaign(world: RaftWorld, node: SimNode): void {
   const campaigns = (): boolean => {
     const { raft } = node.up();
@@ -61,7 +61,7 @@ function campaign(world: RaftWorld, node: SimNode): void {
   world.print(`${node.name} does not campaign`);
 }
 
-/** Fires B's election time-out; stickiness of the others has run out by then, their own time-outs have not. */
+/** Fires one member's election timeout. The others are first ticked until their leader stickiness has expired. */
 function elect(world: RaftWorld, words: readonly string[]): void {
   const node = world.node(first(words, 'the member'));
   const others = world.runningNodes().filter((other) => other !== node && !view.isLeader(other.up().raft));
@@ -69,7 +69,7 @@ function elect(world: RaftWorld, words: readonly string[]): void {
   campaign(world, node);
 }
 
-/** Builds a message that no member of this scenario sends: from an old version, or from before the scenario began. */
+/** Builds a message that no member of the scenario sends, such as one from an old version or from before the start. */
 function forged(world: RaftWorld, words: readonly string[]): Message {
   const [link = '', kind = ''] = words;
   const [from, to] = link.split('>').map((name) => world.nodes.get(name)?.member ?? parseMember(name));
@@ -121,13 +121,13 @@ function forged(world: RaftWorld, words: readonly string[]): Message {
   }
 }
 
-/** Name → what it does. */
+/** The commands by name. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
-  // Set-up
+  // Setup
   set: (world, words) => {
     const pairs = words.map((word) => word.split('=') as [string, string]);
     const changed = Object.fromEntries(pairs.map(([name, value]) => [name, Number(value)]));
-    for (const name of Object.keys(changed)) if (!(name in world.settings)) throw new Error(`no setting ${name}`);
+    for (const name of Object.keys(changed)) if (!(name in world.settings)) throw new Error(`unknown setting ${name}`);
     world.settings = { ...world.settings, ...changed };
   },
   disk0: (world, words) => {
@@ -144,7 +144,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     world.startAll(parseConfiguration(configurationIn(words)), termIn(words) - 1);
     elect(world, ['A']);
     world.settle();
-    if (world.leader()?.name !== 'A') throw new Error('A does not win its first election');
+    if (world.leader()?.name !== 'A') throw new Error('A did not win the first election');
     for (let tick = 0; tick < world.settings.heartbeatTicks; tick++) world.tick(world.node('A'));
   },
   // Clients
@@ -154,7 +154,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     const term = only === undefined ? {} : { onlyInTerm: Number(only) };
     world.clients.ask(name, 'put', asked(world, words), { type: 'propose', payload: payloadOf(name), ...term });
   },
-  /** Members that nobody has heard of are started with an empty disk. */
+  /** Changes the membership. New members are started with an empty disk. */
   conf: (world, words) => {
     const node = asked(world, words);
     const change = words.filter((word, at) => word !== 'at' && words[at - 1] !== 'at').join('');
@@ -170,7 +170,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   },
   // Network
   ...NETWORK_COMMANDS,
-  /** `send raw` hands it over as it is, although no wire format could carry it. */
+  /** Forges a message. `send raw` bypasses the codec, for messages that the wire format cannot express. */
   send: (world, words) => {
     if (words[0] === 'raw') {
       world.deliver(world.network.register(deepFreeze(forged(world, words.slice(1))), undefined));
@@ -197,7 +197,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       world.settle();
     }
   },
-  /** Ticks B until one tick is left of its election time-out. */
+  /** Ticks a member until one tick of its election timeout is left. */
   ripen: (world, words) => {
     const node = world.node(first(words, 'the member'));
     const { timer } = node.up().raft;
@@ -224,7 +224,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     if (what === 'stall') disk.stalled = true;
     else if (what === 'go') disk.stalled = false;
     else if (what === 'fail') disk.failing = true;
-    else throw new Error(`a disk can stall, go or fail, not ${what}`);
+    else throw new Error(`the disk command takes stall, go or fail, not ${what}`);
   },
   fsync: (world, words) => {
     world.node(first(words, 'the member')).sync();
@@ -265,7 +265,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     node.applyHeld = false;
     node.applyCommitted();
   },
-  /** The worker's report of what it applied comes late. */
+  /** Delivers a late report of the state machine's applied index. */
   applied: (world, words) => {
     world.node(first(words, 'the member')).input({ type: 'applied', index: Number(words[1]) });
   },

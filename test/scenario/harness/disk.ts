@@ -1,18 +1,16 @@
-/**
- * A member's disk: what is durable, and the writes that were issued and not synced yet. Losing power drops the latter.
- */
+/** The simulated disk of a Raft scenario. */
 import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../../../src/raft/types.js';
 
-/** The toy state machine's state: what was applied, in order. */
+/** The state of the toy state machine: the applied commands, in order. */
 export type AppliedState = readonly string[];
 
-/** A durable state at one index. */
+/** The state at one applied index. */
 export interface Cut {
   readonly meta: SnapshotMeta;
   readonly state: AppliedState;
 }
 
-/** What survives a crash. */
+/** The durable contents of a disk. */
 export interface Image {
   readonly hard: HardState;
   readonly anchor: Position;
@@ -20,12 +18,12 @@ export interface Image {
   readonly cut: Cut;
 }
 
-/** One thing in the write queue. `staged` is the snapshot that a log write switches to. */
+/** One queued write. `staged` is the snapshot that a log write installs. */
 export type Pending =
   | { readonly type: 'log'; readonly write: LogWrite; readonly staged: Cut | undefined }
   | { readonly type: 'cut'; readonly cut: Cut };
 
-/** `image` after `pending` has reached the disk. Throws where a write does not fit what is there. */
+/** Returns `image` after `pending` has reached the disk. Throws if the write does not fit the image. */
 function applyPending(image: Image, pending: Pending): Image {
   if (pending.type === 'cut') return { ...image, cut: pending.cut };
   const { write, staged } = pending;
@@ -41,19 +39,19 @@ function applyPending(image: Image, pending: Pending): Image {
   let next = (entries.at(-1)?.index ?? anchor.index) + 1;
   for (const entry of write.entries) {
     if (entry.index !== next) {
-      throw new Error(`write ${write.seq} leaves a gap: entry ${entry.index} where ${next} follows`);
+      throw new Error(`write ${write.seq} leaves a gap: expected entry ${next}, found ${entry.index}`);
     }
     next++;
   }
   return { hard: write.hard, anchor, entries: [...entries, ...write.entries], cut };
 }
 
-/** See the file's comment. */
+/** A member's disk: the durable image, and the writes that are not synced yet. A power loss drops those writes. */
 export class Disk {
   image: Image;
   readonly pending: Pending[] = [];
   stalled = false;
-  /** The next sync fails; the process then ends (design 6: retry nothing). */
+  /** Makes the next sync fail. The process then exits, because a failed sync is never retried. */
   failing = false;
 
   constructor(image: Image) {
@@ -67,17 +65,17 @@ export class Disk {
     return done;
   }
 
-  /** The process is gone: unsynced writes reach the disk (`lose` false) or not. */
+  /** Handles a crash. Unsynced writes are dropped if `lose` is set, and reach the disk otherwise. */
   crash(lose: boolean): void {
     while (!lose && this.pending.length > 0) this.sync();
     this.pending.length = 0;
   }
 
-  /** Entries up to and including `index` are dropped; only behind a durable cut. */
+  /** Drops the entries up to and including `index`, which the durable snapshot must cover. */
   compact(index: number): void {
     const entry = this.image.entries.find((candidate) => candidate.index === index);
     if (entry === undefined || index > this.image.cut.meta.index) {
-      throw new Error(`cannot compact to ${index}: the durable cut is at ${this.image.cut.meta.index}`);
+      throw new Error(`cannot compact to ${index}: the durable snapshot is at ${this.image.cut.meta.index}`);
     }
     const entries = this.image.entries.filter((candidate) => candidate.index > index);
     this.image = { ...this.image, anchor: { index, term: entry.term }, entries };

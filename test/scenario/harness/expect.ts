@@ -1,13 +1,11 @@
-/**
- * The claims of a raft scenario. Each answers with what is the case, so that a claim that fails can say it.
- */
+/** The claims of a Raft scenario. Each also returns the actual value, for the failure message. */
 import * as view from '../../../src/raft/view.js';
 import type { Claim, Finding } from './claims.js';
 import { matches, parsePattern } from './network.js';
 import type { RaftWorld } from './raft-world.js';
 import { logText, memberText } from './text.js';
 
-/** Compares `found` as the words say: `5`, `= 5`, `>= 5`, `<= 5`. */
+/** Compares `found` with the words, which have the form `5`, `= 5`, `>= 5` or `<= 5`. */
 function number(found: number, words: readonly string[]): Finding {
   const [operator = '=', value] = words.length === 1 ? ['=', ...words] : words;
   const claimed = Number(value);
@@ -24,7 +22,7 @@ function text(found: string, words: readonly string[]): Finding {
 
 function outcome(world: RaftWorld, name: string, claimed: string): Finding {
   const operation = world.clients.operations.get(name);
-  if (operation === undefined) throw new Error(`nobody asked for ${name}`);
+  if (operation === undefined) throw new Error(`unknown operation ${name}`);
   const found = operation.outcome;
   return { holds: found === claimed || found.startsWith(`${claimed} `), found };
 }
@@ -35,9 +33,9 @@ function sent(world: RaftWorld, words: readonly string[], from: number): Finding
   return { holds: found.length > 0, found: found.length === 0 ? 'not sent' : `sent ${found.length} times` };
 }
 
-/** By its first word. */
+/** The claims by their first word. */
 export const RAFT_CLAIMS: Readonly<Record<string, Claim<RaftWorld>>> = {
-  /** `leader A`, `leader none`, `leader some`: who leads in the greatest term. */
+  /** `leader A`, `leader none`, `leader some`: the leader of the highest term. */
   leader: (world, words) => {
     const found = world.leader()?.name ?? 'none';
     return { holds: words[0] === 'some' ? found !== 'none' : words[0] === found, found };
@@ -51,9 +49,9 @@ export const RAFT_CLAIMS: Readonly<Record<string, Claim<RaftWorld>>> = {
   term: (world, [name = '', ...words]) => {
     const nodes = name === '*' ? world.runningNodes() : [world.node(name)];
     const findings = nodes.map((node) => number(node.view().term, words));
-    return findings.find((finding) => !finding.holds) ?? { holds: true, found: 'so' };
+    return findings.find((finding) => !finding.holds) ?? { holds: true, found: 'that it holds' };
   },
-  /** `vote B t2 = A`: whom B told that it votes for them, in any message so far. */
+  /** `vote B t2 = A`: the first vote that B has sent in that term. */
   vote: (world, [name = '', term = '', , ...words]) => text(world.voteIn(name, Number(term.slice(1))), words),
   committed: (world, [name = '', ...words]) => number(world.node(name).view().commit, words),
   stable: (world, [name = '', ...words]) => number(world.node(name).view().stable, words),
@@ -62,10 +60,10 @@ export const RAFT_CLAIMS: Readonly<Record<string, Claim<RaftWorld>>> = {
     const node = world.node(name).view();
     return text(logText(node.entries(node.anchor.index, node.last)), words);
   },
-  /** What is durable. */
+  /** `disk B [1 1:x]`: the durable log. */
   disk: (world, [name = '', ...words]) => text(logText(world.node(name).disk.image.entries), words),
   applied: (world, [name = '', ...words]) => text(`[${world.node(name).up().state.join(' ')}]`, words),
-  /** `match A B = 3`: what leader A believes of B. */
+  /** `match A B = 3`: leader A's match index for B. */
   match: (world, [leader = '', name = '', ...words]) => {
     const of = world
       .node(leader)
@@ -73,7 +71,7 @@ export const RAFT_CLAIMS: Readonly<Record<string, Claim<RaftWorld>>> = {
       .matches.find((follower) => memberText(follower.member) === name);
     return number(of?.match ?? -1, words);
   },
-  /** `proved B>A 3`: what the newest append reply on this link acknowledged. */
+  /** `proved B>A 3`: the index that the latest append reply on this link acknowledged. */
   proved: (world, [link = '', ...words]) => {
     const { message } = world.network.last(parsePattern([link, 'AEr']));
     return number(
@@ -87,7 +85,7 @@ export const RAFT_CLAIMS: Readonly<Record<string, Claim<RaftWorld>>> = {
   refused: (world, [name = '', reason]) => outcome(world, name, reason === undefined ? 'refused' : `refused ${reason}`),
   sees: (world, [name = '', ...words]) =>
     text(`[${(world.clients.operations.get(name)?.sees ?? []).join(' ')}]`, words),
-  /** Sent by the command before this claim; `ever`: since the start. */
+  /** `sent` covers the messages of the previous command, and `ever` all messages since the start. */
   sent: (world, words) => sent(world, words, world.sentBefore),
   ever: (world, words) => sent(world, words, 0),
   held: (world, words) => {

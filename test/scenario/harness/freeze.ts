@@ -1,6 +1,6 @@
 /**
- * Freezes what members hand to each other: delivery in memory shares objects, and a core that wrote to a received
- * message would seem to work here and not over a wire.
+ * Freezes a value that members exchange. Delivery in memory shares objects, so a core that modified a received message
+ * could pass here and fail over a real connection.
  */
 export function deepFreeze<T>(value: T): T {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || Object.isFrozen(value)) return value;

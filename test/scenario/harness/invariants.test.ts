@@ -1,4 +1,4 @@
-/** The judges judged: each is given a history that breaks its rule, and must say so. */
+/** Tests the checkers: each gets a history that violates its invariant and must report it. */
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../../src/raft/types.js';
 import { type DiskView, Invariants, type NodeView } from './invariants.js';
@@ -35,7 +35,7 @@ function disk(name: string, log: string, term = 1, vote?: string): DiskView {
   return { member: member(name), hard, last: entries.length, cut: 0, termAt: (index) => entries[index - 1]?.term };
 }
 
-/** The codes that a sequence of observations raises. */
+/** Returns the codes of the violations in a sequence of observations. */
 function codes(...steps: { views: NodeView[]; disks?: DiskView[] }[]): string[] {
   const invariants = new Invariants();
   for (const { views, disks = [] } of steps) invariants.observe(views, disks);
@@ -58,7 +58,7 @@ describe('invariants', () => {
     ]);
   });
 
-  it('ES and SYNC: two votes in a term, and one spoken of before it is durable', () => {
+  it('ES and SYNC: two votes in a term, and one sent before it is durable', () => {
     const grant = (to: string): Message => {
       return { type: 'voteReply', from: member('B'), to: member(to), term: 1, granted: true, attempt: 1 };
     };
@@ -69,7 +69,7 @@ describe('invariants', () => {
     expect(invariants.faults).toEqual(['ES: B votes twice in term 1']);
     const early = new Invariants();
     early.sent(grant('A'), disk('B', '[]', 0), view('B', '[]'));
-    expect(early.faults).toEqual(['SYNC: B speaks of its vote in term 1 before it is durable']);
+    expect(early.faults).toEqual(['SYNC: B sends its vote in term 1 before it is durable']);
   });
 
   it('SYNC: an entry acknowledged, or taken for stable, before it is durable', () => {
@@ -88,7 +88,7 @@ describe('invariants', () => {
     expect(codes({ views: [view('B', '[1 1:x]', { stable: 2 })], disks: [disk('B', '[1]')] })).toEqual(['SYNC']);
   });
 
-  it('LM: other content or another past at one index and term, falling terms, a leader that cuts', () => {
+  it('LM: different content or predecessor at one index and term, decreasing terms, a leader that truncates', () => {
     expect(codes({ views: [view('A', '[1 1:x]'), view('B', '[1 1:y]')] })).toEqual(['LM']);
     expect(codes({ views: [view('A', '[1 2:x]'), view('B', '[2 2:x]')] })).toEqual(['LM']);
     expect(codes({ views: [view('A', '[2 1]')] })).toEqual(['LM']);
@@ -146,13 +146,13 @@ describe('invariants', () => {
     const [, x, y] = parseLog('[1 2:z 2:y]', 0);
     if (x === undefined || y === undefined) throw new Error('two entries were expected');
     invariants.applied(member('B'), 1, x);
-    expect(invariants.faults).toEqual(['SMS: B applies another entry at 2 than was committed']);
+    expect(invariants.faults).toEqual(['SMS: B applies an entry at 2 that is not the committed one']);
     invariants.restored(member('C'), 1, 1);
     invariants.applied(member('C'), 1, y);
     expect(invariants.faults.at(-1)).toBe('SMS: C applies 3 after 1');
   });
 
-  it('CQ: committed without a majority of each half; SYNC: counted and not there', () => {
+  it('CQ: committed without a majority of each voter set; SYNC: counted but not durable', () => {
     const some = [disk('A', '[1]'), disk('B', '[]'), disk('C', '[]')];
     expect(codes({ views: [view('A', '[1]', { commit: 1 })], disks: some })).toEqual(['CQ']);
     const joint = parseConfiguration('{A,B,C}->{C,D,E}');
@@ -164,7 +164,7 @@ describe('invariants', () => {
     expect(codes({ views: [counting], disks: some })).toEqual(['SYNC']);
   });
 
-  it('CQ: a configuration committed without its own majorities, whichever is in force behind it', () => {
+  it('CQ: a configuration committed without its own majorities, whichever configuration follows it', () => {
     const log = '[1 1:{A,D}->{A,E} 1]';
     const on = (...names: string[]) =>
       codes({ views: [view('A', log, { commit: 3 })], disks: names.map((name) => disk(name, log)) });
@@ -207,18 +207,18 @@ describe('invariants', () => {
     expect(invariants.faults).toEqual(['LIN: read r does not see x']);
   });
 
-  it('ONCE and LEASE: one request with two tokens; a lower token after a greater one was told', () => {
+  it('ONCE and LEASE: one request with two tokens; a lower token after a higher one was returned', () => {
     const oracle = new LeaseOracle();
     oracle.granted('r1', 'd', 5, 0, 1);
     oracle.granted('r1', 'd', 5, 2, 3);
-    // Sent before the greater one was told: an old answer that comes late.
+    // This request was sent before the higher token was returned, so its response is only late.
     oracle.granted('r2', 'd', 9, 4, 10);
     oracle.granted('r3', 'd', 7, 6, 11);
     expect(oracle.faults).toEqual([]);
     oracle.granted('r4', 'd', 8, 12, 13);
     oracle.granted('r1', 'd', 10, 14, 15);
     expect(oracle.faults).toEqual([
-      'LEASE: an acquire of d is granted 8 after 9 was told',
+      'LEASE: an acquire of d is granted 8 after 9 was returned',
       'ONCE: request r1 was granted 5 and 10',
     ]);
   });

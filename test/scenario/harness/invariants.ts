@@ -1,9 +1,4 @@
-/**
- * What must hold after every step of any run, checked from outside with code of its own: nothing here calls the core's
- * quorum, commit or comparison functions. The codes are those of the scenario files.
- *
- * Observing is incremental (a log is read from where it was last seen unchanged), so a simulator can afford it.
- */
+/** The Raft invariants, shared by the scenarios and the simulator. docs/testing/scenarios.md explains their codes. */
 import { isDeepStrictEqual } from 'node:util';
 import type {
   Configuration,
@@ -16,7 +11,7 @@ import type {
 } from '../../../src/raft/types.js';
 import { contentText, memberText } from './text.js';
 
-/** One running member as seen from outside. `run` rises with every start of its process. */
+/** A running member as seen from outside. `run` increases with every start of its process. */
 export interface NodeView {
   readonly member: Member;
   readonly run: number;
@@ -26,28 +21,28 @@ export interface NodeView {
   readonly applied: number;
   readonly stable: number;
   readonly last: number;
-  /** The position before the first kept entry. */
+  /** The position just before the first retained entry. */
   readonly anchor: Position;
-  /** Index of the newest durable cut, or of the snapshot being installed. */
+  /** The index of the latest durable snapshot, or of the snapshot being installed. */
   readonly cut: number;
-  /** The configurations that the member went by since its log ended at `index`, the newest last. */
+  /** Returns the configurations that the member has used since its log ended at `index`, oldest first. */
   readonly configurationsSince: (index: number) => readonly Configuration[];
-  /** Entries of the log, both bounds at or above the anchor. */
+  /** Returns log entries. Both bounds must be at or above the compaction point. */
   readonly entries: (fromExclusive: number, toInclusive: number) => readonly Entry[];
-  /** Term of the entry or of the anchor, undefined outside the log. */
+  /** Returns the term of the entry or compaction point at `index`, or undefined outside the log. */
   readonly termAt: (index: number) => number | undefined;
-  /** Of a leader: what it believes of its followers. */
+  /** A leader's match index for each follower. */
   readonly matches: readonly { readonly member: Member; readonly match: number }[];
 }
 
-/** The durable part of one data directory, running or not. */
+/** The durable contents of one data directory, whether or not its member is running. */
 export interface DiskView {
   readonly member: Member;
   readonly hard: HardState;
   readonly last: number;
-  /** Up to here a durable state stands for the entries. */
+  /** The last index that the durable snapshot covers. */
   readonly cut: number;
-  /** Term of the durable entry, undefined where there is none or only the state. */
+  /** Returns the term of the durable entry, or undefined if the entry is missing or compacted. */
   readonly termAt: (index: number) => number | undefined;
 }
 
@@ -61,10 +56,10 @@ interface Seen {
   readonly matches: NodeView['matches'];
 }
 
-/** The last key of each node: a node seldom has a second directory, and a string that is there already is compared fast. */
+/** Caches the latest key of each node. A node rarely has a second directory, and a reused string compares faster. */
 const KEYS = new Map<string, { readonly directory: string; readonly key: string }>();
 
-/** An entry, and the term of the one before it. */
+/** An entry and the term of the preceding entry. */
 interface Placed {
   readonly entry: Entry;
   readonly previous: number;
@@ -82,7 +77,7 @@ function entryOf<T extends { readonly member: Member }>(all: readonly T[], { nod
   return all.find(({ member }) => member.node === node && member.directory === directory);
 }
 
-/** Two entries carry the same. */
+/** Whether two entries have the same payload or configuration. */
 function sameContent(left: Entry, right: Entry): boolean {
   if (left === right) return true;
   if (left.configuration !== undefined || right.configuration !== undefined) {
@@ -95,18 +90,24 @@ function holds(disk: DiskView | undefined, index: number, term: number | undefin
   return disk !== undefined && (disk.termAt(index) === term || disk.cut >= index);
 }
 
-/** See the file's comment. Faults gather in {@link Invariants.faults}; each begins with its code. */
+/**
+ * Checks the invariants that must hold after every step. The checks are independent of the Raft core: they call none
+ * of its quorum, commit or comparison functions. They are incremental, and read each log only from the point up to
+ * which it is unchanged, so the simulator can afford them.
+ *
+ * Violations collect in {@link Invariants.violations}. Each starts with its code.
+ */
 export class Invariants {
   readonly faults: string[] = [];
   readonly #leaders = new Map<number, { readonly key: string; readonly run: number; checked: number }>();
-  /** The greatest term that anybody was seen to lead. */
+  /** The highest term in which a leader was observed. */
   #greatest = 0;
   readonly #seen = new Map<string, Seen>();
   /** By term, then by index. */
   readonly #entries = new Map<number, Map<number, Placed>>();
   readonly #committed = new Map<number, { readonly entry: Entry; readonly inTerm: number }>();
   #commit = 0;
-  /** By member: how far its newest run has applied. */
+  /** The applied index of each member's latest run. */
   readonly #applied = new Map<string, { readonly run: number; readonly index: number }>();
   readonly #votes = new Map<string, string>();
   readonly #acked: string[] = [];
@@ -115,7 +116,7 @@ export class Invariants {
     this.faults.push(`${code}: ${text}`);
   }
 
-  /** After every step: all running members, and all disks. */
+  /** Checks all running members and all disks. Call it after every step. */
   observe(views: readonly NodeView[], disks: readonly DiskView[]): void {
     for (const view of views) this.#observeLog(view);
     for (const view of views) this.#observeProgress(view, disks);
@@ -129,13 +130,13 @@ export class Invariants {
     }
   }
 
-  /** LM: index and term fix the content and the entry before, so by induction the whole prefix. */
+  /** LM (log matching): index and term determine an entry and its predecessor, and by induction the whole prefix. */
   #observeLog(view: NodeView): void {
     const seen = this.#seen.get(key(view.member));
     const same = seen?.run === view.run ? seen : undefined;
     const kept = same !== undefined && view.termAt(same.last.index) === same.last.term;
     if (!kept && same?.role === 'leader' && view.role === 'leader' && same.term === view.term) {
-      this.#fault('LM', `leader ${memberText(view.member)} cut its own log in term ${view.term}`);
+      this.#fault('LM', `leader ${memberText(view.member)} truncated its own log in term ${view.term}`);
     }
     const from = kept ? Math.max(same.last.index, view.anchor.index) : view.anchor.index;
     if (from === view.last) return;
@@ -143,7 +144,7 @@ export class Invariants {
     for (const entry of view.entries(from, view.last)) {
       this.#observeEntry(view, entry, previous);
       if (entry.term < previous) {
-        this.#fault('LM', `${memberText(view.member)}: terms fall at ${entry.index}@${entry.term}`);
+        this.#fault('LM', `${memberText(view.member)}: the term decreases at ${entry.index}@${entry.term}`);
       }
       previous = entry.term;
     }
@@ -164,7 +165,7 @@ export class Invariants {
     }
   }
 
-  /** MONO and ORDER. */
+  /** Checks MONO and ORDER, and that the stable index is on disk (SYNC). */
   #observeProgress(view: NodeView, disks: readonly DiskView[]): void {
     const { anchor, cut, applied, commit, last, stable, term } = view;
     const fault = (code: string, text: string): void => {
@@ -184,17 +185,17 @@ export class Invariants {
     }
     if (anchor.index > cut || cut > applied || applied > commit || commit > last) {
       const order = [anchor.index, cut, applied, commit, last];
-      fault('ORDER', `: anchor ≤ cut ≤ applied ≤ commit ≤ last is ${order.join(' ≤ ')}`);
+      fault('ORDER', `: compaction point ≤ snapshot ≤ applied ≤ commit ≤ last is ${order.join(' ≤ ')}`);
     }
     const disk = entryOf(disks, view.member);
     const stableTerm = view.termAt(stable);
     if (disk !== undefined && stable > disk.cut && stable > anchor.index && disk.termAt(stable) !== stableTerm) {
-      fault('SYNC', ` takes ${stable} for durable, which is not on its disk`);
+      fault('SYNC', ` treats ${stable} as durable, but that entry is not on its disk`);
     }
     if (stable > last) fault('ORDER', `: stable ${stable} > last ${last}`);
   }
 
-  /** SMS for what is reported committed, and CQ when an index is reported for the first time. */
+  /** Checks SMS for committed entries. Checks CQ and LC when an index is first reported as committed. */
   #observeCommit(view: NodeView, disks: readonly DiskView[]): void {
     const seen = this.#seen.get(key(view.member));
     const from = Math.max(seen?.run === view.run ? seen.commit : 0, view.anchor.index);
@@ -206,24 +207,24 @@ export class Invariants {
         const { term } = known.entry;
         this.#fault(
           'SMS',
-          `${memberText(view.member)} commits ${entry.index}@${entry.term} "${contentText(entry)}"; committed was term ${term} "${contentText(known.entry)}"`,
+          `${memberText(view.member)} commits ${entry.index}@${entry.term} "${contentText(entry)}"; the committed entry is term ${term} "${contentText(known.entry)}"`,
         );
       }
     }
     if (view.commit <= this.#commit) return;
-    // A change of the members needs the majorities that it names, whatever stands behind it.
+    // A configuration entry needs the majorities of its own voter sets, whichever configuration follows it.
     for (const { index, configuration } of view.entries(Math.max(from, this.#commit), view.commit)) {
       if (configuration !== undefined) this.#demandQuorum(view, disks, index, [configuration]);
     }
     this.#commit = view.commit;
-    // It may have been counted before this step went on to the next configuration.
+    // The quorum may have been counted before this step moved on to the next configuration.
     this.#demandQuorum(
       view,
       disks,
       view.commit,
       view.configurationsSince(seen?.run === view.run ? seen.last.index : 0),
     );
-    // A log that ends with a later term wins against one that ends with this entry (paper, figure 8).
+    // A log that ends in a later term wins an election against one that ends with this entry (Raft paper, figure 8).
     const term = view.termAt(view.commit) ?? 0;
     const rival = disks.find((disk) => (disk.termAt(disk.last) ?? 0) > term && !holds(disk, view.commit, term));
     if (rival === undefined) return;
@@ -233,7 +234,7 @@ export class Invariants {
     );
   }
 
-  /** CQ, by one of these configurations. */
+  /** CQ: the entry at `index` must be durable on a quorum of at least one of `configurations`. */
   #demandQuorum(
     view: NodeView,
     disks: readonly DiskView[],
@@ -254,7 +255,7 @@ export class Invariants {
     );
   }
 
-  /** ES, LC, and that what a leader counts is there. */
+  /** Checks ES and LC, and that every match index of the leader is durable at its follower (SYNC). */
   #observeLeader(view: NodeView, disks: readonly DiskView[]): void {
     const own = { key: key(view.member), run: view.run, checked: 0 };
     const first = this.#leaders.get(view.term) ?? own;
@@ -267,7 +268,7 @@ export class Invariants {
         `term ${view.term} has two leaders: ${first.key} run ${first.run} and ${own.key} run ${own.run}`,
       );
     }
-    // What this leader was seen to have need not be looked at again: it never cuts its own log (LM above).
+    // Entries that were checked for this leader stay valid, because a leader never truncates its own log (LM).
     const { checked } = leader;
     leader.checked = this.#commit;
     for (let index = Math.max(view.anchor.index, checked) + 1; index <= this.#commit; index++) {
@@ -283,7 +284,7 @@ export class Invariants {
     for (const { member, match } of view.matches) {
       const disk = entryOf(disks, member);
       const term = view.termAt(match);
-      // A directory that was wiped is on no disk: what it had acknowledged is gone, and no fault of the leader's.
+      // A wiped directory has no disk. Its acknowledged entries are gone, which is not the leader's error.
       if (disk !== undefined && term !== undefined && match > disk.cut && disk.termAt(match) !== term) {
         this.#fault(
           'SYNC',
@@ -293,7 +294,7 @@ export class Invariants {
     }
   }
 
-  /** Persist, then speak: called with the sender's disk and view when a message leaves. */
+  /** Checks that a vote or acknowledgement is durable before it is sent. `disk` and `view` are the sender's. */
   sent(message: Message, disk: DiskView, view: NodeView): void {
     if (message.type === 'vote' || (message.type === 'voteReply' && message.granted)) {
       const candidate = message.type === 'vote' ? message.from : message.to;
@@ -304,10 +305,7 @@ export class Invariants {
         this.#fault('ES', `${memberText(message.from)} votes twice in term ${message.term}`);
       const { term, vote } = disk.hard;
       if (term < message.term || (term === message.term && (vote === undefined || key(vote) !== key(candidate)))) {
-        this.#fault(
-          'SYNC',
-          `${memberText(message.from)} speaks of its vote in term ${message.term} before it is durable`,
-        );
+        this.#fault('SYNC', `${memberText(message.from)} sends its vote in term ${message.term} before it is durable`);
       }
     }
     if (message.type === 'appendReply' && message.result.type === 'proved') {
@@ -322,7 +320,7 @@ export class Invariants {
     }
   }
 
-  /** SMS for what is applied, and that nothing is skipped or repeated within one run. */
+  /** Checks SMS for an applied entry, and that one run neither skips nor repeats an entry. */
   applied(member: Member, run: number, entry: Entry): void {
     const before = this.#moveApplied(member, run, entry.index);
     if (before !== undefined && entry.index !== before + 1) {
@@ -330,41 +328,44 @@ export class Invariants {
     }
     const known = this.#committed.get(entry.index);
     if (known !== undefined && (known.entry.term !== entry.term || !sameContent(known.entry, entry))) {
-      this.#fault('SMS', `${memberText(member)} applies another entry at ${entry.index} than was committed`);
+      this.#fault('SMS', `${memberText(member)} applies an entry at ${entry.index} that is not the committed one`);
     }
   }
 
-  /** SMS: the members in a snapshot are those that were committed. */
+  /** SMS: a snapshot must contain the committed configuration. */
   saved(member: Member, { index, configuration, configurationIndex }: SnapshotMeta): void {
     const known = this.#committed.get(configurationIndex)?.entry;
     if (known === undefined || isDeepStrictEqual(known.configuration, configuration)) return;
-    this.#fault('SMS', `${memberText(member)} saves at ${index} other members than "${contentText(known)}"`);
+    this.#fault(
+      'SMS',
+      `${memberText(member)} saves a snapshot at ${index} whose configuration is not "${contentText(known)}"`,
+    );
   }
 
-  /** A whole state was loaded: at a start, or by installing a snapshot. */
+  /** Records that a whole state was loaded, at a start or from an installed snapshot. */
   restored(member: Member, run: number, index: number): void {
     const before = this.#moveApplied(member, run, index) ?? 0;
     if (index < before) this.#fault('MONO', `${memberText(member)}: applied ${before} restored to ${index}`);
   }
 
-  /** Notes `index`, and returns what this run had applied before. */
+  /** Records `index`, and returns the previous applied index of this run. */
   #moveApplied(member: Member, run: number, index: number): number | undefined {
     const before = this.#applied.get(key(member));
     this.#applied.set(key(member), { run, index });
     return before?.run === run ? before.index : undefined;
   }
 
-  /** A client was told that its command took effect. */
+  /** Records that a command was acknowledged to its client. */
   acknowledged(content: string): void {
     this.#acked.push(content);
   }
 
-  /** What a read that begins now must see. */
+  /** Returns the commands that a read must see if it begins now. */
   acknowledgedSoFar(): readonly string[] {
     return [...this.#acked];
   }
 
-  /** LIN: a read's answer contains everything acknowledged before the read began. */
+  /** LIN: a read must return every command that was acknowledged before the read began. */
   readAnswered(name: string, mustSee: readonly string[], state: readonly string[]): void {
     const missing = mustSee.filter((content) => !state.includes(content));
     if (missing.length > 0) this.#fault('LIN', `read ${name} does not see ${missing.join(', ')}`);

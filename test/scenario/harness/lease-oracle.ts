@@ -1,15 +1,11 @@
-/**
- * What must hold for leases, checked from outside: LEASE (tokens of a domain only grow; nothing ends by time before
- * the safe deadline of the client that was told it holds it), ONCE (one request id, one token) and equal states at
- * equal positions of the log.
- */
+/** The lease invariants of the scenarios. */
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { finishedLease, leaseOf } from '../../../src/lease/lookup.js';
 import type { State } from '../../../src/lease/state.js';
 import { hashState } from '../../support/hash-state.js';
 
-/** The moment after which a client that sent at `sentAt` must not act as holder (contract 3). */
+/** Returns the time, in milliseconds, after which a client that sent its call at `sentAt` must not act as holder. */
 export function safeDeadline(sentAt: number, ttlMs: number): number {
   return sentAt + ttlMs * 0.99 - Math.max(50, ttlMs * 0.02);
 }
@@ -20,7 +16,12 @@ interface Held {
   until: number;
 }
 
-/** See the file's comment. */
+/**
+ * Checks the lease invariants from outside:
+ * - LEASE: the tokens of a domain only increase, and no lease expires before its holder's safe deadline.
+ * - ONCE: a request id gets at most one token.
+ * - SMS: members have equal states at equal log positions.
+ */
 export class LeaseOracle {
   readonly faults: string[] = [];
   readonly #held = new Map<number, Held>();
@@ -28,17 +29,20 @@ export class LeaseOracle {
   readonly #granted = new Map<string, number>();
   readonly #hashes = new Map<number, string>();
 
-  /** A client was told that it holds the lease, and counts from `sentAt`. */
+  /** Records that a client learned that it holds the lease. The client measures its deadline from `sentAt`. */
   held(domain: string, token: number, sentAt: number, ttlMs: number, now: number): void {
     const until = safeDeadline(sentAt, ttlMs);
-    // An answer after the client's own deadline does not count.
+    // A client ignores a response that arrives after its deadline.
     if (until < now) return;
     const before = this.#held.get(token);
     if (before !== undefined) before.until = Math.max(before.until, until);
     else this.#held.set(token, { domain, token, until });
   }
 
-  /** An acquire that was sent at `sentAt` is answered by a grant. A late answer may tell of an older grant, a late call not. */
+  /**
+   * Checks the grant for an acquire that was sent at `sentAt`. A late response may report an older token, but a call
+   * that was sent after a higher token was returned may not.
+   */
   granted(request: string, domain: string, token: number, sentAt: number, now: number): void {
     const known = this.#granted.get(request);
     if (known !== undefined && known !== token) {
@@ -48,26 +52,26 @@ export class LeaseOracle {
     const before = this.#answered.get(domain) ?? [];
     const greater = before.find((answer) => answer.token > token && answer.at < sentAt);
     if (greater !== undefined) {
-      this.faults.push(`LEASE: an acquire of ${domain} is granted ${token} after ${greater.token} was told`);
+      this.faults.push(`LEASE: an acquire of ${domain} is granted ${token} after ${greater.token} was returned`);
     }
     this.#answered.set(domain, [...before, { token, at: now }]);
   }
 
-  /** A new history begins: positions are counted anew, and the leases of the former one are gone. Tokens go on. */
+  /** Starts a new incarnation. Log positions restart and the old leases are gone, but tokens must keep increasing. */
   begunAnew(): void {
     this.#hashes.clear();
     this.#held.clear();
   }
 
-  /** A member has applied up to `applied`. */
+  /** Checks the state of a member that has applied up to `applied`. */
   applied(name: string, state: State, applied: number, now: number): void {
     const hash = hashState(state);
     const known = this.#hashes.get(applied);
     if (known === undefined) this.#hashes.set(applied, hash);
-    else if (known !== hash) this.faults.push(`SMS: ${name} has another state at ${applied} than a member before`);
+    else if (known !== hash) this.faults.push(`SMS: the state of ${name} at ${applied} differs from an earlier one`);
     for (const { domain, token, until } of this.#held.values()) {
       if (state.revision < token || leaseOf(state, domain as Domain)?.token === token) continue;
-      // The first member that has applied the end still knows why; it counts once.
+      // The first member to apply the end of a lease still has the reason. Each lease is checked only once.
       this.#held.delete(token);
       if (
         now >= until ||

@@ -1,20 +1,20 @@
-/** The commands about messages and links, the same in every world. */
+/** The commands for messages and links. Raft and lease scenarios share them. */
 import { type Network, type Packet, parsePattern } from './network.js';
 
-/** What these commands need of a world. */
+/** The part of a world that these commands use. */
 export interface NetworkWorld {
   readonly network: Network;
-  /** A packet reaches the member it names, whatever the links do. */
+  /** Delivers a packet to its recipient, even across a partition. */
   deliver(packet: Packet): void;
-  /** A packet never arrives. */
+  /** Reports that a packet was dropped. */
   lost(packet: Packet): void;
-  /** The invariants, after one event. */
+  /** Checks the invariants after an event. */
   check(): void;
 }
 
 type Command = (world: NetworkWorld, words: readonly string[]) => void;
 
-/** Name → what it does. */
+/** The commands by name. */
 export const NETWORK_COMMANDS: Readonly<Record<string, Command>> = {
   hold: (world, words) => {
     world.network.holds.push(parsePattern(words));
@@ -22,13 +22,13 @@ export const NETWORK_COMMANDS: Readonly<Record<string, Command>> = {
   release: (world, words) => {
     const pattern = parsePattern(words);
     const at = world.network.holds.findIndex((hold) => hold.text === pattern.text);
-    if (at < 0) throw new Error(`nothing is held as "${pattern.text}"`);
+    if (at < 0) throw new Error(`there is no "hold ${pattern.text}" to release`);
     world.network.holds.splice(at, 1);
     for (const packet of world.network.take(pattern)) world.deliver(packet);
   },
   deliver: (world, words) => {
     const packets = world.network.take(parsePattern(words));
-    if (packets.length === 0) throw new Error(`no held message is "${words.join(' ')}"`);
+    if (packets.length === 0) throw new Error(`no held message matches "${words.join(' ')}"`);
     for (const packet of packets) {
       world.deliver(packet);
       world.check();
@@ -36,7 +36,7 @@ export const NETWORK_COMMANDS: Readonly<Record<string, Command>> = {
   },
   drop: (world, words) => {
     const packets = world.network.take(parsePattern(words));
-    if (packets.length === 0) throw new Error(`no held message is "${words.join(' ')}"`);
+    if (packets.length === 0) throw new Error(`no held message matches "${words.join(' ')}"`);
     for (const packet of packets) world.lost(packet);
   },
   dup: (world, words) => {

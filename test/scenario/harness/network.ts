@@ -1,19 +1,16 @@
-/**
- * Messages on their way. Order of sending is order of delivery, except for what a scenario holds. A held message is
- * late, not lost: it is delivered when the scenario says so, whatever the links do by then.
- */
+/** The simulated network of the scenarios, and the patterns that select messages. */
 import type { Message } from '../../../src/raft/types.js';
 import type { Cut } from './disk.js';
 import { KINDS, memberText } from './text.js';
 
-/** A message under way; an installSnapshot comes with the staged cut. */
+/** A message in flight. An installSnapshot carries its snapshot. */
 export interface Packet {
   readonly id: number;
   readonly message: Message;
   readonly cut: Cut | undefined;
 }
 
-/** Which messages a command or a claim speaks of: `[first|last] [A>B] [AE] [t2] [m7]`, each part optional, `*` any member. */
+/** Selects messages: `[first|last] [A>B] [AE] [t2] [m7]`. Each part is optional, and `*` matches any member. */
 export interface Pattern {
   readonly text: string;
   readonly pick: 'all' | 'first' | 'last';
@@ -24,7 +21,7 @@ export interface Pattern {
   readonly id: number | undefined;
 }
 
-/** Reads a {@link Pattern}; throws on a word that is none. */
+/** Parses a {@link Pattern}. Throws on an unknown word. */
 export function parsePattern(words: readonly string[]): Pattern {
   let pattern: Pattern = {
     text: words.join(' '),
@@ -47,7 +44,7 @@ export function parsePattern(words: readonly string[]): Pattern {
   return pattern;
 }
 
-/** True when `packet` is one of those that `pattern` means. */
+/** Whether the packet matches `pattern`. */
 export function matches(pattern: Pattern, { message, id }: Packet): boolean {
   return (
     (pattern.from === '*' || pattern.from === memberText(message.from)) &&
@@ -58,23 +55,26 @@ export function matches(pattern: Pattern, { message, id }: Packet): boolean {
   );
 }
 
-/** See the file's comment. */
+/**
+ * Messages are delivered in the order of sending, unless the scenario holds them. A held message is delayed, not lost:
+ * the scenario can deliver it later, even across a partition.
+ */
 export class Network {
   readonly flying: Packet[] = [];
   readonly held: Packet[] = [];
-  /** Everything ever sent, for duplicates and for claims. */
+  /** Every packet sent so far, for duplicates and for claims. */
   readonly sent: Packet[] = [];
   readonly holds: Pattern[] = [];
   readonly #cuts = new Set<string>();
 
-  /** Registers a new message; the caller decides what becomes of it. */
+  /** Registers a new message. The caller decides whether it is delivered. */
   register(message: Message, cut: Cut | undefined): Packet {
     const packet = { id: this.sent.length + 1, message, cut };
     this.sent.push(packet);
     return packet;
   }
 
-  /** What happens to a message sent now. */
+  /** Returns whether a packet sent now is lost in a partition (`cut`), held, or in flight. */
   fate({ message, id, cut }: Packet): 'cut' | 'held' | 'flying' {
     if (this.isCut(message.from.node, message.to.node)) return 'cut';
     return this.holds.some((hold) => matches(hold, { message, id, cut })) ? 'held' : 'flying';
@@ -84,7 +84,7 @@ export class Network {
     return this.#cuts.has(`${from}>${to}`);
   }
 
-  /** `A/BC` partitions, `A>B` cuts one way, `A-B` both ways. */
+  /** `A/BC` partitions the groups, `A>B` blocks one direction of a link, and `A-B` blocks both. */
   cut(text: string): void {
     const link = /^([A-Z])([>-])([A-Z])$/.exec(text);
     if (link !== null) {
@@ -93,7 +93,7 @@ export class Network {
       if (direction === '-') this.#cuts.add(`${to}>${from}`);
       return;
     }
-    if (!/^[A-Z]+(\/[A-Z]+)+$/.test(text)) throw new Error(`not a cut: ${text}`);
+    if (!/^[A-Z]+(\/[A-Z]+)+$/.test(text)) throw new Error(`not a partition or link: ${text}`);
     const groups = text.split('/');
     for (const group of groups) {
       for (const other of groups) {
@@ -102,20 +102,20 @@ export class Network {
     }
   }
 
-  /** All links are up again. */
+  /** Restores all links. */
   heal(): void {
     this.#cuts.clear();
   }
 
-  /** The newest message that `pattern` means, whatever became of it; the oldest with `first`. */
+  /** Returns the latest message that matches `pattern`, delivered or not. With `first`, returns the oldest. */
   last(pattern: Pattern): Packet {
     const found = this.sent.filter((packet) => matches(pattern, packet));
     const packet = pattern.pick === 'first' ? found[0] : found.at(-1);
-    if (packet === undefined) throw new Error(`no message was "${pattern.text}"`);
+    if (packet === undefined) throw new Error(`no sent message matches "${pattern.text}"`);
     return packet;
   }
 
-  /** Takes the held messages that `pattern` means out of the network. */
+  /** Removes and returns the held messages that match `pattern`. */
   take(pattern: Pattern): Packet[] {
     const found = this.held.filter((packet) => matches(pattern, packet));
     const picked = pattern.pick === 'all' ? found : pattern.pick === 'first' ? found.slice(0, 1) : found.slice(-1);

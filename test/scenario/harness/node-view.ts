@@ -1,16 +1,16 @@
-/** A running core as the invariants look at it, the same in both worlds. */
+/** Presents a running Raft core to the invariants. */
 import { termAt } from '../../../src/raft/log.js';
 import { entriesBetween, type Raft } from '../../../src/raft/raft.js';
 import type { Configuration, Entry, Member, Position } from '../../../src/raft/types.js';
 import * as view from '../../../src/raft/view.js';
 import type { NodeView } from './invariants.js';
 
-/** The view of `raft`; who it is, which run of it this is, and what was applied, its world knows. */
+/** Returns a view of `raft`. The caller supplies the member, its run and its applied index. */
 export function viewOf(raft: Raft, known: Pick<NodeView, 'member' | 'run' | 'applied'>): NodeView {
   return new CoreView(raft, known);
 }
 
-/** Reads the core when it is asked: most looks need little of it. Good until the core's next step. */
+/** Reads the core lazily, because most checks need little of it. A view is valid until the core's next step. */
 class CoreView implements NodeView {
   readonly member: Member;
   readonly run: number;

@@ -1,7 +1,4 @@
-/**
- * One member of a raft scenario: the real core between a simulated disk, the network and a toy state machine that
- * keeps the list of what it applied.
- */
+/** One member of a Raft scenario. */
 import { createRaft, entriesBetween, settle, step } from '../../../src/raft/raft.js';
 import type { Effect, Entry, Input, Member, Message, RaftOptions } from '../../../src/raft/types.js';
 import * as view from '../../../src/raft/view.js';
@@ -10,31 +7,31 @@ import type { DiskView, Invariants, NodeView } from './invariants.js';
 import { viewOf } from './node-view.js';
 import { contentText, logText, member, memberText, positionText } from './text.js';
 
-/** The core's state, opaque here. */
+/** The state of the Raft core. */
 export type Raft = ReturnType<typeof createRaft>;
 
-/** What a node needs of the world around it. */
+/** The services that a node needs from its world. */
 export interface Surroundings {
   readonly invariants: Invariants;
   print(line: string): void;
   send(message: Message, cut: Cut | undefined): void;
-  /** Effects that answer clients, after each step. */
+  /** Receives the effects that concern clients. */
   answered(node: SimNode, effect: Effect): void;
   applied(node: SimNode, entry: Entry): void;
 }
 
-/** A process with its memory: gone after a crash. */
+/** The volatile state of a process, which a crash loses. */
 interface Running {
   readonly raft: Raft;
   state: AppliedState;
   appliedIndex: number;
   committed: number;
-  /** Snapshots received and not installed, by their position. */
+  /** Snapshots that were received, by position, for a later install. */
   readonly staged: Map<string, Cut>;
   described: string;
 }
 
-/** See the file's comment. */
+/** Runs the real Raft core with a simulated disk and network, and a toy state machine that lists applied commands. */
 export class SimNode {
   readonly name: string;
   member: Member;
@@ -43,7 +40,7 @@ export class SimNode {
   run = 0;
   paused = false;
   applyHeld = false;
-  /** Ticks since a leader's message arrived in this run: so that `elect` lets stickiness run out and no more. */
+  /** Ticks since the last message from a leader in this run. `elect` uses it to wait just until stickiness expires. */
   quiet = Infinity;
   readonly inbox: (() => void)[] = [];
   readonly #world: Surroundings;
@@ -60,7 +57,7 @@ export class SimNode {
     this.#world = world;
   }
 
-  /** Starts the process from what the disk holds. */
+  /** Starts the process from its disk. */
   start(): void {
     const { hard, anchor, entries, cut } = this.disk.image;
     const self = this.member;
@@ -78,7 +75,7 @@ export class SimNode {
     this.#describe();
   }
 
-  /** The process ends; `lose` also loses what was not synced. */
+  /** Ends the process. With `lose`, unsynced writes are lost too. */
   crash(lose: boolean): void {
     this.running = undefined;
     this.disk.crash(lose);
@@ -86,14 +83,14 @@ export class SimNode {
     this.#inputs.length = 0;
   }
 
-  /** A new, empty data directory under the same name, with the configuration that the cluster began with. */
+  /** Gives the node a new, empty data directory that holds the cluster's initial configuration. */
   wipe(): void {
     const generation = (Number.parseInt(this.member.directory, 16) % 256) + 1;
     this.member = member(this.member.node, generation);
     this.disk = new Disk(this.#empty);
   }
 
-  /** Hands one input to the core, then lets it settle; follows up until nothing more comes. */
+  /** Gives one input to the core and performs its effects. Repeats for any inputs that follow from them. */
   input(first: Input): void {
     this.#inputs.push(first);
     for (let input = this.#inputs.shift(); input !== undefined; input = this.#inputs.shift()) {
@@ -106,14 +103,14 @@ export class SimNode {
     }
   }
 
-  /** A message arrives. An installSnapshot comes with what has been staged. */
+  /** Receives a message, and stages the snapshot of an installSnapshot. */
   receive(message: Message, cut: Cut | undefined): void {
     if (message.type === 'append' || message.type === 'heartbeat' || message.type === 'installSnapshot') this.quiet = 0;
     if (cut !== undefined) this.running?.staged.set(positionText(cut.meta), cut);
     this.input({ type: 'message', message });
   }
 
-  /** The oldest write reaches the disk and is reported. */
+  /** Makes the oldest pending write durable and reports it to the core. */
   sync(): void {
     const failing = this.disk.failing;
     if (failing) {
@@ -129,7 +126,7 @@ export class SimNode {
     else this.input({ type: 'snapshotTaken', meta: done.cut.meta });
   }
 
-  /** Writes the state as it is applied now to the disk's queue. */
+  /** Queues a snapshot of the applied state for the disk. */
   cut(): void {
     const { raft, state, appliedIndex } = this.up();
     const { configuration, index } = view.configurationAt(raft, appliedIndex);
@@ -142,13 +139,13 @@ export class SimNode {
     this.disk.pending.push({ type: 'cut', cut: { meta, state } });
   }
 
-  /** The running process; throws where a scenario speaks of a stopped one. */
+  /** Returns the running process. Throws if the node is stopped. */
   up(): Running {
     if (this.running === undefined) throw new Error(`${this.name} is not running`);
     return this.running;
   }
 
-  /** Applies what is committed, unless the apply worker is held. */
+  /** Applies the committed entries, unless `applyhold` has paused the state machine. */
   applyCommitted(): void {
     const running = this.running;
     if (running === undefined || this.applyHeld || running.committed <= running.appliedIndex) return;
@@ -218,7 +215,7 @@ export class SimNode {
     }
   }
 
-  /** Prints role, term and leader when they changed. */
+  /** Prints role, term and leader if any of them has changed. */
   #describe(): void {
     const running = this.running;
     if (running === undefined) return;
@@ -231,13 +228,13 @@ export class SimNode {
     running.described = described;
   }
 
-  /** What the invariants look at. */
+  /** Returns the running member for the invariants. */
   view(): NodeView {
     const { raft, appliedIndex: applied } = this.up();
     return viewOf(raft, { member: this.member, run: this.run, applied });
   }
 
-  /** The durable part. */
+  /** Returns the durable state for the invariants. */
   diskView(): DiskView {
     const { hard, anchor, entries, cut } = this.disk.image;
     return {

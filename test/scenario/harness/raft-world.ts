@@ -1,7 +1,4 @@
-/**
- * The world of the raft scenarios: members, network, clients; everything happens in one fixed order, so a scenario
- * prints the same lines every time.
- */
+/** The cluster that a Raft scenario runs on. */
 import type { Configuration, Member, Message } from '../../../src/raft/types.js';
 import * as view from '../../../src/raft/view.js';
 import { encodeConfiguration } from '../../../src/wire/record/configuration.js';
@@ -13,7 +10,7 @@ import { Network, type Packet } from './network.js';
 import { SimNode } from './node.js';
 import { contentText, member, memberText, messageText } from './text.js';
 
-/** Fixed before the members start. */
+/** The options of the Raft core. A scenario changes them with `set` before the members start. */
 export interface Settings {
   readonly heartbeatTicks: number;
   readonly electionMinTicks: number;
@@ -26,7 +23,7 @@ export interface Settings {
   readonly seed: number;
 }
 
-/** Small enough that a scenario reaches every limit that it does not mention only on purpose. */
+/** The defaults. A scenario that tests a limit lowers it with `set`. */
 export const SETTINGS: Settings = {
   heartbeatTicks: 2,
   electionMinTicks: 10,
@@ -39,29 +36,29 @@ export const SETTINGS: Settings = {
   seed: 1,
 };
 
-/** Events that one command may set off before it counts as a livelock. */
+/** A command that triggers this many events counts as a livelock. */
 const MOST_EVENTS = 5000;
 
-/** Carries a message as the wire would; the identity in the plain run. */
+/** Transports a message: either unchanged, or through the wire codec. */
 export type Carry = (message: Message) => Message;
 
-/** See the file's comment. */
+/** Members, network and clients. Events run in a fixed order, so a scenario always prints the same trace. */
 export class RaftWorld {
   readonly nodes = new Map<string, SimNode>();
   readonly network = new Network();
   readonly invariants = new Invariants();
   readonly clients: Clients;
-  /** What happened since the last command. */
+  /** The trace lines of the current command. */
   trace: string[] = [];
-  /** First packet of the last command, for claims about what was sent. */
+  /** The number of packets sent before the current command, for the `sent` claim. */
   sentBefore = 0;
   settings = SETTINGS;
-  /** Disks that were set up before the members start. */
+  /** The disks that `disk0` prepared before the members start. */
   readonly images = new Map<string, Image>();
   readonly #carry: Carry;
-  /** The disk of a member of which the cluster has not heard. */
+  /** The initial disk of a new member. */
   #genesis = this.emptyImage({ voters: [], outgoing: [], learners: [], addresses: [] }, 0);
-  /** Reports to members about snapshot transfers, due before anything else happens. */
+  /** Pending reports to the senders of snapshots. They run before any other event. */
   readonly #later: (() => void)[] = [];
 
   constructor(carry: Carry) {
@@ -75,14 +72,14 @@ export class RaftWorld {
     this.trace.push(line);
   }
 
-  /** The node `name`; throws when the scenario has none of that name. */
+  /** Returns the node `name`. Throws if there is none. */
   node(name: string): SimNode {
     const node = this.nodes.get(name);
-    if (node === undefined) throw new Error(`no member ${name}`);
+    if (node === undefined) throw new Error(`unknown member ${name}`);
     return node;
   }
 
-  /** The running member that leads in the greatest term. */
+  /** Returns the running leader with the highest term. */
   leader(): SimNode | undefined {
     const leaders = [...this.nodes.values()].filter(
       (node) => node.running !== undefined && view.isLeader(node.up().raft),
@@ -90,7 +87,7 @@ export class RaftWorld {
     return leaders.sort((a, b) => b.view().term - a.view().term)[0];
   }
 
-  /** Starts every member of `configuration` in term `term`, from its set-up disk where it has one. */
+  /** Starts every member of `configuration` in `term`, or from its prepared disk if it has one. */
   startAll(configuration: Configuration, term: number): void {
     const all = [...configuration.voters, ...configuration.outgoing, ...configuration.learners];
     const names = [...new Set(all.map((m) => m.node as string))].sort();
@@ -101,7 +98,7 @@ export class RaftWorld {
     for (const node of this.nodes.values()) node.start();
   }
 
-  /** Starts a member that is not listed yet: it knows how the cluster began, and nothing else. */
+  /** Starts a member that is not listed yet. It knows only the cluster's initial configuration. */
   join(self: Member): void {
     this.#create(self, this.nodes.size).start();
   }
@@ -133,13 +130,13 @@ export class RaftWorld {
     return node;
   }
 
-  /** The disk of a member that begins with `configuration` and an empty log. */
+  /** Returns a disk image with `configuration` and an empty log. */
   emptyImage(configuration: Configuration, term: number): Image {
     const meta = { index: 0, term: 0, configuration, configurationIndex: 0 };
     return { hard: { term, vote: undefined }, anchor: { index: 0, term: 0 }, entries: [], cut: { meta, state: [] } };
   }
 
-  /** A message leaves its sender, or is forged by a scenario. */
+  /** Sends a message of a member, or one that the scenario has forged. */
   send(message: Message, cut: Cut | undefined): void {
     const packet = this.network.register(deepFreeze(this.#carry(message)), cut);
     const fate = this.network.fate(packet);
@@ -149,7 +146,7 @@ export class RaftWorld {
     if (fate === 'cut') this.snapshotEnded(packet, false);
   }
 
-  /** Tells a snapshot's sender what became of the transfer. */
+  /** Reports the outcome of a snapshot transfer to its sender. */
   snapshotEnded({ message, cut }: Packet, ok: boolean): void {
     if (cut === undefined) return;
     const sender = this.nodes.get(message.from.node);
@@ -157,12 +154,12 @@ export class RaftWorld {
     this.#later.push(() => sender?.input(report));
   }
 
-  /** A packet never arrives. */
+  /** Handles a dropped packet. */
   lost(packet: Packet): void {
     this.snapshotEnded(packet, false);
   }
 
-  /** A packet reaches the member it names, whatever the links do. */
+  /** Delivers a packet to its recipient, even across a partition. */
   deliver(packet: Packet): void {
     const target = this.nodes.get(packet.message.to.node);
     if (target?.running === undefined) {
@@ -181,7 +178,7 @@ export class RaftWorld {
     this.snapshotEnded(packet, true);
   }
 
-  /** Lets everything happen that nobody holds: reports, disks, messages, in this order. */
+  /** Runs every event that the scenario does not hold back: first reports, then disk syncs, then messages. */
   settle(): void {
     for (let events = 0; events < MOST_EVENTS; events++) {
       const report = this.#later.shift();
@@ -193,10 +190,10 @@ export class RaftWorld {
       else return;
       this.check();
     }
-    throw new Error(`no rest after ${MOST_EVENTS} events`);
+    throw new Error(`livelock: the cluster is still busy after ${MOST_EVENTS} events`);
   }
 
-  /** The invariants, after one event. */
+  /** Checks the invariants after an event. */
   check(): void {
     const nodes = [...this.nodes.values()];
     const running = nodes.filter((node) => node.running !== undefined);
@@ -206,25 +203,25 @@ export class RaftWorld {
     );
   }
 
-  /** The process of `node` ends; what its clients wait for has an unknown outcome. */
+  /** Ends the process of `node`. Its pending operations end as `unknown`. */
   crash(node: SimNode, lose: boolean): void {
     this.clients.stopped(node);
     node.crash(lose);
   }
 
-  /** All members that run, in order of their names. */
+  /** Returns the members that are running and not paused, in the order of their creation. */
   runningNodes(): SimNode[] {
     return [...this.nodes.values()].filter((node) => node.running !== undefined && !node.paused);
   }
 
-  /** One tick at `node`, without letting the network move. */
+  /** Ticks `node` once, without delivering messages. */
   tick(node: SimNode): void {
     node.quiet++;
     node.input({ type: 'tick' });
     this.check();
   }
 
-  /** The vote that `node` has made durable or spoken of in `term`. */
+  /** Returns the member for which `name` first sent a vote in `term`, or `none`. */
   voteIn(name: string, term: number): string {
     const spoken = this.network.sent.find(
       ({ message }) =>

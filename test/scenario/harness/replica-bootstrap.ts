@@ -1,4 +1,4 @@
-/** How the members of a lease scenario form a history: the forming of production, every question answered at once. */
+/** Bootstraps the members of a lease scenario with the production code. Every request gets its response at once. */
 import type { BootId, Incarnation } from '../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
@@ -6,24 +6,24 @@ import { createForming, type Forming, type FormingEvent } from '../../../src/boo
 import type { Member, MemberAddress } from '../../../src/raft/types.js';
 import type { Genesis } from '../../../src/replica/types.js';
 
-/** What forming begins with. */
+/** The inputs of a bootstrap. */
 export interface FormingSettings {
   readonly members: readonly Member[];
-  /** The wall clock of a member, milliseconds since 1970. */
+  /** Returns a member's wall clock, in milliseconds since 1970. */
   readonly unixMs: (member: Member) => number;
-  /** A revision that the first one must exceed. */
+  /** A revision that the first revision must exceed. */
   readonly floor: Revision | undefined;
   readonly holdMs: number;
   readonly finishedRequests: number;
-  /** 1 for the first history of the scenario. */
+  /** The number of the incarnation within the scenario, starting at 1. */
   readonly generation: number;
 }
 
-/** Members ask at the first tick, and one of them writes the record at the next. */
+/** The members send their requests at the first tick, and one of them writes Genesis at the next. */
 const ROUNDS = 3;
 const ROUND_MS = 1000;
 
-/** The record that all members accept. Throws when one refuses, or when they do not all have the same. */
+/** Returns the Genesis that all members accept. Throws if a member fails to bootstrap or they disagree. */
 export function formHistory(settings: FormingSettings): Genesis {
   const { members, unixMs, floor, holdMs, finishedRequests, generation } = settings;
   const formed = new Map<string, Genesis>();
@@ -50,7 +50,7 @@ export function formHistory(settings: FormingSettings): Genesis {
   const askers = new Map<number, { readonly self: Member; readonly peer: MemberAddress }>();
   const take = (self: Member, nowMs: number, event: FormingEvent): void => {
     for (const effect of machines.get(self.node)?.step({ nowMs, unixMs: unixMs(self) }, [event]) ?? []) {
-      if (effect.type === 'refused') throw new Error(`${self.node} does not form: ${effect.message}`);
+      if (effect.type === 'refused') throw new Error(`${self.node} failed to bootstrap: ${effect.message}`);
       if (effect.type === 'formed') formed.set(self.node, effect.genesis);
       if (effect.type === 'store') take(self, nowMs, { type: 'stored' });
       if (effect.type === 'ask') {
@@ -72,7 +72,7 @@ export function formHistory(settings: FormingSettings): Genesis {
   const [genesis] = formed.values();
   const incarnations = new Set([...formed.values()].map(({ incarnation }) => incarnation));
   if (genesis === undefined || formed.size < members.length || incarnations.size > 1) {
-    throw new Error(`${formed.size} of ${members.length} members formed ${incarnations.size} histories`);
+    throw new Error(`${formed.size} of ${members.length} members bootstrapped ${incarnations.size} incarnations`);
   }
   return genesis;
 }

@@ -1,4 +1,4 @@
-/** The clients of a lease scenario: each call has a name, and one outcome. */
+/** The clients of a lease scenario. */
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { CallResult } from '../../../src/replica/types.js';
 import { LeaseOracle } from './lease-oracle.js';
@@ -12,19 +12,19 @@ export interface Operation {
   readonly node: ReplicaNode;
   readonly call: Call;
   readonly sentAt: number;
-  /** False while it is still on its way to the node. */
+  /** False while the call is still in transit to the node. */
   arrived: boolean;
-  /** The client never gets the answer. */
+  /** The client never receives the response. */
   readonly deaf: boolean;
   outcome: string;
   lease: LeaseRef | undefined;
 }
 
-/** See the file's comment. */
+/** Tracks each call by name until its outcome, and reports grants and renewals to the lease oracle. */
 export class ReplicaClients {
   readonly operations = new Map<string, Operation>();
   readonly oracle = new LeaseOracle();
-  /** The base of the history: what tokens are shown without. */
+  /** Traces and claims show tokens relative to this base. */
   base: number = BASE;
   readonly #now: () => number;
   readonly #print: (line: string) => void;
@@ -35,26 +35,25 @@ export class ReplicaClients {
     this.#print = print;
   }
 
-  /** What a client asked under this name. */
+  /** Returns the call with this name. Throws if there is none. */
   operation(name: string | undefined): Operation {
     const found = this.operations.get(name ?? '');
-    if (found === undefined) throw new Error(`nobody asked for ${String(name)}`);
+    if (found === undefined) throw new Error(`unknown operation ${String(name)}`);
     return found;
   }
 
-  /** Numbers calls. */
   nextNumber(): number {
     this.#calls++;
     return this.#calls;
   }
 
-  /** The answer of a replica to the call with this number. */
+  /** Handles a replica's response to the call with this number. */
   answered(number: number, result: CallResult): void {
     const operation = [...this.operations.values()].find((candidate) => candidate.number === number);
     if (operation !== undefined) this.#answer(operation, result);
   }
 
-  /** The process of `node` is gone: so are the calls that it had. */
+  /** Ends the pending calls of a crashed node as `lost`. */
   lost(node: ReplicaNode): void {
     for (const operation of this.operations.values()) {
       if (operation.node === node && operation.arrived && operation.outcome === 'pending')

@@ -16,7 +16,7 @@ import { genesisOf, HOLDER, type ReplicaNode, START_UNIX_MS } from './replica-no
 import type { ReplicaWorld } from './replica-world.js';
 import { member, memberText } from './text.js';
 
-/** An event that changes nothing: the replica goes through the end of its turn. */
+/** An event without effect. It makes the replica run the work at the end of a turn. */
 const NOTHING: Event = { type: 'cancel', id: 0 };
 
 type Command = (world: ReplicaWorld, words: readonly string[]) => void;
@@ -29,27 +29,27 @@ function after(words: readonly string[], word: string): string | undefined {
 function asked(world: ReplicaWorld, words: readonly string[]): ReplicaNode {
   const at = after(words, 'at');
   const node = at === undefined ? world.leader() : world.node(at);
-  if (node === undefined) throw new Error('nobody leads: say at which member');
+  if (node === undefined) throw new Error('there is no leader: name a member with "at"');
   return node;
 }
 
-/** The lease that the operation named by `of` was granted. */
+/** Returns the lease that was granted to the operation named after `of`. */
 function leaseIn(world: ReplicaWorld, words: readonly string[]): LeaseRef {
   const { lease } = world.clients.operation(after(words, 'of'));
-  if (lease === undefined) throw new Error(`${String(after(words, 'of'))} was granted nothing`);
+  if (lease === undefined) throw new Error(`${String(after(words, 'of'))} was not granted a lease`);
   return { domain: lease.domain, token: lease.token };
 }
 
-/** A request id that can be told by its name. */
+/** Derives a request id from a name. */
 function requestId(name: string): RequestId {
   const hex = Array.from(name, (letter) => letter.charCodeAt(0).toString(16)).join('');
   return `00000000-0000-4000-8000-${hex.padStart(12, '0')}` as RequestId;
 }
 
-/** Registers a call; it leaves at once unless the scenario says `late`. */
+/** Registers a call. It arrives at once, unless the scenario marks it `late`. */
 function ask(world: ReplicaWorld, words: readonly string[], call: Call): void {
   const [name = ''] = words;
-  if (world.clients.operations.has(name)) throw new Error(`there is a ${name} already`);
+  if (world.clients.operations.has(name)) throw new Error(`an operation named ${name} already exists`);
   const made: Operation = {
     name,
     number: world.clients.nextNumber(),
@@ -65,7 +65,7 @@ function ask(world: ReplicaWorld, words: readonly string[], call: Call): void {
   if (!words.includes('late')) world.arrive([made]);
 }
 
-/** Time passes until `name` leads and serves; the others are kept from asking for votes. */
+/** Advances time until `name` leads and serves. The pre-votes of the other members are dropped. */
 function elect(world: ReplicaWorld, name: string): void {
   const others = [...world.nodes.values()].filter((other) => other.name !== name);
   const holds = others.map((other) => parsePattern([`${memberText(other.member)}>*`, 'PV']));
@@ -75,16 +75,16 @@ function elect(world: ReplicaWorld, name: string): void {
     world.network.holds.splice(world.network.holds.indexOf(hold), 1);
     world.network.take(hold);
   }
-  if (world.leader()?.name !== name) throw new Error(`${name} does not lead within 10 s`);
+  if (world.leader()?.name !== name) throw new Error(`${name} did not become leader within 10 s`);
 }
 
-/** `{A,B,C}`, with the directories of the n-th history. */
+/** Parses `{A,B,C}`. Each incarnation gives the members new directories. */
 function membersIn(words: readonly string[], history?: number): Member[] {
   const names = (words[0] ?? '').replace(/[{}]/g, '').split(',');
   return names.map((name) => member(name, history));
 }
 
-/** A history begins as it does in production; its base comes from the wall clocks. */
+/** Bootstraps an incarnation as in production, with a base from the wall clocks. */
 function form(world: ReplicaWorld, words: readonly string[]): void {
   const { settings, clients, now } = world;
   const offsets = new Map(words.flatMap((word) => (word.includes('=') ? [word.split('=') as [string, string]] : [])));
@@ -103,29 +103,29 @@ function form(world: ReplicaWorld, words: readonly string[]): void {
   for (const node of world.nodes.values()) node.wallOffsetMs = wallOffset(node.name);
 }
 
-/** Name → what it does. */
+/** The commands by name. */
 export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
   ...NETWORK_COMMANDS,
   /** `set finishedRequests=3 holdMs=1000`, before the members start. */
   set: (world, words) => {
     for (const word of words) {
       const [name = '', value] = word.split('=');
-      if (!(name in world.settings)) throw new Error(`no setting ${name}`);
+      if (!(name in world.settings)) throw new Error(`unknown setting ${name}`);
       Object.assign(world.settings, { [name]: Number(value) });
     }
   },
-  /** `A* {A,B,C}`: A is the first to ask for votes, leads and serves. */
+  /** `A* {A,B,C}` starts the members and makes A the serving leader. */
   'A*': (world, words) => {
     world.startAll(genesisOf(membersIn(words), world.settings));
     elect(world, 'A');
     world.pass(200);
   },
-  /** `form {A,B,C} wall A=-3000 floor x`: new directories; A's clock is off; the first token must exceed that of x. */
+  /** `form {A,B,C} wall A=-3000 floor x` bootstraps new directories, with A's clock offset and x's token as floor. */
   form,
   wipe: (world, words) => {
     world.wipe(words);
   },
-  /** Time passes. */
+  /** Advances time by this many milliseconds. */
   run: (world, words) => {
     world.pass(Number(words[0]));
   },
@@ -164,7 +164,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
   get: (world, words) => {
     ask(world, words, { type: 'get', domain: (words[1] ?? '') as Domain, freshness: 'linearizable' });
   },
-  /** The client of a call is gone. */
+  /** Disconnects the client of a call. */
   leave: (world, [name]) => {
     world.leave(world.clients.operation(name));
   },
@@ -172,11 +172,11 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
     ask(world, ['transfer', ...words], { type: 'transferLeadership', to: world.node(words[0] ?? '').member.node });
     world.clients.operations.delete('transfer');
   },
-  /** Calls that were on their way arrive, all in one batch. */
+  /** Delivers `late` calls, in one batch per node. */
   arrive: (world, words) => {
     world.arrive(words.map((name) => world.clients.operation(name)));
   },
-  /** An Expire as a deposed leader would pass it on: in the log of the present leader, with the older term in it. */
+  /** Appends an Expire of the previous term to the leader's log, as if a deposed leader had forwarded it. */
   'old-expire': (world, words) => {
     const { domain, token } = leaseIn(world, words);
     const node = asked(world, []);
@@ -196,9 +196,9 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
     const node = world.node(name);
     if (what === 'fail' && (code === 'EIO' || code === 'ENOSPC')) node.running?.store.fail(code);
     else if (what === 'stall' || what === 'go') node.stalled = what === 'stall';
-    else throw new Error('a disk can stall, go, fail EIO or fail ENOSPC');
+    else throw new Error('the disk command takes stall, go, fail EIO or fail ENOSPC');
   },
-  /** `chunk hold`, `chunk go`; `chunk c2` and `chunk c2 damaged` deliver a held one; `chunk break A>C`. */
+  /** `chunk hold`, `chunk go`, `chunk break A>C`. `chunk c2` and `chunk c2 damaged` deliver a held chunk. */
   chunk: (world, [what = '', how = '']) => {
     if (what === 'hold' || what === 'go') world.transfers.held = what === 'hold';
     else if (what === 'break') {
@@ -219,14 +219,17 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
       world.start(node);
     }
   },
-  /** The wall clock jumps by so many milliseconds. */
+  /** Moves a member's wall clock by this many milliseconds. */
   wall: (world, words) => {
     world.node(words[0] ?? '').wallOffsetMs += Number(words[1]);
   },
   pause: (world, words) => {
     world.node(words[0] ?? '').paused = true;
   },
-  /** Goes on. `clock-first`: it looks at its clock before it takes what waits; `first n`: it takes call n before. */
+  /**
+   * Resumes a paused member. With `clock-first`, it ticks in a turn of its own before it handles its queued events.
+   * With `first n`, it handles call n before anything else.
+   */
   resume: (world, words) => {
     const node = world.node(words[0] ?? '');
     node.paused = false;
@@ -238,7 +241,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
       for (const event of waiting) world.step(node, [event]);
     } else world.step(node, [{ type: 'tick' }, ...waiting]);
   },
-  /** Writes the state as it is applied now into the table; the log behind it goes. */
+  /** Saves a snapshot of the applied state. The log is then compacted, except for `logKeepBytes`. */
   snap: (world, words) => {
     for (const name of words) {
       const { context } = world.node(name).up();

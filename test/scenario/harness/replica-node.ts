@@ -1,7 +1,4 @@
-/**
- * One member of a replica scenario: the whole replica under the executor of production, over a memory disk, in the
- * hands of the scenario.
- */
+/** One member of a lease scenario. */
 import type { Incarnation } from '../../../src/base/ids.js';
 import { STATE_LIMITS, WATCH_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
@@ -20,13 +17,13 @@ import { entryCodec } from '../../../src/wire/record/command.js';
 import type { DiskView, NodeView } from './invariants.js';
 import { viewOf } from './node-view.js';
 
-/** Tokens of a scenario are small: the base, and the index of the entry. */
+/** A token is the base plus the index of its entry. A small base keeps the tokens in traces short. */
 export const BASE = 1000;
 /** The holder of every lease. */
 export const HOLDER = 'client';
 /** The wall clock at time 0. */
 export const START_UNIX_MS = 1_800_000_000_000;
-/** The time-outs of the product, and cuts only when the scenario asks. */
+/** The production timeouts. The snapshot interval is so long that only the `snap` command saves one. */
 const TIMES = { heartbeatMs: 100, electionMinMs: 500, electionMaxMs: 1000, tickMs: 10, cutMs: 1_000_000 };
 const LIMITS = {
   memoryQuotaBytes: 2 ** 30,
@@ -48,7 +45,7 @@ const LIMITS = {
   watch: WATCH_LIMITS,
 };
 
-/** The record that begins the history of a scenario. */
+/** Returns the Genesis of a scenario that starts without a bootstrap. */
 export function genesisOf(
   members: readonly Member[],
   settings: { readonly finishedRequests: number; readonly holdMs: number },
@@ -65,18 +62,18 @@ export function genesisOf(
   };
 }
 
-/** What a node needs of the world around it. */
+/** The services that a node needs from its world. */
 export interface NodeSurroundings {
   /** Virtual milliseconds. */
   readonly now: () => number;
-  /** The node wants {@link ReplicaNode.take} before any message arrives. */
+  /** Asks the world to call {@link ReplicaNode.runTurn} before it delivers any message. */
   readonly wanted: () => void;
-  /** An effect for the other members. */
+  /** Performs an effect that concerns other members. */
   readonly perform: (effect: PeerEffect) => void;
   readonly answer: (id: CallId, result: CallResult) => void;
-  /** What was handed to the store, and lines for the log. */
+  /** Adds a line to the trace, for a snapshot or an audit record. */
   readonly say: (line: string) => void;
-  /** The disk refused a write: the process has to end. */
+  /** Reports a failed disk write, after which the process must end. */
   readonly refused: (error: Error) => void;
 }
 
@@ -84,11 +81,11 @@ interface Running {
   readonly replica: Replica;
   readonly store: MemoryStore;
   readonly executor: Executor;
-  /** The turn that the executor wants. */
+  /** The turn that the executor has scheduled. */
   turn: (() => void) | undefined;
 }
 
-/** See the file's comment. */
+/** Runs the whole replica under the production executor on an in-memory disk. The scenario controls all timing. */
 export class ReplicaNode {
   readonly name: string;
   readonly member: Member;
@@ -96,13 +93,13 @@ export class ReplicaNode {
   running: Running | undefined;
   run = 0;
   paused = false;
-  /** No write ends until the scenario lets it. */
+  /** While set, a write completes only on `fsync`. */
   stalled = false;
-  /** How far its wall clock is off. */
+  /** The offset of the node's wall clock. */
   wallOffsetMs = 0;
-  /** What arrived while it was paused. */
+  /** The events that arrived while the node was paused. */
   readonly inbox: Event[] = [];
-  /** Ends the write under way. */
+  /** Completes the write in flight. */
   complete: (() => void) | undefined;
   readonly #options: ReplicaOptions;
 
@@ -138,7 +135,7 @@ export class ReplicaNode {
       },
       watchers: {
         perform: ({ id }) => {
-          throw new Error(`no scenario watches, and watch ${id} is answered`);
+          throw new Error(`scenarios start no watches, but watch ${id} got a message`);
         },
       },
       time: () => ({ nowMs: world.now(), unixMs: START_UNIX_MS + this.wallOffsetMs + world.now() }),
@@ -165,7 +162,7 @@ export class ReplicaNode {
     this.stalled = false;
   }
 
-  /** The process ends; `lose` also loses the write under way. */
+  /** Ends the process. With `lose`, the write in flight is lost too. */
   crash(lose: boolean): void {
     this.running?.executor.halt();
     this.running?.store.crash({ lose: 'unsynced', underWay: lose ? 'lost' : 'kept' });
@@ -174,12 +171,12 @@ export class ReplicaNode {
     this.inbox.length = 0;
   }
 
-  /** Hands a batch over, for the next turn. */
+  /** Queues a batch of events for the next turn. */
   dispatch(events: readonly Event[]): void {
     for (const event of events) this.running?.executor.dispatch(event);
   }
 
-  /** Takes the turn that the executor wants, if it wants one. */
+  /** Runs the executor's scheduled turn, if there is one. */
   take(): void {
     const { running } = this;
     const turn = running?.turn;
@@ -187,7 +184,7 @@ export class ReplicaNode {
     turn?.();
   }
 
-  /** The store, which says what of interest is handed to it. */
+  /** Wraps the store so that each snapshot appears in the trace. */
   #announced(store: MemoryStore, world: NodeSurroundings): Store {
     return {
       loaded: store.loaded,
@@ -212,19 +209,19 @@ export class ReplicaNode {
     };
   }
 
-  /** The running replica; throws where a scenario speaks of a stopped one. */
+  /** Returns the running replica. Throws if the node is stopped. */
   up(): Replica {
     if (this.running === undefined) throw new Error(`${this.name} is not running`);
     return this.running.replica;
   }
 
-  /** What the invariants look at. */
+  /** Returns the running member for the invariants. */
   view(): NodeView {
     const { raft, applied } = this.up().context;
     return viewOf(raft, { member: this.member, run: this.run, applied });
   }
 
-  /** The durable part. */
+  /** Returns the durable state for the invariants. */
   diskView(): DiskView {
     const { hard, anchor, entries, table } = this.disk.image;
     return {

@@ -1,9 +1,9 @@
-/** How the trace of a lease scenario shows entries, messages and answers. */
+/** Formats entries and responses for the trace of a lease scenario. */
 import type { Entry, Message } from '../../../src/raft/types.js';
 import type { CallResult } from '../../../src/replica/types.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
 
-/** How entries are shown: the command's type, and the domains that it names. */
+/** Formats an entry as its command type followed by the domains that it names. */
 export function commandText(entry: Entry): string {
   if (entry.kind !== 'command') return '';
   const command = entryCodec.decode(entry.payload);
@@ -18,13 +18,13 @@ export function commandText(entry: Entry): string {
   return [command.type, ...domains].join('-');
 }
 
-/** Heartbeats and empty appends are the clockwork: a trace with them in it shows nothing else. */
+/** Whether a message is a heartbeat, its reply or an empty append. These would flood the trace, so it omits them. */
 export function isDull(message: Message): boolean {
   const { type } = message;
   return type === 'heartbeat' || type === 'heartbeatReply' || (type === 'append' && message.entries.length === 0);
 }
 
-/** One answer in a few words: tokens as offsets from `base`. */
+/** Formats a response in a few words. Tokens are relative to `base`. */
 export function outcomeText(result: CallResult, base: number): string {
   if (result.type === 'notLeader') return 'notLeader';
   if (result.type === 'failure') return `failed ${result.failure.reason} ${result.failure.outcome}`;

@@ -1,7 +1,4 @@
-/**
- * Snapshots on their way between the members of a lease scenario: chunk by chunk, each transfer on a connection of its
- * own. A scenario may hold the chunks and then deliver each when it likes, twice, late or damaged.
- */
+/** Snapshot transfers between the members of a lease scenario. */
 import { digestText } from '../../../src/base/digest.js';
 import type { Member } from '../../../src/raft/types.js';
 import type { Effect, Event, SnapshotChunk } from '../../../src/replica/types.js';
@@ -9,13 +6,13 @@ import { sortedRecords } from '../../../src/testing/memory-image.js';
 import { decodeChunk, encodeChunk } from '../../../src/wire/peer/chunk.js';
 import { HOLDER, type ReplicaNode } from './replica-node.js';
 
-/** What transfers need of the world around them. */
+/** The services that transfers need from their world. */
 export interface TransferSurroundings {
   readonly isCut: (from: ReplicaNode, to: ReplicaNode) => boolean;
   readonly print: (line: string) => void;
-  /** An event for a member, behind those that are due already. */
+  /** Queues an event for a member, after the events that are already due. */
   readonly later: (node: ReplicaNode, event: Event) => void;
-  /** An event that reaches a member now. */
+  /** Delivers an event to a member now. */
   readonly arrive: (node: ReplicaNode, event: Event) => void;
 }
 
@@ -33,22 +30,25 @@ interface Connection {
   readonly index: number;
 }
 
-/** See the file's comment. */
+/**
+ * Sends snapshots in chunks, each transfer on its own connection. A scenario may hold the chunks and then deliver each
+ * one late, twice or corrupted.
+ */
 export class Transfers {
-  /** Chunks leave only when the scenario delivers them. */
+  /** While set, new chunks are held until the scenario delivers them. */
   held = false;
   readonly #world: TransferSurroundings;
-  /** Every chunk that was held: `c1` is the first. */
+  /** Every chunk that was held. A scenario calls the first one `c1`. */
   readonly #sent: SentChunk[] = [];
   readonly #open = new Set<Connection>();
-  /** The chunk that a member is looking at. */
+  /** The chunk that a member is processing. */
   #arriving: SentChunk | undefined;
 
   constructor(world: TransferSurroundings) {
     this.#world = world;
   }
 
-  /** `from` sends its newest cut, so many records in a chunk. */
+  /** Sends the latest snapshot of `from`, with `chunkRecords` records per chunk. */
   begin(
     from: ReplicaNode,
     to: ReplicaNode,
@@ -74,10 +74,10 @@ export class Transfers {
     } while (records.length > 0);
   }
 
-  /** Delivers the held chunk `name` over the bytes of the wire, as often as it is asked to; damaged by one letter. */
+  /** Delivers the held chunk `name` through the wire codec, any number of times. `damaged` changes one byte. */
   deliver(name: string, damaged: boolean): void {
     const sent = this.#sent[Number(name.slice(1)) - 1];
-    if (sent === undefined) throw new Error(`no held chunk is ${name}`);
+    if (sent === undefined) throw new Error(`unknown held chunk ${name}`);
     const { from, to, chunk } = sent;
     this.#world.print(`${from.name}>${to.name} ${chunkText(chunk)}`);
     const bytes = encodeChunk(chunk);
@@ -93,25 +93,25 @@ export class Transfers {
     this.#arrive({ from, to, chunk: read });
   }
 
-  /** The connection from `from` to `to` breaks: both ends notice. */
+  /** Breaks the connection from `from` to `to`. Both ends notice. */
   broken(from: ReplicaNode, to: ReplicaNode): void {
     const broken = [...this.#open].filter((each) => each.from === from && each.to === to);
-    if (broken.length === 0) throw new Error(`${from.name} sends no snapshot to ${to.name}`);
+    if (broken.length === 0) throw new Error(`${from.name} is not sending a snapshot to ${to.name}`);
     for (const connection of broken) this.#broken(connection);
   }
 
-  /** The process of `node` is gone, and its connections with it. */
+  /** Breaks all connections of a crashed node. */
   ended(node: ReplicaNode): void {
     for (const connection of [...this.#open])
       if (connection.from === node || connection.to === node) this.#broken(connection);
   }
 
-  /** `to` has staged everything that `from` sent. */
+  /** Completes a transfer after `to` has staged all chunks. */
   done(to: ReplicaNode, from: Member): void {
     for (const connection of this.#between(from, to)) this.#end(connection, true);
   }
 
-  /** `to` does not want the chunk that it got: the connection on which that came ends. */
+  /** Closes the connection that carried a chunk which `to` has rejected. */
   refused(to: ReplicaNode, from: Member, reason: string): void {
     this.#world.print(`${to.name} refuses a chunk: ${reason}`);
     const request = this.#arriving?.chunk.request;
@@ -120,7 +120,7 @@ export class Transfers {
     }
   }
 
-  /** `from` gave its transfer to `to` up. */
+  /** Closes the connection after `from` has aborted its transfer to `to`. */
   aborted(from: ReplicaNode, to: Member): void {
     for (const connection of [...this.#open]) {
       if (connection.from !== from || connection.to.member.node !== to.node) continue;
@@ -161,7 +161,7 @@ export class Transfers {
   }
 }
 
-/** Where the holder of a lease begins in `bytes`. */
+/** Returns the offset of the first lease holder's name in `bytes`. */
 function indexOfHolder(bytes: Uint8Array): number {
   const at = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).indexOf(HOLDER);
   if (at < 0) throw new Error('the chunk holds no lease that could be damaged');

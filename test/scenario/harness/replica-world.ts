@@ -1,8 +1,4 @@
-/**
- * The world of the lease scenarios: whole replicas, clients, and time that passes only when the scenario says so.
- * Messages between cores go over the same network as in the raft scenarios; calls that one member passes to another
- * arrive at once where the link is up, and so do the chunks of snapshots unless the scenario holds them.
- */
+/** The cluster that a lease scenario runs on. */
 import type { NodeId } from '../../../src/base/ids.js';
 import { FINISHED_REQUESTS } from '../../../src/base/limits.js';
 import type { Message } from '../../../src/raft/types.js';
@@ -21,21 +17,24 @@ import { messageText } from './text.js';
 const MOST_EVENTS = 5000;
 const TICK_MS = 10;
 
-/** See the file's comment. */
+/**
+ * Whole replicas and their clients. Time advances only when the scenario says so. Raft messages use the same network
+ * as in the Raft scenarios. Forwarded calls arrive at once if the link is up. So do snapshot chunks, unless the
+ * scenario holds them.
+ */
 export class ReplicaWorld {
   readonly nodes = new Map<string, ReplicaNode>();
   readonly network = new Network();
-  /** Of the present history. */
+  /** The invariants of the current incarnation. */
   invariants = new Invariants();
   readonly clients: ReplicaClients;
-  /** How many were formed. */
+  /** The number of incarnations that `form` has bootstrapped. */
   histories = 0;
   now = 0;
   trace: string[] = [];
   sentBefore = 0;
-  /** Snapshots under way. */
   readonly transfers: Transfers;
-  /** Fixed before the members start. Bytes, milliseconds; `chunkRecords`: records in a chunk of a snapshot. */
+  /** A scenario changes these with `set` before the members start. `chunkRecords` is records per snapshot chunk. */
   readonly settings = {
     finishedRequests: FINISHED_REQUESTS,
     chunkRecords: 1000,
@@ -45,7 +44,7 @@ export class ReplicaWorld {
     seed: 1,
   };
   readonly #carry: Carry;
-  /** What comes next, in order, and at which run of which member. */
+  /** Pending actions in order. Each belongs to one run of a member and is dropped if that run has ended. */
   readonly #due: { readonly node: ReplicaNode; readonly run: number; readonly go: () => void }[] = [];
 
   constructor(carry: Carry) {
@@ -76,7 +75,7 @@ export class ReplicaWorld {
 
   node(name: string): ReplicaNode {
     const node = this.nodes.get(name);
-    if (node === undefined) throw new Error(`no member ${name}`);
+    if (node === undefined) throw new Error(`unknown member ${name}`);
     return node;
   }
 
@@ -91,7 +90,7 @@ export class ReplicaWorld {
     for (const node of this.nodes.values()) this.start(node);
   }
 
-  /** The disks are lost, and with them everything that a later history can be held against but its tokens. */
+  /** Destroys the disks and resets the invariants. Only the tokens still constrain a later incarnation. */
   wipe(names: readonly string[]): void {
     for (const name of names) {
       this.crash(this.node(name), true);
@@ -126,7 +125,7 @@ export class ReplicaWorld {
     this.invariants.restored(node.member, node.run, node.up().context.applied);
   }
 
-  /** The member that leads in the greatest term and serves. */
+  /** Returns the serving leader with the highest term. */
   leader(): ReplicaNode | undefined {
     const ready = [...this.nodes.values()].filter(
       (node) => node.running?.replica.context.leadership?.ready !== undefined,
@@ -134,7 +133,7 @@ export class ReplicaWorld {
     return ready.sort((a, b) => b.view().term - a.view().term)[0];
   }
 
-  /** Hands `events` to `node` in one batch. */
+  /** Gives `events` to `node` in one batch. */
   step(node: ReplicaNode, events: readonly Event[]): void {
     node.up();
     node.dispatch(events);
@@ -164,7 +163,7 @@ export class ReplicaWorld {
     );
   }
 
-  /** Lets everything happen that nobody holds. */
+  /** Runs every event that the scenario does not hold back. */
   settle(): void {
     for (let events = 0; events < MOST_EVENTS; events++) {
       const due = this.#due.shift();
@@ -178,17 +177,17 @@ export class ReplicaWorld {
       else if (packet !== undefined) this.deliver(packet);
       else return;
     }
-    throw new Error(`no rest after ${MOST_EVENTS} events`);
+    throw new Error(`livelock: the cluster is still busy after ${MOST_EVENTS} events`);
   }
 
-  /** The write under way at `node` is durable. */
+  /** Completes the write in flight at `node`. */
   sync(node: ReplicaNode): void {
     const { complete } = node;
     node.complete = undefined;
     complete?.();
   }
 
-  /** Time passes: all running members tick. */
+  /** Advances time and ticks every member that is running and not paused. */
   pass(ms: number): void {
     for (const end = this.now + ms; this.now < end;) {
       this.now += TICK_MS;
@@ -206,7 +205,7 @@ export class ReplicaWorld {
   }
 
   lost(): void {
-    // Nobody waits for it.
+    // No sender waits for the outcome of a packet, because snapshots use `transfers`.
   }
 
   #arrive(node: ReplicaNode, event: Event): void {
@@ -215,7 +214,7 @@ export class ReplicaWorld {
     else this.step(node, [event]);
   }
 
-  /** Ends a process; its peers notice that its streams are gone. */
+  /** Ends a process. Its peers notice that its streams have closed. */
   crash(node: ReplicaNode, lose: boolean): void {
     node.crash(lose);
     this.transfers.ended(node);
@@ -238,7 +237,7 @@ export class ReplicaWorld {
     });
   }
 
-  /** Sends calls that wait for `arrive`, all in one batch at each node. */
+  /** Delivers calls to their nodes, in one batch per node. */
   arrive(operations: readonly Operation[]): void {
     for (const node of new Set(operations.map((operation) => operation.node))) {
       const events = operations
@@ -252,7 +251,7 @@ export class ReplicaWorld {
     }
   }
 
-  /** A client is gone: its call is told nothing any more. */
+  /** Cancels the call of a client that has disconnected. */
   leave(operation: Operation): void {
     operation.outcome = 'left';
     this.step(operation.node, [{ type: 'cancel', id: operation.number }]);
@@ -302,7 +301,7 @@ export class ReplicaWorld {
         });
         return;
       case 'peers':
-        // Everybody here finds everybody.
+        // Members reach each other by name here, so addresses do not matter.
         return;
       case 'identify': {
         const { node: named, peerAddress } = effect;
@@ -342,14 +341,14 @@ export class ReplicaWorld {
     } else if (fate === 'flying') this.network.flying.push(packet);
   }
 
-  /** What one node says to another outside the core. */
+  /** Delivers a peer event that is not a Raft message. Calls `otherwise` if the target is unreachable. */
   #pass(from: ReplicaNode, to: NodeId, event: Event, otherwise: () => void = () => undefined): void {
     const target = this.node(to);
     if (target.running === undefined || this.network.isCut(from.name, to)) otherwise();
     else this.#later(target, event);
   }
 
-  /** The stream on which `from` passes calls to `to` breaks: both notice. */
+  /** Breaks the stream on which `from` forwards calls to `to`. Both ends notice. */
   #streamEnds(from: ReplicaNode, to: ReplicaNode): void {
     this.#later(from, { type: 'forwardLost', node: to.member.node });
     this.#later(to, { type: 'forwarderLost', node: from.member.node });

@@ -14,14 +14,14 @@ function run(text: string, kind = 'raft'): ReturnType<typeof runScenario> {
 
 describe('a scenario file', () => {
   it('fails without a claim', () => {
-    expect(run(`${HEADER}nodes {A,B,C}\n`).faults).toEqual(['no expect line: the scenario claims nothing']);
+    expect(run(`${HEADER}nodes {A,B,C}\n`).faults).toEqual(['the scenario has no expect line']);
   });
 
   it('fails without its header', () => {
     const { faults } = run('# Source: none.\nnodes {A}\nexpect leader none\n');
     expect(faults).toEqual([
       'the header lacks "Breaks:" (the property code)',
-      'the header lacks "Fails when:" (the removal it catches)',
+      'the header lacks "Fails when:" (the code change that the scenario detects)',
     ]);
   });
 
@@ -33,10 +33,10 @@ describe('a scenario file', () => {
     ]);
   });
 
-  it('takes an unknown command, claim or member for a fault', () => {
-    expect(run(`${HEADER}jump A\nexpect leader none\n`).faults[0]).toContain('no command "jump"');
-    expect(run(`${HEADER}nodes {A}\nexpect glory A\n`).faults[0]).toContain('no claim "glory"');
-    expect(run(`${HEADER}nodes {A}\ncrash B\nexpect leader none\n`).faults[0]).toContain('no member B');
+  it('reports an unknown command, claim or member', () => {
+    expect(run(`${HEADER}jump A\nexpect leader none\n`).faults[0]).toContain('unknown command "jump"');
+    expect(run(`${HEADER}nodes {A}\nexpect glory A\n`).faults[0]).toContain('unknown claim "glory"');
+    expect(run(`${HEADER}nodes {A}\ncrash B\nexpect leader none\n`).faults[0]).toContain('unknown member B');
   });
 
   it('is rewritten with another trace and the same commands and claims', () => {
@@ -51,12 +51,12 @@ describe('a scenario file', () => {
   });
 
   it('ends with the command that breaks an invariant', () => {
-    // Two members with another entry of one index and term: a disk that no run can leave.
+    // Two members have different entries with the same index and term, which no real run can produce.
     const { faults } = run(`${HEADER}disk0 A t1 [1:x]\ndisk0 B t1 [1:y]\nnodes {A,B}\ntick 1\nexpect leader none\n`);
     expect(faults).toEqual(['line 5 "nodes {A,B}": LM: B has 1@1 "after 0: y", elsewhere it is "after 0: x"']);
   });
 
-  it('can speak of whole replicas', () => {
+  it('can run whole replicas', () => {
     const { faults } = run(
       `${HEADER}A* {A,B,C}\nacquire x d\nexpect answer x granted 2\nexpect domain d at B = 7\n`,
       'lease',

@@ -1,4 +1,4 @@
-/** Runs a scenario file against a world, and reports what does not hold. */
+/** Runs a scenario file against a world and reports its failures. */
 import { judgeClaim } from './claims.js';
 import { COMMANDS } from './commands.js';
 import { RAFT_CLAIMS } from './expect.js';
@@ -8,20 +8,20 @@ import { REPLICA_COMMANDS } from './replica-commands.js';
 import { ReplicaWorld } from './replica-world.js';
 import { formatScript, headerFaults, parseScript, type Step } from './script.js';
 
-/** What the runner asks of a world: the raft world, or a world of whole replicas. */
+/** The cluster that a scenario runs on: either Raft cores or whole replicas. */
 export interface World {
   readonly trace: readonly string[];
-  /** Carries out one command and everything that follows from it. */
+  /** Runs one command and all events that follow from it. */
   run(words: readonly string[]): void;
-  /** Undefined when the claim holds, else why not. */
+  /** Returns undefined if the claim holds, and otherwise the failure message. */
   claim(words: readonly string[]): string | undefined;
-  /** Invariants that broke so far. */
+  /** Returns the invariant violations so far. */
   faults(): readonly string[];
 }
 
-/** What came of a file. */
+/** The result of running a file. */
 export interface Report {
-  /** Claims and invariants that do not hold, and faults of the file. */
+  /** Failed claims, violated invariants, and errors in the file itself. */
   readonly faults: readonly string[];
   /** The file with the traces of this run. */
   readonly rewritten: string;
@@ -35,7 +35,7 @@ function raftWorld(carry: Carry): World {
     },
     run: ([name = '', ...words]) => {
       const command = COMMANDS[name];
-      if (command === undefined) throw new Error(`no command "${name}"`);
+      if (command === undefined) throw new Error(`unknown command "${name}"`);
       world.trace = [];
       world.sentBefore = world.network.sent.length;
       command(world, words);
@@ -55,7 +55,7 @@ function replicaWorld(carry: Carry): World {
     },
     run: ([name = '', ...words]) => {
       const command = REPLICA_COMMANDS[name];
-      if (command === undefined) throw new Error(`no command "${name}"`);
+      if (command === undefined) throw new Error(`unknown command "${name}"`);
       world.trace = [];
       world.sentBefore = world.network.sent.length;
       command(world, words);
@@ -67,7 +67,7 @@ function replicaWorld(carry: Carry): World {
   };
 }
 
-/** Makes the world that a file speaks of. */
+/** The world for each folder of scenario files. */
 export const WORLDS: Readonly<Record<string, (carry: Carry) => World>> = { raft: raftWorld, lease: replicaWorld };
 
 function runStep(world: World, step: Step): { readonly fault: string | undefined; readonly trace: readonly string[] } {
@@ -81,11 +81,11 @@ function runStep(world: World, step: Step): { readonly fault: string | undefined
   }
 }
 
-/** Runs `text`; stops at the first command that breaks an invariant, since nothing after it means anything. */
+/** Runs `text`. Stops at the first command that violates an invariant, because later results would be meaningless. */
 export function runScenario(text: string, world: World): Report {
   const faults = headerFaults(text);
   const steps = parseScript(text);
-  if (!steps.some((step) => step.words[0] === 'expect')) faults.push('no expect line: the scenario claims nothing');
+  if (!steps.some((step) => step.words[0] === 'expect')) faults.push('the scenario has no expect line');
   const traces = new Map<number, readonly string[]>();
   for (const step of steps) {
     if (step.words.length === 0) continue;

@@ -1,11 +1,11 @@
 /**
- * A scenario file: a header of `#` lines, then commands and `expect` lines at the margin; the lines under a command
- * that are indented are its recorded trace. Rewriting replaces the traces and nothing else.
+ * Parses and rewrites scenario files. A file has a header of `#` lines, then unindented commands and `expect` lines.
+ * The indented lines below a command are its recorded trace. Rewriting replaces only the traces.
  */
 
-/** One line at the margin, with the trace below it. */
+/** One unindented line and the trace below it. */
 export interface Step {
-  /** 1-based, for messages. */
+  /** The 1-based line number, for messages. */
   readonly line: number;
   readonly source: string;
   /** Empty for comments and blank lines. */
@@ -15,7 +15,6 @@ export interface Step {
 
 const INDENT = '    ';
 
-/** Reads a file. */
 export function parseScript(text: string): Step[] {
   const steps: { line: number; source: string; words: string[]; trace: string[] }[] = [];
   for (const [at, source] of text.split('\n').entries()) {
@@ -31,23 +30,23 @@ export function parseScript(text: string): Step[] {
   return steps;
 }
 
-/** The same file with other traces. */
+/** Returns the text of the file with its traces replaced by `traces`, which are keyed by line number. */
 export function formatScript(steps: readonly Step[], traces: ReadonlyMap<number, readonly string[]>): string {
   return steps
     .flatMap((step) => [step.source, ...(traces.get(step.line) ?? []).map((line) => INDENT + line)])
     .join('\n');
 }
 
-/** The faults of the file itself: its header must name the source, the property and the removal that it catches. */
+/** Checks that the header names the bug's source, the broken property and the code change that the file detects. */
 export function headerFaults(text: string): string[] {
   const header = text
     .split('\n')
     .filter((line) => line.startsWith('#'))
     .join('\n');
   const wanted = {
-    Source: 'the bug it comes from',
+    Source: 'a public bug report or a page of docs/internals',
     Breaks: 'the property code',
-    'Fails when': 'the removal it catches',
+    'Fails when': 'the code change that the scenario detects',
   };
   return Object.entries(wanted)
     .filter(([label]) => !new RegExp(`${label}: \\S`).test(header))

@@ -1,26 +1,28 @@
 /**
- * The small notations of scenario files, in both directions: members `A` (second data directory: `A2`), positions
- * `3@2` (index@term), configurations `{A,B}->{B,C} learners {D}`, logs `[1 1:x 2:{A,B,C}]` (term, then the payload;
- * a bare term is a no-op).
+ * Parses and formats the notations of scenario files:
+ * - member: `A`, or `A2` for its second data directory
+ * - position: `3@2` (index@term)
+ * - configuration: `{A,B}->{B,C} learners {D}`
+ * - log: `[1 1:x 2:{A,B,C}]` (term, then payload; a bare term is a no-op)
  */
 import type { DirectoryId, NodeId } from '../../../src/base/ids.js';
 import type { Configuration, Entry, Member, Message, Position, Roster } from '../../../src/raft/types.js';
 import { encodeConfiguration } from '../../../src/wire/record/configuration.js';
 
-/** The member `name` in its `generation`th data directory (1 = the one that the configuration lists). */
+/** Returns the member `name` with its data directory number `generation`. The initial directory is 1. */
 export function member(name: string, generation = 1): Member {
   const directory = (name.charCodeAt(0) * 256 + generation).toString(16).padStart(32, '0');
   return { node: name as NodeId, directory: directory as DirectoryId };
 }
 
-/** `A`, or `A2` for the member's second directory. A directory that {@link member} did not make has no generation. */
+/** Formats `A`, or `A2` for the second directory. A directory that {@link member} did not create gets no number. */
 export function memberText(m: Member): string {
   const made = Number.parseInt(m.directory, 16);
   const generation = made > 0xffff ? 1 : made % 256;
   return generation === 1 ? m.node : m.node + String(generation);
 }
 
-/** Reads `A` or `A2`. */
+/** Parses `A` or `A2`. */
 export function parseMember(text: string): Member {
   const match = /^([A-Z])(\d?)$/.exec(text);
   if (match === null) throw new Error(`not a member: ${text}`);
@@ -32,7 +34,7 @@ function parseMembers(text: string): Member[] {
   return inner === '' ? [] : inner.split(',').map(parseMember);
 }
 
-/** Reads `{A,B,C}`, `{A,B,C}->{C,D,E}` (joint: old, then new) and ` learners {F}` after either. */
+/** Parses `{A,B,C}` or `{A,B,C}->{C,D,E}` (outgoing, then incoming voters), optionally followed by ` learners {F}`. */
 export function parseConfiguration(text: string): Configuration {
   const match = /^(\{[^}]*\})(?:->(\{[^}]*\}))?(?: ?learners ?(\{[^}]*\}))?$/.exec(text);
   if (match === null) throw new Error(`not a configuration: ${text}`);
@@ -41,7 +43,7 @@ export function parseConfiguration(text: string): Configuration {
   return { voters: parseMembers(second ?? first), outgoing, learners: parseMembers(learners), addresses: [] };
 }
 
-/** Reads what shall become of `now`: `+D` or `-C` (voters), `learner+D`, or all members at once as {@link parseConfiguration} does. */
+/** Returns `now` after a change: `+D` or `-C` for voters, `learner+D`, or a whole configuration. */
 export function parseChange(now: Roster, text: string): Roster {
   if (text.startsWith('{')) return parseConfiguration(text);
   const match = /^(learner)?([+-])(.*)$/.exec(text);
@@ -65,7 +67,7 @@ export function configurationText(c: Configuration): string {
   return joint + membersText(c.voters) + learners;
 }
 
-/** Payload bytes of a client command, and back. Scenario payloads are ASCII words. */
+/** Encodes a client command as payload bytes. Scenario payloads are ASCII words. */
 export function payloadOf(text: string): Uint8Array {
   return Uint8Array.from(text, (letter) => letter.charCodeAt(0));
 }
@@ -73,16 +75,16 @@ export function payloadText(payload: Uint8Array): string {
   return String.fromCharCode(...payload);
 }
 
-/** What an entry carries: '' for a no-op, the command's text, or the configuration. Two entries are equal when term and this are. */
+/** Formats an entry's content: '' for a no-op, else the command or configuration. Term and content define equality. */
 export function contentText(entry: Entry): string {
   if (entry.configuration !== undefined) return configurationText(entry.configuration);
   return payloadText(entry.payload);
 }
 
-/** How the payload of an entry is shown. */
+/** Formats the payload of an entry. */
 export type Content = (entry: Entry) => string;
 
-/** Reads `[1 1:x 2:{A,B}]` as entries that follow `previous`. */
+/** Parses `[1 1:x 2:{A,B}]` as the entries that follow index `previous`. */
 export function parseLog(text: string, previous: number): Entry[] {
   const inner = text.replace(/^\[|\]$/g, '').trim();
   return (inner === '' ? [] : inner.split(' ')).map((word, at): Entry => {
@@ -97,7 +99,7 @@ export function parseLog(text: string, previous: number): Entry[] {
   });
 }
 
-/** The inverse of {@link parseLog}; more than eight equal-looking words are not shortened: a trace must be complete. */
+/** The inverse of {@link parseLog}. Long logs are not abbreviated, because a trace must be complete. */
 export function logText(entries: readonly Entry[], content: Content = contentText): string {
   return `[${entries.map((e) => (e.kind === 'noop' ? String(e.term) : `${e.term}:${content(e)}`)).join(' ')}]`;
 }
@@ -153,7 +155,7 @@ function bodyText(m: Message, content: Content): string {
   }
 }
 
-/** One message as one line: `A>B AE t1 prev 1@1 [1:x] commit 1`. */
+/** Formats a message as one line: `A>B AE t1 prev 1@1 [1:x] commit 1`. */
 export function messageText(m: Message, content: Content = contentText): string {
   return `${memberText(m.from)}>${memberText(m.to)} ${KINDS[m.type]} t${m.term} ${bodyText(m, content)}`.trimEnd();
 }
