@@ -19,7 +19,7 @@ const servers = [
   'test/deploy/{kubernetes,prometheus,systemd}.test.ts',
   'test/compat/fences.test.ts',
   'test/compat/api/*sql*.test.ts',
-  'test/package/{guard-readme,install,tarball}.test.ts',
+  'test/package/{guard-docs,install,tarball}.test.ts',
   'test/server/{principal,tls}.test.ts',
   'test/storage/process.test.ts',
 ];

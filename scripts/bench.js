@@ -5,6 +5,7 @@ checkNode();
 install();
 build();
 const { benchCatchUp } = await import('./bench/catch-up.js');
+const { benchClient } = await import('./bench/client.js');
 const { benchCycles } = await import('./bench/cycles.js');
 const { benchExpiry } = await import('./bench/expiry.js');
 const { benchFailover } = await import('./bench/failover.js');
@@ -20,6 +21,7 @@ const { benchTakeover } = await import('./bench/takeover.js');
 /** @type {Readonly<Record<string, () => Promise<object[]>>>} */
 const BENCHES = {
   machine: benchMachine,
+  client: benchClient,
   cycles: benchCycles,
   pipeline: benchPipeline,
   failover: benchFailover,

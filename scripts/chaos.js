@@ -11,8 +11,8 @@ if (process.platform === 'win32') {
 install();
 build();
 const { build: bundle } = await import('vite');
-// The bundle must be two directories below the root, because the code locates the proto files by a relative path.
-const out = join(root, `node_modules/.fencepost-chaos-${process.pid}`);
+// The bundle must be three directories below the root, because the code locates the proto files by a relative path.
+const out = join(root, `node_modules/.cache/fencepost-chaos-${process.pid}`);
 const chaos = join(root, 'test/chaos');
 await bundle({
   root,

@@ -17,7 +17,7 @@ export async function benchHeap() {
     logLevel: 'error',
     build: {
       ssr: at('test/lease/heap-child.ts'),
-      outDir: at('node_modules/.fencepost-heap'),
+      outDir: at('node_modules/.cache/fencepost-heap'),
       emptyOutDir: false,
       target: 'node20',
       rolldownOptions: { output: { entryFileNames: 'heap-child.mjs' } },
@@ -25,7 +25,7 @@ export async function benchHeap() {
   });
   const rows = [];
   for (const kind of ['failed', 'timedOut', 'dropped']) {
-    const child = at('node_modules/.fencepost-heap/heap-child.mjs');
+    const child = at('node_modules/.cache/fencepost-heap/heap-child.mjs');
     const args = ['--expose-gc', child, kind, '1000000', '100000', '65536', `${8 * 1024 * 1024}`];
     const { stdout } = await promisify(execFile)(process.execPath, args);
     const { before, after } = JSON.parse(stdout);

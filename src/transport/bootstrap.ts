@@ -11,7 +11,7 @@ import type { PeerTls } from './peer-tls.js';
 
 /** A failed `Form` call. The kind `refused` means that the peer rejected the call or sent an unreadable response. */
 export class AskFailed extends Error {
-  override readonly name = 'AskFailed';
+  override readonly name = 'FormCallError';
   readonly node: NodeId;
   readonly kind: 'unreachable' | 'handshake' | 'timedOut' | 'refused' | 'closed';
   /** The message without the peer's name and address. */

@@ -38,7 +38,7 @@ const result = await runChaos({
   seed,
   nodes,
   ms: minutes * 60_000,
-  package: resolve(here, '../..'),
+  package: resolve(here, '../../..'),
   programs: { worker: join(here, 'worker.mjs'), resource: join(here, 'resource.mjs') },
   print: console.log,
   end,

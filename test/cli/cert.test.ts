@@ -53,7 +53,7 @@ describe('fencepost cert', () => {
     const { code, err } = await run('cert --node n1 --node n2=a:7101 --client .. --client ca --client n2', NOTHING, {
       folder,
     });
-    expect(err).toMatch(/6 faults.*--dir.*ID=HOST.*without a port.*"\.\.".*directory of the CAs.*n2 is named twice/s);
+    expect(err).toMatch(/6 problems.*--dir.*ID=HOST.*without a port.*"\.\.".*directory of the CAs.*n2 is named twice/s);
     expect([code, readdirSync(folder)]).toEqual([2, []]);
   });
 });

@@ -23,7 +23,7 @@ describe('usage', () => {
       '--endpoints must be HOST:PORT,… with ports from 1 to 65535; "nowhere" is not one',
     ])
       expect(result.err).toContain(`  - ${text}`);
-    expect(result.err).toContain('cannot be run (fencepost acquire --help), 7 faults:');
+    expect(result.err).toContain('cannot be run (fencepost acquire --help), 7 problems:');
     expect(result.err.split('\n')).toHaveLength(8);
   });
 
@@ -91,13 +91,13 @@ describe('usage', () => {
     ['fence doctor --at x.db', ['not an address without a scheme']],
     ['fence doctor --at sqlite:', ['--at names no file']],
     ['fence doctor --at sqlite://x', ['--at names a host']],
-    ['fence doctor --at postgres://a:b:c@d:e', ['--at is no URL']],
-    ['fence doctor --at redis://a:b:c@d:e', ['--at is no URL']],
+    ['fence doctor --at postgres://a:b:c@d:e', ['--at is not a URL']],
+    ['fence doctor --at redis://a:b:c@d:e', ['--at is not a URL']],
     ['fence doctor --at redis:orders', ['--at names no host']],
-    ['fence doctor --at mysql://a:b:c@d:e/f', ['--at is no URL']],
+    ['fence doctor --at mysql://a:b:c@d:e/f', ['--at is not a URL']],
     ['fence doctor --at mariadb:orders', ['--at names no host']],
     ['fence doctor --at mysql://root@a/', ['--at names no database']],
-    ['fence doctor --at redis://a/orders', ['--at names a database that is no number']],
+    ['fence doctor --at redis://a/orders', ['--at has a non-numeric database']],
     [
       'fence reset --at sqlite:x --print --endpoints a:1',
       [

@@ -114,8 +114,8 @@ ${at(3n)}  ended    orders/eu  token ${at(2n)} not renewed in time`);
       observing([], new CompactedError(7n, 70n, 'it happened too long ago')),
     );
     expect(result.code).toBe(1);
-    expect(result.err).toContain('COMPACTED: watch: The changes from revision 7 on are not kept any more');
-    expect(result.err).toContain('begin at 70');
+    expect(result.err).toContain('COMPACTED: watch: The changes from revision 7 are no longer retained');
+    expect(result.err).toContain('the oldest available revision is 70');
   });
 
   it('lists every fault of its command line', async () => {

@@ -50,7 +50,7 @@ export class Load {
   }
 
   async start(cluster: ContainerCluster): Promise<void> {
-    const programs = await bundle('containers', 'chaos/worker.ts', 'chaos/resource.ts');
+    const programs = await bundle('containers', '../chaos/worker.ts', '../chaos/resource.ts');
     this.#programs = programs;
     await this.#runInside('resource', programs, 'resource.mjs', {
       host: '0.0.0.0',

@@ -298,9 +298,9 @@ describe('several domains in one operation', () => {
   });
 
   test('needs leases of different domains, one at least', async () => {
-    await expect(fence.run([], () => undefined)).rejects.toThrow('one at least');
-    await expect(fence.run([lease(5), lease(6)], () => undefined)).rejects.toThrow('one of each domain');
-    await expect(fence.run([lease(5), lease(0, { domain: 'b' })], () => undefined)).rejects.toThrow('(the 2. of 2)');
+    await expect(fence.run([], () => undefined)).rejects.toThrow('at least one lease');
+    await expect(fence.run([lease(5), lease(6)], () => undefined)).rejects.toThrow('only one lease per domain');
+    await expect(fence.run([lease(5), lease(0, { domain: 'b' })], () => undefined)).rejects.toThrow('(lease 2 of 2)');
   });
 });
 

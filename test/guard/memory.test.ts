@@ -55,7 +55,7 @@ describe('the fence', () => {
   });
 
   it.each([undefined, null, 'plotter'])('of what is no lease: %s', async (none) => {
-    const error = `not a lease: ${String(none)}. What tryAcquire gives is undefined when nothing was granted`;
+    const error = `not a lease: ${String(none)}. Note that tryAcquire returns undefined when no lease was granted`;
     const given = none as unknown as FencedLease;
     await expect(draw(given, 'a')).rejects.toThrow(error);
     await expect(draw([lease(5), given], 'a')).rejects.toThrow(error);
@@ -259,6 +259,6 @@ describe('the handle', () => {
     );
     await expect(failing).rejects.toThrow('jam');
     await expect(draw(lease(0), 'a')).rejects.toThrow('token');
-    await expect(draw([], 'a')).rejects.toThrow('one at least');
+    await expect(draw([], 'a')).rejects.toThrow('at least one lease');
   });
 });

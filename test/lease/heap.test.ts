@@ -10,8 +10,8 @@ import { build } from 'vite';
 import { beforeAll, expect, test } from 'vitest';
 
 const here = dirname(fileURLToPath(import.meta.url));
-// Two folders below the root, as `src` and `dist` files are: the proto files are found from there.
-const out = join(here, '../../node_modules/.fencepost-heap');
+// The bundle must be three directories below the root, because the code locates the proto files by a relative path.
+const out = join(here, '../../node_modules/.cache/fencepost-heap');
 
 beforeAll(async () => {
   await build({

@@ -76,7 +76,7 @@ export class HolderStage implements AsyncDisposable {
 
   static async create(): Promise<HolderStage> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-holder-'));
-    const programs = await bundle('holder', 'holder-child.ts', 'chaos/resource.ts');
+    const programs = await bundle('holder', 'holder-child.ts', '../chaos/resource.ts');
     const [port = 0] = await freePorts(1);
     const stage = new HolderStage(home, programs, port);
     await mkdir(join(home, 'resource'));

@@ -11,8 +11,8 @@ const ROOT = resolve(import.meta.dirname, '../..');
  * `.mjs` file per program, which the caller must delete. `name` keeps the folders of different tests apart.
  */
 export async function bundle(name: string, ...programs: string[]): Promise<string> {
-  // The folder is two levels below the root, because the bundled code finds the proto files relative to itself.
-  const folder = join(ROOT, `node_modules/.fencepost-${name}-${process.pid}`);
+  // The bundle must be three directories below the root, because the code locates the proto files by a relative path.
+  const folder = join(ROOT, `node_modules/.cache/fencepost-${name}-${process.pid}`);
   await build({
     root: ROOT,
     configFile: false,

@@ -118,7 +118,7 @@ describe('a request outside the limits', () => {
     [
       'List',
       () => refused('list', { prefix: '\u{fffd}', pageSize: 1_001, pageToken: 'x y', freshness: 9 }),
-      ['prefix is not', 'page_size is 1001', 'page_token is none that', 'freshness 9 is not known'],
+      ['prefix is not', 'page_size is 1001', 'page_token is not valid', 'freshness 9 is not known'],
     ],
     [
       'Acquire of slots of a long name',
@@ -157,7 +157,7 @@ describe('a request outside the limits', () => {
   it('with a thousand faults is answered in fewer bytes than any client takes', async () => {
     const leases = Array.from({ length: 1_000 }, () => ({ domain: '#', token: -(2n ** 63n) }));
     const { details, metadata } = await refused('renew', { leases });
-    expect(details).toContain('1980 more faults');
+    expect(details).toContain('1980 more errors');
     let bytes = encodeURI(details).length;
     for (const [name, values] of Object.entries(metadata.toHttp2Headers()))
       bytes += name.length + String(values).length + 64;

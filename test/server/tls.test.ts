@@ -114,7 +114,7 @@ describe('the client port', () => {
     await send();
     written(NODE, FOREIGN.cert, files);
     await reload();
-    expect(await ask(address, securityOf(written(ALICE)))).toContain('refuses this certificate');
+    expect(await ask(address, securityOf(written(ALICE)))).toContain('rejects this certificate');
     expect(await ask(address, securityOf(written(await issue(FOREIGN, asClient('bob')))))).toBe('answer');
     expect(await send()).toMatchObject({ type: 'answer' });
     channel.close();
@@ -163,13 +163,13 @@ describe('the client port', () => {
 
 describe('a client with TLS', () => {
   it.each<[string, Promise<Pair> | undefined, RegExp]>([
-    ['of another authority', issue(FOREIGN, SERVER), /^TLS handshake failed: .*of no authority/],
+    ['of another authority', issue(FOREIGN, SERVER), /^TLS handshake failed: .*not from a trusted CA/],
     [
       'of another host',
       issue(AUTHORITY, asClient('n1')),
-      /^TLS handshake failed: .*not for the host that was dialled .*127.0.0.1.*; issue one/,
+      /^TLS handshake failed: .*does not match the host that was dialled .*127.0.0.1.*; issue one/,
     ],
-    ['without TLS', undefined, /^TLS handshake failed: .*speaks no TLS/],
+    ['without TLS', undefined, /^TLS handshake failed: .*does not use TLS/],
   ])('sends nothing to a node %s, whatever the environment says', async (_, pair, why) => {
     vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
     atEnd(() => void vi.unstubAllEnvs());
@@ -206,7 +206,7 @@ describe('a client with TLS', () => {
     const using = (tls: unknown) => () => connect({ endpoints: ['127.0.0.1:1'], tls: tls as TlsOptions });
     const files = written({ ...(await issuedIn(-400, asClient('old'))), key: ALICE.key }, 'text');
     expect(using({ ...files, ca: '' })).toThrow(
-      /no option ca;.*tls.caFile .* holds no certificate.*is not the key.*expired on/,
+      /unknown option ca;.*tls.caFile .* contains no certificate.*is not the key.*expired on/,
     );
     expect(using({ keyFile: ALICE.key })).toThrow(
       /^connect: tls.keyFile must be the path of a file; .* give both or neither/,

@@ -8,8 +8,8 @@ import type { MemberAddress } from '../../src/raft/types.js';
 import { addresses, addressOf, closeAll, closeLater, member, TestNode, track, until } from './harness.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
-// Two folders below the root, as `src` and `dist` files are: the proto files are found from there.
-const out = join(here, '../../node_modules/.fencepost-test');
+// The bundle must be three directories below the root, because the code locates the proto files by a relative path.
+const out = join(here, '../../node_modules/.cache/fencepost-test');
 
 beforeAll(async () => {
   await build({

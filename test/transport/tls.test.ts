@@ -48,9 +48,9 @@ test.each([
   [
     "a client's certificate with a member's name as its subject",
     showing(await issue(AUTHORITY, asClient('n2'))),
-    "is no member's",
+    'is not a member certificate',
   ],
-  ["a member's URI within another name", showing(await issue(AUTHORITY, SMUGGLED)), "is no member's"],
+  ["a member's URI within another name", showing(await issue(AUTHORITY, SMUGGLED)), 'is not a member certificate'],
   ['another authority', showing(await issue(FOREIGN, asMember('n2'))), 'not from a trusted CA'],
   ['an expired certificate', showing(await issuedIn(-400, asMember('n2'))), 'has expired'],
   ['no certificate', showing({}), 'presented no certificate'],

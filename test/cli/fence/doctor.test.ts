@@ -146,7 +146,7 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
     expect(await fence(`doctor --at ${at} --endpoints a:1`)).toMatchObject({
       code: 3,
       out: '',
-      err: expect.stringMatching(/^UNREACHABLE: fence: nobody there\nSee that the nodes run/) as string,
+      err: expect.stringMatching(/^UNREACHABLE: fence: nobody there\nCheck that the nodes are running/) as string,
     });
   });
 

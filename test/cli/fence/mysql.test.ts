@@ -132,7 +132,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       for (const line of ['show orders/mars', 'reset orders/mars 5 --note x']) {
         const { code, out, err } = await fence(`${line} --at ${at}`);
         expect({ code, out }).toEqual({ code: 1, out: '' });
-        expect(err).toContain('orders/mars has no fence: nobody has advanced it here');
+        expect(err).toContain('orders/mars has no fence: no token has been recorded for it in this resource');
       }
       expect(Number(await db.one('select count(*) from fencing_fence'))).toBe(0);
     });

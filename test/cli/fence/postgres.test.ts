@@ -158,7 +158,7 @@ describe.each(POSTGRES)('on $name', (kind) => {
       for (const line of ['show orders/mars', 'reset orders/mars 5 --note x']) {
         const { code, out, err } = await fence(`${line} --at ${at}`);
         expect({ code, out }).toEqual({ code: 1, out: '' });
-        expect(err).toContain('orders/mars has no fence: nobody has advanced it here');
+        expect(err).toContain('orders/mars has no fence: no token has been recorded for it in this resource');
       }
       expect(JSON.parse((await fence(`show orders/mars --json --at ${at}`)).out)).toMatchObject({ fences: [] });
       expect(JSON.parse((await fence(`reset orders/mars 5 --note x --json --at ${at}`)).out)).toMatchObject({
@@ -180,7 +180,7 @@ now          ${TOKEN} (${DATE})
 issuer       fencepost:prod
 incarnation  f00
 note         poisoned`,
-        err: `whoever holds a token from ${TOKEN} to 2305843009213693952 can write again`,
+        err: `holders of tokens from ${TOKEN} to 2305843009213693952 can write again`,
       });
       const sql = 'select token_before::text, token_after::text, note from fencing.history';
       expect((await db.pool.query(sql)).rows).toEqual([

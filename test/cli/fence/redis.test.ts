@@ -26,7 +26,7 @@ describe('without a Redis server', () => {
     expect(people).toMatchObject({
       code: 0,
       out: '',
-      err: 'fence migrate: nothing to apply: the first lease makes its fence',
+      err: 'fence migrate: nothing to apply: each fence is created on first use',
     });
     const json = await fenceIn('migrate --print --json --at redis://127.0.0.1:1');
     expect(JSON.parse(json.out)).toEqual({ version: null, sql: '' });
@@ -77,7 +77,7 @@ else
       const { code, out } = await fence(`migrate --at ${at}`);
       expect(code).toBe(0);
       expect(out).toMatch(
-        /^resource {2}Redis \d+\.\d+\.\d+, redis:\/\/127\.0\.0\.1:\d+\nmigrated {2}nothing to apply: the first lease makes its fence$/,
+        /^resource {2}Redis \d+\.\d+\.\d+, redis:\/\/127\.0\.0\.1:\d+\nmigrated {2}nothing to apply: each fence is created on first use$/,
       );
       expect(JSON.parse((await fence(`migrate --json --at ${at}`)).out)).toMatchObject({ before: null, after: null });
       expect(await redis.send('DBSIZE')).toBe(0);

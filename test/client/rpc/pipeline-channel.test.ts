@@ -227,7 +227,7 @@ describe('a stream', () => {
     for (const reply of await Promise.all(replies)) {
       expect(reply).toEqual({
         type: 'foreign',
-        why: 'the response cannot be decoded: the response is no PipelineResponse',
+        why: 'the response cannot be decoded: the response is not a valid PipelineResponse',
       });
     }
   });

@@ -93,7 +93,7 @@ describe('a service ends a call', () => {
       ...['05', '9223372036854775808', '-1', '1e3'].map((token) => `fencing-token "${token}" ${decimal}`),
       'fencing-cluster "" must be the name of the cluster',
       'fencing-incarnation is missing',
-      'each lease has one value in each field, and these differ in number: fencing-domain 3, fencing-token 4, fencing-cluster 1',
+      'each field needs one value per lease, but the counts differ: fencing-domain 3, fencing-token 4, fencing-cluster 1',
       'fencing-domain names a more than once',
     ]);
     expect(handled).toEqual([]);
@@ -102,7 +102,7 @@ describe('a service ends a call', () => {
   it('as INVALID_ARGUMENT with a lease that the call does not take', async () => {
     await expect(caller.call([LEASE, { ...LEASE, domain: 'b' }], '/?domain=a')).rejects.toMatchObject({
       code: status.INVALID_ARGUMENT,
-      details: 'fencing-domain names b: this request takes a and no other',
+      details: 'fencing-domain names b, but this request takes only a',
     });
     expect(handled).toEqual([]);
   });

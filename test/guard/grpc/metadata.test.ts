@@ -42,7 +42,7 @@ describe('the metadata of a lease', () => {
     expect(() => fencingMetadata({ ...LEASE, domain: '', token: 0n })).toThrow(
       /domain must not be empty; token must be/,
     );
-    expect(() => fencingMetadata([])).toThrow('an operation needs one at least');
+    expect(() => fencingMetadata([])).toThrow('an operation needs at least one lease');
   });
 
   it.each(['é', '\n', 'a,b', ' a', 'a ', ' '])('are refused for %j, which would not arrive as it is', (text) => {

@@ -118,6 +118,6 @@ describe('the interceptor', () => {
 
   it('is refused for what is no lease', () => {
     expect(() => fencingInterceptor({ ...LEASE, token: 0n })).toThrow('not a lease: token must be');
-    expect(() => fencingInterceptor([])).toThrow('an operation needs one at least');
+    expect(() => fencingInterceptor([])).toThrow('an operation needs at least one lease');
   });
 });

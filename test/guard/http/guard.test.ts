@@ -90,7 +90,7 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
             'Fencing-Token "9223372036854775808" must be a decimal from 1 to 2^63 - 1, without leading zeros',
             'Fencing-Cluster must be strings in double quotes, separated by commas, without parameters (RFC 9651)',
             'Fencing-Incarnation is missing',
-            'each lease has one value in each field, and these differ in number: Fencing-Domain 3, Fencing-Token 2',
+            'each field needs one value per lease, but the counts differ: Fencing-Domain 3, Fencing-Token 2',
             'Fencing-Domain names a more than once',
           ],
         },
@@ -102,7 +102,7 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
       const both = fencingHeaders([LEASE, { ...LEASE, domain: 'b' }]);
       expect(await ask('/?domain=a', both)).toMatchObject({
         status: 400,
-        body: { faults: ['Fencing-Domain names b: this request takes a and no other'] },
+        body: { faults: ['Fencing-Domain names b, but this request takes only a'] },
       });
       expect(handled).toEqual([]);
     });

@@ -33,7 +33,7 @@ describe('the header fields of a lease', () => {
     expect(() => fencingHeaders({ ...LEASE, cluster: 'é', incarnation: '\n' })).toThrow(
       'invalid lease for HTTP: cluster and incarnation must be printable ASCII',
     );
-    expect(() => fencingHeaders([])).toThrow('an operation needs one at least');
+    expect(() => fencingHeaders([])).toThrow('an operation needs at least one lease');
   });
 });
 

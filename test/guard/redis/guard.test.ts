@@ -209,7 +209,7 @@ else
       const restored = await fence.run([other(8, { incarnation: B }), lease(9)], [set(3)]);
       expect(restored).toMatchObject({ status: 'applied', earlierIncarnation: A });
       expect([(await fence.fence(D))?.token, (await fence.fence('parts'))?.token]).toEqual([9n, 8n]);
-      await expect(fence.run([lease(9), lease(9)], [])).rejects.toThrow(/one of each domain/);
+      await expect(fence.run([lease(9), lease(9)], [])).rejects.toThrow(/only one lease per domain/);
     });
 
     it.each([

@@ -225,7 +225,7 @@ function subjectOf(driver: string, open: (file: string) => SqliteConnection): Gu
   return {
     name: 'SQLite',
     create: () => SqliteStore.create(driver, open),
-    skips: { 'write without a lease': 'the guard sees only what passes through it' },
+    skips: { 'write without a lease': 'the guard cannot see writes that bypass it' },
   };
 }
 

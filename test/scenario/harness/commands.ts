@@ -270,7 +270,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     world.node(first(words, 'the member')).input({ type: 'applied', index: Number(words[1]) });
   },
   snap: (world, words) => {
-    for (const name of words) world.node(name).cut();
+    for (const name of words) world.node(name).saveSnapshot();
   },
   compact: (world, words) => {
     const node = world.node(first(words, 'the member'));

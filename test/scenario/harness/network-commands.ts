@@ -43,7 +43,7 @@ export const NETWORK_COMMANDS: Readonly<Record<string, Command>> = {
     world.deliver(world.network.last(parsePattern(words)));
   },
   cut: (world, words) => {
-    for (const word of words) world.network.cut(word);
+    for (const word of words) world.network.partition(word);
   },
   heal: (world) => {
     world.network.heal();

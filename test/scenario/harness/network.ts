@@ -85,7 +85,7 @@ export class Network {
   }
 
   /** `A/BC` partitions the groups, `A>B` blocks one direction of a link, and `A-B` blocks both. */
-  cut(text: string): void {
+  partition(text: string): void {
     const link = /^([A-Z])([>-])([A-Z])$/.exec(text);
     if (link !== null) {
       const [, from = '', direction, to = ''] = link;

@@ -127,7 +127,7 @@ export class SimNode {
   }
 
   /** Queues a snapshot of the applied state for the disk. */
-  cut(): void {
+  saveSnapshot(): void {
     const { raft, state, appliedIndex } = this.up();
     const { configuration, index } = view.configurationAt(raft, appliedIndex);
     const meta = {
@@ -173,9 +173,9 @@ export class SimNode {
         this.disk.pending.push({ type: 'log', write, staged });
         const vote = write.hard.vote === undefined ? '' : ` vote ${memberText(write.hard.vote)}`;
         const install = write.install === undefined ? '' : ` install ${positionText(write.install)}`;
-        const cut = write.cutFrom === undefined ? '' : ` cut from ${write.cutFrom}`;
+        const truncation = write.cutFrom === undefined ? '' : ` cut from ${write.cutFrom}`;
         const entries = write.entries.length === 0 ? '' : ` ${logText(write.entries)}`;
-        print(`${this.name} writes ${write.seq}: t${write.hard.term}${vote}${install}${cut}${entries}`);
+        print(`${this.name} writes ${write.seq}: t${write.hard.term}${vote}${install}${truncation}${entries}`);
         return;
       }
       case 'committed':

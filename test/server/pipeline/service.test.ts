@@ -145,7 +145,7 @@ describe('a stream', () => {
 
 describe('a stream is ended by', () => {
   it.each([
-    ['bytes that are no message', Buffer.from([0xff]), 'the bytes are no PipelineRequest'],
+    ['bytes that are no message', Buffer.from([0xff]), 'the bytes are not a valid PipelineRequest'],
     ['a message without operations', Buffer.alloc(0), 'operations has 0 elements; it must have 1 to 1000'],
     ['a message with too many', tooMany(), 'operations has 1001 elements; it must have 1 to 1000'],
     ['an id twice in a message', twice(), 'the ids 4 belong to operations of this stream that are still open'],

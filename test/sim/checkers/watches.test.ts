@@ -70,7 +70,7 @@ class Node {
       const revision = at + 1;
       const left = domains.map((domain) => ({ domain }));
       const queueOf = (): unknown[] => Array.from({ length: revision });
-      const state = { revision, left, queueOf, granted: [], over: [], waiting: [] };
+      const state = { revision, left, queueOf, granted: [], finished: [], waiting: [] };
       this.judge.applied(HISTORY, state as unknown as LeaseModel);
     }
   }

@@ -32,7 +32,7 @@ class Leader {
   }
 
   came(id: number, step: number): void {
-    const call = { id, call: { type: 'acquire', requestId: ID }, over: false, since: { step }, holdUntil: Infinity };
+    const call = { id, call: { type: 'acquire', requestId: ID }, ended: false, since: { step }, holdUntil: Infinity };
     this.#waits.came(call as unknown as OpenCall);
   }
 

@@ -11,7 +11,7 @@ export interface Patch {
 
 /** The patch no longer matches the source code and must be updated. */
 export class PatchMisfit extends Error {
-  override readonly name = 'PatchMisfit';
+  override readonly name = 'PatchMismatch';
   constructor({ file, text }: Patch, found: number) {
     super(`a patch of ${file} must match exactly one place and matches ${found}: ${JSON.stringify(text)}`);
   }

@@ -73,7 +73,7 @@ describe('a pipeline message', () => {
     const good = field(6, field(1, Buffer.from('d')));
     expect(readOperations(Buffer.concat([operation(1, good), operation(2, body), operation(3, good)]))).toMatchObject([
       { id: 1, request: { type: 'withdraw' } },
-      { id: 2, request: undefined, fault: expect.stringContaining(fault) as string },
+      { id: 2, request: undefined, problem: expect.stringContaining(fault) as string },
       { id: 3, request: { type: 'withdraw' } },
     ]);
   });

@@ -235,7 +235,7 @@ describe('requests', () => {
     const many = (count: number) => Array.from({ length: count }, () => ({ prefix: '#', leases: 0, waiters: 0 }));
     expect(faults({ type: 'changeLimits', message: { prefixQuotas: { quotas: many(100) } } })).toHaveLength(21);
     expect(faults({ type: 'changeLimits', message: { prefixQuotas: { quotas: many(101) } } })).toEqual([
-      'prefix_quotas.quotas must have at most 100 prefixes: every lease is held against each, not 101',
+      'prefix_quotas.quotas must have at most 100 prefixes (every lease is checked against each), not 101',
     ]);
     // A slot is leased, asked for and ended by its own name; its number has one form.
     for (const name of ['gpu#0', 'gpu#999']) {

@@ -1,5 +1,5 @@
-/** The code in the README of the guards: right as TypeScript, and run on what each guard is for. */
-import { existsSync, readFileSync } from 'node:fs';
+/** Type-checks the code blocks of the README and the guards' pages, and runs each on its real resource. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import { startTestServer, type TestServer } from 'fencepost/testing';
@@ -15,18 +15,24 @@ import { MailServer } from '../support/mail-server.js';
 import { freePorts } from '../support/ports.js';
 import { snippetsIn, UserProject } from '../support/snippets.js';
 
-const TEXT = readFileSync('src/guard/README.md', 'utf8');
-/** Of drivers without types. */
+const PAGES = [...readdirSync('docs/guards').map((name) => `docs/guards/${name}`), 'README.md'].map((page) => ({
+  page,
+  text: readFileSync(page, 'utf8'),
+}));
+const TEXT = PAGES.map(({ text }) => text).join('\n');
+/** Declarations for drivers without types. */
 const SHIMS = "declare module 'pg';\ndeclare module 'better-sqlite3';\n";
 const NPM = resolve('test/servers/node_modules');
-/** Drivers that come with their types, those of the AWS in one folder. */
+/** The drivers that the blocks import. */
 const DRIVERS = ['@aws-sdk', 'better-sqlite3', 'ioredis', 'mysql2', 'pg'];
-/** For the clients of servers on this machine. */
+/** Options for AWS clients that call a local server. */
 const AWS = "region: 'local', credentials: { accessKeyId: 'test', secretAccessKey: 'test' }";
-/** What every block takes for granted. */
+/** The lease that the blocks assume. */
 const GIVEN = `const lease = { domain: 'orders/eu', token: 1_796_000_000_000_040n, cluster: 'prod', incarnation: '${'a'.repeat(32)}' };\n`;
-/** Only the blocks that this test is about; lines stay where they are. */
-const scripts = snippetsIn(TEXT.replace(/^```(?!ts\n|js\n)\S+\n.*?^```$/gms, (all) => all.replace(/.+/g, '')));
+/** The JavaScript and TypeScript blocks. Other blocks are blanked, which keeps the line numbers. */
+const scripts = PAGES.flatMap(({ page, text }) =>
+  snippetsIn(text.replace(/^```(?!ts\n|js\n)\S+\n.*?^```$/gms, (all) => all.replace(/.+/g, ''))).map((snippet) => ({ ...snippet, page })),
+);
 const [postgres] = POSTGRES;
 const [sqlite] = SQLITE;
 const [mariadb] = MARIADB;
@@ -41,7 +47,7 @@ const missing: Readonly<Record<Need, string | undefined>> = {
   sqlite: sqlite?.open === undefined ? sqlite?.name : undefined,
 };
 
-/** A program with the block inside a function, because it returns. */
+/** Wraps a block in a function, because blocks contain `return`. */
 function programOf(code: string, { given, show }: Stage): string {
   if (code.includes('declare const')) return code;
   const [imports, rest] = [/^import .*\n/gm, /^(?!import ).*\n/gm].map((lines) => (code.match(lines) ?? []).join(''));
@@ -51,14 +57,14 @@ function programOf(code: string, { given, show }: Stage): string {
   );
 }
 
-describe('README of the guards', () => {
+describe("the guards' pages and the README", () => {
   let project: UserProject;
   let server: TestServer;
   let database: PostgresServer | undefined;
   let maria: MariadbServer | undefined;
   let mails: MailServer;
   let port = 0;
-  /** What is said in a block, and what a test says instead. */
+  /** Maps the addresses in the blocks to those of this test. */
   const instead = new Map<string, string>();
   const running: AsyncDisposable[] = [];
   const faults = new Map<string, readonly string[]>();
@@ -80,7 +86,7 @@ describe('README of the guards', () => {
     const modules = join(project.home, 'node_modules');
     await writeFile(join(project.home, 'shims.d.ts'), SHIMS);
     for (const name of DRIVERS) await symlink(join(NPM, name), join(modules, name));
-    // Its types are another package.
+    // The types of Express are a separate package.
     const express = join(modules, 'express');
     await mkdir(express);
     const [main, types] = ['express/index.js', '@types/express/index.d.ts'].map((file) =>
@@ -100,7 +106,7 @@ describe('README of the guards', () => {
     if (postgres === undefined || missing.postgres !== undefined) return;
     running.push((database = await PostgresServer.start(postgres)));
     const { host, port: at, user, database: name } = database.connection;
-    // As `psql` and the driver look for them.
+    // The driver reads these variables.
     Object.assign(process.env, { PGHOST: host, PGPORT: String(at), PGUSER: user, PGDATABASE: name });
     const pool = database.pool();
     for (const file of ['fencing', 'protect', 'outbox']) {
@@ -155,20 +161,20 @@ describe('README of the guards', () => {
   it('has every block that this test knows, once', () => {
     const found = STAGES.map(({ block }) => scripts.filter(({ code }) => code.includes(block)).length);
     expect(found).toEqual(STAGES.map(() => 1));
-    expect(staged.filter(({ stage }) => stage === undefined).map(({ line }) => `line ${line} has no stage`)).toEqual(
+    expect(staged.filter(({ stage }) => stage === undefined).map(({ page, line }) => `${page}:${line}`)).toEqual(
       [],
     );
   });
 
-  for (const { code, line, stage } of staged) {
+  for (const { code, page, line, stage } of staged) {
     if (stage === undefined) continue;
     const lacking = stage.needs === undefined ? undefined : missing[stage.needs];
     const withWhat = lacking === undefined ? '' : `, with ${lacking}`;
-    it.skipIf(lacking !== undefined)(`line ${line}: compiles${withWhat}`, () => {
+    it.skipIf(lacking !== undefined)(`${page}:${line} compiles${withWhat}`, () => {
       expect(faults.get(programOf(code, stage))).toEqual([]);
     });
     if (code.includes('declare const')) continue;
-    it.skipIf(lacking !== undefined)(`line ${line}: runs${withWhat}`, async () => {
+    it.skipIf(lacking !== undefined)(`${page}:${line} runs${withWhat}`, async () => {
       let here = programOf(code, stage);
       for (const [said, other] of instead) here = here.replaceAll(said, other);
       expect((await project.run({ language: 'ts', code: here })).trim()).toMatch(stage.prints);
@@ -189,7 +195,7 @@ describe('README of the guards', () => {
   });
 });
 
-/** The one block of SQL that begins so, and has this in it. */
+/** Returns the only SQL block that starts with `begin` and contains `part`. */
 function sqlOf(begin: string, part = ''): string {
   const [block, ...more] = [...TEXT.matchAll(/^```sql\n(.*?)^```$/gms)].filter(
     ([, sql]) => sql?.startsWith(begin) === true && sql.includes(part),
