@@ -78,9 +78,9 @@ function extract(name, entry) {
 }
 
 build();
-const faults = Object.entries(ENTRIES).flatMap(([name, entry]) => {
-  const fault = extract(name, entry);
-  return fault === undefined ? [] : [`${name}: ${fault}`];
+const problems = Object.entries(ENTRIES).flatMap(([name, entry]) => {
+  const problem = extract(name, entry);
+  return problem === undefined ? [] : [`${name}: ${problem}`];
 });
-for (const fault of faults) console.error(fault);
-process.exit(faults.length === 0 ? 0 : 1);
+for (const problem of problems) console.error(problem);
+process.exit(problems.length === 0 ? 0 : 1);

@@ -18,7 +18,7 @@ const IMAGES = readdirSync(join(root, 'proto/baseline'))
  * @param {string} against the value for `buf breaking --against`
  * @returns {boolean}
  */
-function holds(against) {
+function isCompatible(against) {
   const buf = join(root, 'node_modules/.bin/buf');
   const { status } = spawnSync(buf, ['breaking', '--against', against], { cwd: root, stdio: 'inherit' });
   if (status !== 0) console.error(`a client built from ${against} would break: see above`);
@@ -27,4 +27,4 @@ function holds(against) {
 
 const tag = spawnSync('git', ['rev-parse', '--quiet', '--verify', `refs/tags/${TAG}`], { cwd: root });
 const versions = tag.status === 0 ? [...IMAGES, `.git#tag=${TAG}`] : IMAGES;
-process.exit(versions.filter((version) => !holds(version)).length === 0 ? 0 : 1);
+process.exit(versions.filter((version) => !isCompatible(version)).length === 0 ? 0 : 1);

@@ -13,13 +13,13 @@ const IN_FLIGHT = 1_024;
 
 /**
  * @param {Channel} channel
- * @param {any} of
+ * @param {any} request
  * @param {number} timeoutMs
  * @returns {Promise<any>} the response; rejects on any other reply
  */
-export function call(channel, of, timeoutMs = 30_000) {
+export function call(channel, request, timeoutMs = 30_000) {
   return new Promise((done, fail) => {
-    channel.send(of, timeoutMs, (reply) => {
+    channel.send(request, timeoutMs, (reply) => {
       if (reply.type === 'answer') done(reply.answer);
       else fail(new CallFailed(reply));
     });
@@ -65,7 +65,7 @@ async function grantedFor(channel, acquire) {
  * @param {number} ttlMs
  * @returns {Promise<LeaseRef>}
  */
-async function grantedAtLast(channel, domain, ttlMs) {
+async function acquireWithRetry(channel, domain, ttlMs) {
   const acquire = acquireOf(domain, ttlMs);
   for (;;) {
     try {
@@ -92,7 +92,7 @@ export async function fill(channel, prefix, from, to, ttlMs = 86_400_000) {
   let next = from;
   await Promise.all(
     Array.from({ length: IN_FLIGHT }, async () => {
-      while (next < to) leases.push(await grantedAtLast(channel, `${prefix}/${next++}`, ttlMs));
+      while (next < to) leases.push(await acquireWithRetry(channel, `${prefix}/${next++}`, ttlMs));
     }),
   );
   return leases;

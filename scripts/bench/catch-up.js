@@ -34,7 +34,7 @@ export async function benchCatchUp(count = 200_000, runs = 5) {
     for (let run = 0; run < runs; run++) {
       await acquireDuring(channel, () => sleep(SETTLE_MS));
       before.push(...(await acquireDuring(channel, () => sleep(BEFORE_MS))));
-      const node = await cluster.newcomer(`n${4 + run}`);
+      const node = await cluster.startNonMember(`n${4 + run}`);
       const { name, peerAddress } = node;
       try {
         const begin = performance.now();
@@ -82,9 +82,9 @@ function rowOf(when, times) {
 async function acquireDuring(channel, work) {
   /** @type {number[]} */
   const times = [];
-  let goesOn = true;
+  let running = true;
   const clients = Array.from({ length: CLIENTS }, async (_, at) => {
-    while (goesOn) {
+    while (running) {
       const begin = performance.now();
       const lease = await granted(channel, `client/${at}`);
       times.push(performance.now() - begin);
@@ -93,7 +93,7 @@ async function acquireDuring(channel, work) {
     }
   });
   await work();
-  goesOn = false;
+  running = false;
   await Promise.all(clients);
   return times;
 }

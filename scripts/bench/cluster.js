@@ -114,7 +114,7 @@ export class BenchCluster {
    * Starts a node that is not a member yet, and waits until it responds. It is not added to {@link nodes}.
    * @param {string} nodeId
    */
-  async newcomer(nodeId) {
+  async startNonMember(nodeId) {
     const [client, peer] = await freePorts(2);
     const peerAddress = `127.0.0.1:${peer}`;
     const clientAddress = `127.0.0.1:${client}`;

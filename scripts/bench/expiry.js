@@ -15,12 +15,12 @@ const TTL_MS = 30_000;
 /** The interval between two measured renewals, and between two measured acquires. */
 const PACE_MS = 4;
 /** Renewals rotate over this many leases, because operations on one domain are serialised. */
-const KEPT = 500;
+const RENEWED_LEASES = 500;
 /**
  * The delay between the bulk renewal and the quiet period, and the length of that period. The period must end before
  * half the TTL, when the leader writes checkpoints.
  */
-const CALM_MS = 500;
+const SETTLE_MS = 500;
 const QUIET_MS = 4_000;
 
 /** @typedef {import('./calls.js').Channel} Channel */
@@ -32,12 +32,18 @@ const QUIET_MS = 4_000;
 export async function benchExpiry(count = 50_000, storms = 2) {
   const cluster = await BenchCluster.start();
   const channel = openPipelineChannel((await cluster.untilLeader()).clientAddress);
-  const quiet = new Pace(channel, 'quiet');
-  const during = new Pace(channel, 'during');
+  const quiet = new FixedRateLoad(channel, 'quiet');
+  const during = new FixedRateLoad(channel, 'during');
   const gone = [];
   try {
     // Warm up the JIT in the nodes and the client.
-    await oneStorm(channel, 'warm', count, new Pace(channel, 'warm'), new Pace(channel, 'warm/during'));
+    await oneStorm(
+      channel,
+      'warm',
+      count,
+      new FixedRateLoad(channel, 'warm'),
+      new FixedRateLoad(channel, 'warm/during'),
+    );
     for (let storm = 0; storm < storms; storm++) {
       gone.push(await oneStorm(channel, `storm/${storm}`, count, quiet, during));
     }
@@ -60,13 +66,13 @@ export async function benchExpiry(count = 50_000, storms = 2) {
  * @param {Channel} channel
  * @param {string} prefix
  * @param {number} count
- * @param {Pace} quiet
- * @param {Pace} during
+ * @param {FixedRateLoad} quiet
+ * @param {FixedRateLoad} during
  * @returns {Promise<number>} the time from the first deadline until all leases had expired, in milliseconds
  */
 async function oneStorm(channel, prefix, count, quiet, during) {
-  const due = await armed(channel, prefix, count);
-  await sleep(CALM_MS);
+  const due = await acquireExpiringTogether(channel, prefix, count);
+  await sleep(SETTLE_MS);
   await quiet.while(sleep(QUIET_MS));
   await until(due);
   const all = untilGone(channel, `${prefix}/`).then(() => performance.now() - due);
@@ -80,7 +86,7 @@ async function oneStorm(channel, prefix, count, quiet, during) {
  * @param {string} prefix
  * @param {number} count
  */
-async function armed(channel, prefix, count) {
+async function acquireExpiringTogether(channel, prefix, count) {
   const leases = await fill(channel, prefix, 0, count, TTL_MS);
   const begin = performance.now();
   await renewAll(channel, leases);
@@ -106,7 +112,7 @@ async function untilGone(channel, prefix) {
 }
 
 /** Sends single-lease renewals and acquires of free domains at a fixed rate, and records their latencies. */
-class Pace {
+class FixedRateLoad {
   /**
    * @param {Channel} channel
    * @param {string} name
@@ -126,7 +132,7 @@ class Pace {
    * @param {Promise<unknown>} end
    */
   async while(end) {
-    const names = Array.from({ length: KEPT }, (_, at) => `pace/${this.name}/kept/${this.made}/${at}`);
+    const names = Array.from({ length: RENEWED_LEASES }, (_, at) => `pace/${this.name}/kept/${this.made}/${at}`);
     const kept = await Promise.all(names.map((name) => granted(this.channel, name)));
     let ended = false;
     const over = end.finally(() => {
@@ -137,7 +143,9 @@ class Pace {
     for (let beat = 0; !ended; beat++) {
       const due = begin + beat * PACE_MS;
       await until(due);
-      open.push(timed(due, this.renewals, renew(this.channel, kept.slice(beat % KEPT, (beat % KEPT) + 1))));
+      open.push(
+        timed(due, this.renewals, renew(this.channel, kept.slice(beat % RENEWED_LEASES, (beat % RENEWED_LEASES) + 1))),
+      );
       open.push(timed(due, this.acquires, granted(this.channel, `pace/${this.name}/${this.made++}`, TTL_MS * 100)));
     }
     await Promise.all([over, ...open]);

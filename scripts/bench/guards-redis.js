@@ -7,7 +7,7 @@ import { fencedScript, redisFence } from '../../dist/guard/redis/index.js';
  * @param {import('../../dist/guard/redis/index.js').FencedLease} lease
  * @returns {Promise<import('./guards.js').Opened>}
  */
-export async function redisWays(lease) {
+export async function openRedis(lease) {
   /** @type {{ module: any }} */
   const { module } = await runnerImport('./test/servers/redis.ts');
   if (module.REDIS_MISSING !== undefined) throw new Error(`Redis: ${module.REDIS_MISSING}`);

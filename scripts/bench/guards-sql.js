@@ -18,7 +18,7 @@ const BASES = { 'cost against plain': 'plain update', 'against begin … commit'
  * @param {FencedLease} lease
  * @returns {Promise<Opened>}
  */
-export async function postgresWays(lease) {
+export async function openPostgres(lease) {
   /** @type {{ module: any }} */
   const { module } = await runnerImport('./test/servers/postgres.ts');
   const kind = found(module.POSTGRES, 'bin');
@@ -33,7 +33,7 @@ export async function postgresWays(lease) {
   const rows = postgresRows(pool, { table: 'account', key: 'id' });
   const update = `update account set ${SET} where id = $1`;
   const takeOut = () => pool.connect();
-  const ways = waysOf({ pool, takeOut, fence, rows, update, lease });
+  const ways = variantsOf({ pool, takeOut, fence, rows, update, lease });
   return { subjects: [{ name: kind.name, ways, bases: BASES }], close: () => server[Symbol.asyncDispose]() };
 }
 
@@ -41,7 +41,7 @@ export async function postgresWays(lease) {
  * @param {FencedLease} lease
  * @returns {Promise<Opened>}
  */
-export async function mariadbWays(lease) {
+export async function openMariadb(lease) {
   /** @type {{ module: any }} */
   const { module } = await runnerImport('./test/servers/mariadb.ts');
   const kind = found(module.MARIADB, 'program');
@@ -56,7 +56,7 @@ export async function mariadbWays(lease) {
   const rows = mysqlRows(pool, { table: 'account', key: 'id' });
   const update = `update account set ${SET} where id = ?`;
   const takeOut = () => pool.getConnection();
-  const ways = waysOf({ pool, takeOut, fence, rows, update, lease });
+  const ways = variantsOf({ pool, takeOut, fence, rows, update, lease });
   return { subjects: [{ name: kind.name, ways, bases: BASES }], close: () => server[Symbol.asyncDispose]() };
 }
 
@@ -65,7 +65,7 @@ export async function mariadbWays(lease) {
  * @param {FencedLease} lease
  * @returns {Promise<Opened>}
  */
-export async function sqliteWays(lease) {
+export async function openSqlite(lease) {
   /** @type {{ module: any }} */
   const { module } = await runnerImport('./test/servers/sqlite.ts');
   const driver = found(module.SQLITE, 'open');
@@ -101,7 +101,7 @@ export async function sqliteWays(lease) {
  *   readonly update: string, readonly lease: FencedLease }} parts
  * @returns {import('./guards.js').Ways}
  */
-function waysOf({ pool, takeOut, fence, rows, update, lease }) {
+function variantsOf({ pool, takeOut, fence, rows, update, lease }) {
   return {
     'plain update': (id) => pool.query(update, [id]),
     'row layout': (id) => rows.change(lease, id, { set: SET }),

@@ -14,7 +14,7 @@ import { s3Fence } from '../../dist/guard/s3/index.js';
  * @param {FencedLease} lease
  * @returns {Promise<Opened>}
  */
-export async function dynamoWays(lease) {
+export async function openDynamo(lease) {
   /** @type {{ module: any }} */
   const { module } = await runnerImport('./test/servers/dynamodb.ts');
   const server = await module.DynamoServer.start();
@@ -51,7 +51,7 @@ export async function dynamoWays(lease) {
  * @param {FencedLease} lease
  * @returns {Promise<Opened>}
  */
-export async function s3Ways(lease) {
+export async function openS3(lease) {
   /** @type {{ module: any }} */
   const { module } = await runnerImport('./test/servers/s3.ts');
   if (module.openS3 === undefined) throw new Error('S3: npm ci --prefix test/servers');

@@ -1,8 +1,8 @@
 /** Measures the cost of a fenced update relative to a plain one, as the median ratio over interleaved rounds. */
 import { installServers } from '../prepare.js';
-import { redisWays } from './guards-redis.js';
-import { mariadbWays, postgresWays, sqliteWays } from './guards-sql.js';
-import { dynamoWays, s3Ways } from './guards-stores.js';
+import { openRedis } from './guards-redis.js';
+import { openMariadb, openPostgres, openSqlite } from './guards-sql.js';
+import { openDynamo, openS3 } from './guards-stores.js';
 
 const ROUNDS = 9;
 const ROUND_MS = 700;
@@ -24,7 +24,7 @@ const LEASE = { domain: 'bench', token: 1_796_000_000_000_041n, cluster: 'bench'
 export async function benchGuards() {
   if (!installServers()) throw new Error('npm ci failed in test/servers');
   const table = [];
-  for (const open of [postgresWays, redisWays, mariadbWays, sqliteWays, dynamoWays, s3Ways]) {
+  for (const open of [openPostgres, openRedis, openMariadb, openSqlite, openDynamo, openS3]) {
     const { subjects, close } = await open(LEASE);
     try {
       for (const subject of subjects) table.push(...(await compared(subject)));
@@ -56,7 +56,7 @@ async function compared({ name, ways, bases }) {
       table.push({
         resource: name,
         writers,
-        way,
+        behaviour: way,
         'updates/s': Math.round(median(rounds.map((rates) => rates[way] ?? 0))),
         ...Object.fromEntries(Object.entries(bases).map(([column, base]) => [column, of(base).toFixed(2)])),
       });

@@ -15,7 +15,7 @@ const WARM_UP_CHAINS = 10;
 /** @typedef {import('./calls.js').Channel} Channel */
 
 /** @param {number} chains the number of chains, each with {@link CHAIN} waiters */
-export async function benchHandOver(chains = 100) {
+export async function benchHandoff(chains = 100) {
   const cluster = await BenchCluster.start();
   const { clientAddress } = await cluster.untilLeader();
   const ways = { pipelined: openPipelineChannel(clientAddress), unary: openGrpcChannel(clientAddress) };
@@ -23,7 +23,7 @@ export async function benchHandOver(chains = 100) {
     const rows = [];
     for (const [way, channel] of Object.entries(ways)) {
       await measure(channel, `warm/${way}`, WARM_UP_CHAINS);
-      rows.push({ way, ...(await measure(channel, `chain/${way}`, chains)) });
+      rows.push({ behaviour: way, ...(await measure(channel, `chain/${way}`, chains)) });
     }
     return rows;
   } finally {
@@ -39,25 +39,25 @@ export async function benchHandOver(chains = 100) {
  */
 async function measure(channel, prefix, chains) {
   /** @type {number[]} */
-  const handOvers = [];
+  const handoffs = [];
   /** @type {number[]} */
   const gets = [];
   /** @type {number[]} */
   const acquires = [];
   for (let chain = 0; chain < chains; chain++) {
     const domain = `${prefix}/${chain}`;
-    handOvers.push(...(await handThrough(channel, domain)));
+    handoffs.push(...(await runChain(channel, domain)));
     // Interleave the same number of baseline calls, with nothing else in flight.
     for (let at = 0; at < CHAIN; at++) {
       gets.push(await timed(() => call(channel, { type: 'get', domain, freshness: 'linearizable' })));
       acquires.push(await timed(() => granted(channel, `${domain}/${at}`)));
     }
   }
-  const ratio = (/** @type {number[]} */ times) => (quantile(handOvers, 0.5) / quantile(times, 0.5)).toFixed(2);
+  const ratio = (/** @type {number[]} */ times) => (quantile(handoffs, 0.5) / quantile(times, 0.5)).toFixed(2);
   return {
-    'hand-overs': handOvers.length,
-    'p50 ms': quantile(handOvers, 0.5).toFixed(2),
-    'p99 ms': quantile(handOvers, 0.99).toFixed(2),
+    'hand-overs': handoffs.length,
+    'p50 ms': quantile(handoffs, 0.5).toFixed(2),
+    'p99 ms': quantile(handoffs, 0.99).toFixed(2),
     'Get p50 ms': quantile(gets, 0.5).toFixed(2),
     'Get p99 ms': quantile(gets, 0.99).toFixed(2),
     'free acquire p50 ms': quantile(acquires, 0.5).toFixed(2),
@@ -71,7 +71,7 @@ async function measure(channel, prefix, chains) {
  * @param {Channel} channel
  * @param {string} domain
  */
-async function handThrough(channel, domain) {
+async function runChain(channel, domain) {
   let holder = await granted(channel, domain);
   const waiters = Array.from({ length: CHAIN }, () => call(channel, { ...acquireOf(domain), waitMs: 60_000 }));
   for (;;) {

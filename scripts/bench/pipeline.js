@@ -25,9 +25,10 @@ export async function benchPipeline(counts = IN_FLIGHT) {
     for (const channel of Object.values(ways)) await cycles(channel, 'warm', 256);
     const rows = [];
     for (const count of counts) {
-      for (const [way, channel] of Object.entries(ways)) rows.push({ way, ...(await cycles(channel, way, count)) });
+      for (const [way, channel] of Object.entries(ways))
+        rows.push({ behaviour: way, ...(await cycles(channel, way, count)) });
     }
-    for (const [way, channel] of Object.entries(ways)) rows.push({ way, ...(await renewals(channel, way)) });
+    for (const [way, channel] of Object.entries(ways)) rows.push({ behaviour: way, ...(await renewals(channel, way)) });
     return rows;
   } finally {
     for (const channel of Object.values(ways)) channel.close();

@@ -7,7 +7,7 @@
  * @param {object} [body]
  * @returns {Promise<any>}
  */
-export async function askStore(store, path, body) {
+export async function callStore(store, path, body) {
   const post = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) };
   return (await fetch(`${store}${path}`, post)).json();
 }

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { askStore } from './ask.js';
+import { callStore } from './ask.js';
 import { startCluster } from './cluster.js';
 import { removeAtEnd, startProgram } from './processes.js';
 
@@ -20,7 +20,7 @@ const startedAt = performance.now();
 let failed = 0;
 
 /** @param {string} text */
-function tell(text) {
+function log(text) {
   const seconds = ((performance.now() - startedAt) / 1_000).toFixed(1).padStart(5);
   console.log(`${seconds} s  ${text}`);
 }
@@ -29,9 +29,9 @@ function tell(text) {
  * @param {boolean} held
  * @param {string} text
  */
-function claim(held, text) {
+function check(held, text) {
   if (!held) failed++;
-  tell(`${held ? '  ok    ' : '  FAILED'}  ${text}`);
+  log(`${held ? '  ok    ' : '  FAILED'}  ${text}`);
 }
 
 /** @param {string} text */
@@ -46,7 +46,7 @@ title('Three nodes, a store, and workers that pay from one account');
 const store = startProgram('store.js', [join(directory, 'store')]);
 const [{ port }, cluster] = await Promise.all([store.next('listening'), startCluster(directory)]);
 const url = `http://127.0.0.1:${port}`;
-tell(`three nodes are running and ${await cluster.leader()} is the leader; the store listens on ${url}`);
+log(`three nodes are running and ${await cluster.leader()} is the leader; the store listens on ${url}`);
 
 /**
  * Returns the balance of an account. Sets it first if `value` is given.
@@ -56,15 +56,15 @@ tell(`three nodes are running and ${await cluster.leader()} is the leader; the s
  */
 async function balance(key, value) {
   const name = encodeURIComponent(key);
-  if (value !== undefined) await askStore(url, '/plain/write', { key: name, value });
-  return (await askStore(url, `/${name}`)).value;
+  if (value !== undefined) await callStore(url, '/plain/write', { key: name, value });
+  return (await callStore(url, `/${name}`)).value;
 }
 
 /**
  * @param {'guarded' | 'plain'} mode
  * @param {string} domain
  */
-async function play(mode, domain) {
+async function runScenario(mode, domain) {
   const guarded = mode === 'guarded';
   await balance(domain, '100');
   const [a, b, c] = ['A', 'B', 'C'].map((name) =>
@@ -79,67 +79,67 @@ async function play(mode, domain) {
   };
 
   const grantA = await order(a, { do: 'acquire', ttlMs: TTL_MS }, 'acquired');
-  tell(`A holds ${domain} under token ${grantA.token}, with a TTL of ${TTL_MS} ms`);
+  log(`A holds ${domain} under token ${grantA.token}, with a TTL of ${TTL_MS} ms`);
   const wokenA = a.next('paid');
   const computed = await order(a, { do: 'pay', amount: 10, pauseMs: COMPUTING_MS }, 'computed');
   a.child.kill('SIGSTOP');
-  tell(
+  log(
     `A has read ${computed.before}, has checked its lease (held: ${computed.believes}), and is about to write ${computed.after} …`,
   );
-  tell('… when it is paused (SIGSTOP). It cannot renew its lease and does not know that it is paused');
+  log('… when it is paused (SIGSTOP). It cannot renew its lease and does not know that it is paused');
 
   const grantB = await order(b, { do: 'acquire', ttlMs: TTL_MS }, 'acquired');
-  tell(`A's lease has expired; B holds ${domain} under token ${grantB.token}`);
-  claim(BigInt(grantB.token) > BigInt(grantA.token), "B's token is greater than A's");
+  log(`A's lease has expired; B holds ${domain} under token ${grantB.token}`);
+  check(BigInt(grantB.token) > BigInt(grantA.token), "B's token is greater than A's");
   const paidB = await order(b, { do: 'pay', amount: 30 }, 'paid');
-  claim(paidB.outcome.status === 'applied', `B pays 30: ${paidB.outcome.status}, balance ${await balance(domain)}`);
+  check(paidB.outcome.status === 'applied', `B pays 30: ${paidB.outcome.status}, balance ${await balance(domain)}`);
 
   const killed = await cluster.killLeader();
   const killedAt = performance.now();
-  tell(`the leader ${killed} is killed (kill -9)`);
+  log(`the leader ${killed} is killed (kill -9)`);
   const still = await cluster.client.get(domain);
-  tell(
+  log(
     `${await cluster.leader()} is the new leader; it responded ${Math.round(performance.now() - killedAt)} ms after the kill`,
   );
-  claim(still.lease?.token === BigInt(grantB.token), "B's lease has survived the leader change");
+  check(still.lease?.token === BigInt(grantB.token), "B's lease has survived the leader change");
   await order(b, { do: 'release' }, 'released');
 
   const grantC = await order(c, { do: 'acquire', ttlMs: TTL_MS }, 'acquired');
-  tell(`B released; C holds ${domain} under token ${grantC.token}`);
-  claim(BigInt(grantC.token) > BigInt(grantB.token), "C's token, from the new leader, is greater than B's");
+  log(`B released; C holds ${domain} under token ${grantC.token}`);
+  check(BigInt(grantC.token) > BigInt(grantB.token), "C's token, from the new leader, is greater than B's");
   const paidC = await order(c, { do: 'pay', amount: 20 }, 'paid');
-  claim(paidC.outcome.status === 'applied', `C pays 20: ${paidC.outcome.status}, balance ${await balance(domain)}`);
+  check(paidC.outcome.status === 'applied', `C pays 20: ${paidC.outcome.status}, balance ${await balance(domain)}`);
 
-  tell(`A resumes (SIGCONT) and immediately writes ${computed.after} under token ${grantA.token}`);
+  log(`A resumes (SIGCONT) and immediately writes ${computed.after} under token ${grantA.token}`);
   a.child.kill('SIGCONT');
   const paidA = await wokenA;
   const end = await balance(domain);
   if (guarded) {
-    claim(
+    check(
       paidA.outcome.status === 'stale',
       `the store rejects A's write: ${paidA.outcome.status}, its fence is at ${paidA.outcome.fence}`,
     );
-    claim(paidA.outcome.fence === grantC.token, "the fence is C's token");
-    claim(end === '50', `the balance is ${end}: 100 − 30 − 20`);
+    check(paidA.outcome.fence === grantC.token, "the fence is C's token");
+    check(end === '50', `the balance is ${end}: 100 − 30 − 20`);
   } else {
-    claim(paidA.outcome.status === 'applied', `the store does not check A's token: ${paidA.outcome.status}`);
-    claim(end === '90', `the balance is ${end}, not 50: the payments of B and C are lost`);
+    check(paidA.outcome.status === 'applied', `the store does not check A's token: ${paidA.outcome.status}`);
+    check(end === '90', `the balance is ${end}, not 50: the payments of B and C are lost`);
   }
-  claim(paidA.state === 'lost', "A's client now also knows that the lease is lost");
+  check(paidA.state === 'lost', "A's client now also knows that the lease is lost");
   await order(c, { do: 'release' }, 'released');
   for (const worker of [a, b, c]) worker.end();
   return killed;
 }
 
 title('With a guard at the store');
-const killed = await play('guarded', 'accounts/guarded');
+const killed = await runScenario('guarded', 'accounts/guarded');
 
-tell(`${killed} restarts with its data, so that the cluster can survive losing the next leader`);
+log(`${killed} restarts with its data, so that the cluster can survive losing the next leader`);
 cluster.restart(killed);
 await caughtUp(killed);
 
 title('The same without the guard: the lease alone protects nothing');
-await play('plain', 'accounts/plain');
+await runScenario('plain', 'accounts/plain');
 
 /**
  * Waits until a restarted node has caught up with the others.

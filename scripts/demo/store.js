@@ -22,7 +22,7 @@ const fence = levelFence(db);
  * @param {string} path
  * @param {any} body
  */
-async function answer(method, path, body) {
+async function handle(method, path, body) {
   if (method === 'GET') return { value: (await db.get(path.slice(1))) ?? null };
   // Tokens are strings in JSON, because some parsers would round such large numbers.
   const lease = body.lease === undefined ? undefined : { ...body.lease, token: BigInt(body.lease.token) };
@@ -45,7 +45,7 @@ const server = createServer((request, response) => {
   void (async () => {
     let text = '';
     for await (const chunk of request) text += chunk;
-    const said = await answer(request.method ?? '', request.url ?? '', text === '' ? {} : JSON.parse(text));
+    const said = await handle(request.method ?? '', request.url ?? '', text === '' ? {} : JSON.parse(text));
     const json = JSON.stringify(said, (_, value) => (typeof value === 'bigint' ? value.toString() : value));
     response.setHeader('content-type', 'application/json').end(json);
   })().catch((error) => {

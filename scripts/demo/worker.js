@@ -3,7 +3,7 @@
  * per IPC message, so that `play.js` controls the timing.
  */
 import { connect } from 'fencepost';
-import { askStore } from './ask.js';
+import { callStore } from './ask.js';
 
 const [name = '', endpoints = '', store = '', mode = '', domain = ''] = process.argv.slice(2);
 const client = connect({ endpoints: endpoints.split(','), holder: `worker ${name}` });
@@ -32,11 +32,11 @@ async function act(order) {
     case 'acquire':
       lease = await client.acquire(domain, { ttlMs: order.ttlMs ?? 3_000, waitMs: 20_000 });
       // Raise the fence before the first read, so that an earlier holder cannot write after it.
-      if (guarded) await askStore(store, '/guarded/open', { lease: credentials() });
+      if (guarded) await callStore(store, '/guarded/open', { lease: credentials() });
       return { type: 'acquired', token: lease.token.toString() };
     case 'pay': {
       if (lease === undefined) throw new Error('no lease');
-      const before = Number((await askStore(store, `/${encodeURIComponent(domain)}`)).value);
+      const before = Number((await callStore(store, `/${encodeURIComponent(domain)}`)).value);
       const believes = lease.isHeld();
       const after = before - (order.amount ?? 0);
       await say({ type: 'computed', before, after, believes });
@@ -45,8 +45,8 @@ async function act(order) {
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, order.pauseMs ?? 0);
       const write = { key: encodeURIComponent(domain), value: String(after) };
       const outcome = guarded
-        ? await askStore(store, '/guarded/write', { lease: credentials(), ...write })
-        : await askStore(store, '/plain/write', write);
+        ? await callStore(store, '/guarded/write', { lease: credentials(), ...write })
+        : await callStore(store, '/plain/write', write);
       return { type: 'paid', outcome, state: lease.state };
     }
     case 'release':

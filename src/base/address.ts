@@ -10,11 +10,11 @@ export interface Address {
 const HOST_PORT = /^(?:\[([0-9A-Fa-f:.%]+)\]|([^\s:[\]\ufffd\p{Surrogate}]+)):(\d{1,5})$/u;
 
 /** Parses `host:port`. Returns undefined if `text` is malformed or the port is not from `minPort` to 65535. */
-export function parseAddress(text: string, leastPort = 1): Address | undefined {
+export function parseAddress(text: string, minPort = 1): Address | undefined {
   const match = HOST_PORT.exec(text);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
-  return host === undefined || port < leastPort || port > 65_535 ? undefined : { host, port };
+  return host === undefined || port < minPort || port > 65_535 ? undefined : { host, port };
 }
 
 /** Whether only this machine can reach `address`. Any host name other than `localhost` counts as reachable. */

@@ -60,45 +60,45 @@ export function digestString(text: string): Digest {
  * between values are unambiguous.
  */
 export function digestValue(value: unknown): Digest {
-  const halves = { a: 0x811c9dc5 | 0, b: 0x9747b28c | 0 };
-  feedValue(halves, value);
-  const { a, b } = halves;
+  const state = { a: 0x811c9dc5 | 0, b: 0x9747b28c | 0 };
+  feedValue(state, value);
+  const { a, b } = state;
   return { high: mix(a ^ (b >>> 15)), low: mix(b ^ (a >>> 13)) };
 }
 
-interface Halves {
+interface HashState {
   a: number;
   b: number;
 }
 
 const KIND = { text: -1, number: -2, list: -3, object: -4, true: -5, false: -6, nothing: -7 } as const;
 
-function feedValue(halves: Halves, value: unknown): void {
+function feedValue(state: HashState, value: unknown): void {
   if (typeof value === 'string') {
     const { length } = value;
-    feed(halves, KIND.text);
-    feed(halves, length);
-    for (let at = 0; at < length; at++) feed(halves, value.charCodeAt(at));
+    feed(state, KIND.text);
+    feed(state, length);
+    for (let at = 0; at < length; at++) feed(state, value.charCodeAt(at));
   } else if (typeof value === 'number') {
-    feed(halves, KIND.number);
-    feed(halves, value | 0);
-    feed(halves, (value / 2 ** 32) | 0);
+    feed(state, KIND.number);
+    feed(state, value | 0);
+    feed(state, (value / 2 ** 32) | 0);
   } else if (Array.isArray(value)) {
-    feed(halves, KIND.list);
-    feed(halves, value.length);
-    for (let at = 0; at < value.length; at++) feedValue(halves, value[at]);
+    feed(state, KIND.list);
+    feed(state, value.length);
+    for (let at = 0; at < value.length; at++) feedValue(state, value[at]);
   } else if (typeof value === 'object' && value !== null) {
     const names = Object.keys(value).sort();
-    feed(halves, KIND.object);
-    feedValue(halves, names);
-    for (const name of names) feedValue(halves, Reflect.get(value, name));
-  } else if (typeof value === 'boolean') feed(halves, value ? KIND.true : KIND.false);
-  else feed(halves, KIND.nothing);
+    feed(state, KIND.object);
+    feedValue(state, names);
+    for (const name of names) feedValue(state, Reflect.get(value, name));
+  } else if (typeof value === 'boolean') feed(state, value ? KIND.true : KIND.false);
+  else feed(state, KIND.nothing);
 }
 
-function feed(halves: Halves, word: number): void {
-  halves.a = Math.imul(halves.a ^ word, 0x01000193);
-  halves.b = Math.imul((halves.b ^ word) + (halves.b >>> 13), 0x5bd1e995);
+function feed(state: HashState, word: number): void {
+  state.a = Math.imul(state.a ^ word, 0x01000193);
+  state.b = Math.imul((state.b ^ word) + (state.b >>> 13), 0x5bd1e995);
 }
 
 /** `left + right` modulo 2^64. */
@@ -119,17 +119,17 @@ export function sameDigest(left: Digest, right: Digest): boolean {
 }
 
 /** Formats a digest as 16 lower-case hex digits. */
-export function digestText(digest: Digest): string {
-  return halfText(digest.high) + halfText(digest.low);
+export function digestHex(digest: Digest): string {
+  return wordHex(digest.high) + wordHex(digest.low);
 }
 
 /** Formats byte by byte. Above 2^31, `toString(16)` takes the floating-point path, which is many times slower. */
-function halfText(half: number): string {
+function wordHex(word: number): string {
   return (
-    (HEX[half >>> 24] ?? '') +
-    (HEX[(half >>> 16) & 0xff] ?? '') +
-    (HEX[(half >>> 8) & 0xff] ?? '') +
-    (HEX[half & 0xff] ?? '')
+    (HEX[word >>> 24] ?? '') +
+    (HEX[(word >>> 16) & 0xff] ?? '') +
+    (HEX[(word >>> 8) & 0xff] ?? '') +
+    (HEX[word & 0xff] ?? '')
   );
 }
 

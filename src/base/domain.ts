@@ -6,7 +6,7 @@ export const MAX_DOMAIN_BYTES = 255;
 /** The maximum number of slots of a semaphore. */
 export const MAX_SLOTS = 1_000;
 /** The maximum length of a semaphore's name in bytes. Eight bytes are reserved for the `#k` suffix of its slots. */
-export const MAX_COUNTING_NAME_BYTES = MAX_DOMAIN_BYTES - 8;
+export const MAX_SEMAPHORE_NAME_BYTES = MAX_DOMAIN_BYTES - 8;
 
 const SLOT = /^([^#]*)#(0|[1-9][0-9]{0,2})$/;
 const SEGMENTS = /^[A-Za-z0-9._~:@+=-]+(?:\/[A-Za-z0-9._~:@+=-]+)*$/;
@@ -15,7 +15,7 @@ const SEGMENTS = /^[A-Za-z0-9._~:@+=-]+(?:\/[A-Za-z0-9._~:@+=-]+)*$/;
  * Validates a domain name. Returns the problem, or undefined if the name is valid. A name has 1–255 bytes, in segments
  * of `[A-Za-z0-9._~:@+=-]` separated by single slashes. `#` is reserved for slots, so a name never collides with one.
  */
-export function domainFault(text: string): string | undefined {
+export function domainProblem(text: string): string | undefined {
   if (text.length === 0) return 'must not be empty';
   if (text.length > MAX_DOMAIN_BYTES) return `has ${text.length} bytes; at most ${MAX_DOMAIN_BYTES} are allowed`;
   if (!SEGMENTS.test(text)) return 'must be segments of [A-Za-z0-9._~:@+=-] separated by single slashes';
@@ -26,20 +26,20 @@ export function domainFault(text: string): string | undefined {
  * Validates the prefix of a quota. Returns the problem, or undefined if a domain can start with `text`. The empty
  * prefix matches every domain. A prefix has no `#`, because slots count towards the name of their semaphore.
  */
-export function prefixFault(text: string): string | undefined {
+export function prefixProblem(text: string): string | undefined {
   if (text === '') return undefined;
   // A prefix may end with a slash. It is valid if one more letter makes it a domain.
-  return domainFault(text.length < MAX_DOMAIN_BYTES && text.endsWith('/') ? `${text}x` : text);
+  return domainProblem(text.length < MAX_DOMAIN_BYTES && text.endsWith('/') ? `${text}x` : text);
 }
 
 /** Like {@link domainProblem}, but also accepts a semaphore's slot, `name#k`. */
-export function leasedDomainFault(text: string): string | undefined {
+export function leasedDomainProblem(text: string): string | undefined {
   const slot = text.includes('#') ? SLOT.exec(text) : undefined;
-  if (slot?.[1] === undefined) return domainFault(text);
-  if (slot[1].length > MAX_COUNTING_NAME_BYTES) {
-    return `is a slot of a name of ${slot[1].length} bytes; at most ${MAX_COUNTING_NAME_BYTES} are allowed`;
+  if (slot?.[1] === undefined) return domainProblem(text);
+  if (slot[1].length > MAX_SEMAPHORE_NAME_BYTES) {
+    return `is a slot of a name of ${slot[1].length} bytes; at most ${MAX_SEMAPHORE_NAME_BYTES} are allowed`;
   }
-  return domainFault(slot[1]);
+  return domainProblem(slot[1]);
 }
 
 /** Returns the semaphore name and the number of a slot, or undefined if `domain` is not a slot. */

@@ -43,7 +43,7 @@ export function handshakeError(error: TlsError): Error {
 }
 
 /** Extracts a handshake problem from the details of a gRPC status. Returns undefined for any other failure. */
-export function handshakeFaultIn(details: string): string | undefined {
+export function handshakeProblemIn(details: string): string | undefined {
   const last = /^No connection established\. Last error: (.*?)(?:\. Resolution note:.*)?$/s.exec(details)?.[1] ?? '';
   if (last.includes(HANDSHAKE_FAILED)) return last.slice(last.indexOf(HANDSHAKE_FAILED));
   // TLS 1.3 verifies the client's certificate after the client has finished, so the client sees an alert or a close.

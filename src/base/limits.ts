@@ -34,14 +34,14 @@ export const DEFAULT_CALL_MS = 30_000;
 /** The longest deadline that a node honours. A longer one is shortened to this. */
 export const MAX_CALL_MS = 3_600_000;
 /** The maximum number of calls that a node parks while it has no leader. */
-export const MAX_HELD_CALLS = 10_000;
+export const MAX_PARKED_CALLS = 10_000;
 /** How long a node without a leader parks a call: twice the maximum election timeout. */
-export const HOLD_WITHOUT_LEADER_MS = 2 * ELECTION_MAX_MS;
+export const MAX_PARKED_MS = 2 * ELECTION_MAX_MS;
 /** A node responds to a waiting call this long before its deadline, so that the response arrives in time. */
-export const ANSWER_BEFORE_DEADLINE_MS = 250;
+export const RESPOND_BEFORE_DEADLINE_MS = 250;
 
 /** The longest long poll of a queued Acquire. The poll also ends after half the TTL, or shortly before the deadline. */
-export const MAX_HOLD_MS = 20_000;
+export const MAX_LONG_POLL_MS = 20_000;
 /** A waiter leaves the queue after this long without an open call. */
 export const WAITER_GRACE_MS = 5_000;
 /**
@@ -67,7 +67,7 @@ export const MAX_WAITERS_PER_PRINCIPAL = 100_000;
  * The maximum number of semaphores. Their names are never forgotten, so one principal may create no more of them than
  * remain for the other principals.
  */
-export const MAX_COUNTING_NAMES = 10_000;
+export const MAX_SEMAPHORES = 10_000;
 /** The minimum number of finished requests that the state remembers, in order to recognise a retried request id. */
 export const FINISHED_REQUESTS = 65_536;
 /** The maximum number of prefix quotas. Every lease and every waiter is checked against all of them. */
@@ -80,7 +80,7 @@ export const STATE_LIMITS = {
   queue: MAX_QUEUE,
   leasesPerPrincipal: MAX_LEASES_PER_PRINCIPAL,
   waitersPerPrincipal: MAX_WAITERS_PER_PRINCIPAL,
-  countingNames: MAX_COUNTING_NAMES,
+  semaphores: MAX_SEMAPHORES,
   prefixes: [],
 } as const;
 /** A leader rejects client commands above this much uncommitted payload. */
@@ -91,7 +91,7 @@ export const MAX_UNCOMMITTED_BYTES = 16 * 1024 * 1024;
  */
 export const ACQUIRE_SHARE = 0.75;
 /** A new leader starts this many timers per tick for each of leases, waiters and cool-downs: a few ms of work. */
-export const TIMED_PER_TICK = 5_000;
+export const TIMERS_PER_TICK = 5_000;
 /** The budget of each kind of paced work in one step, in approximate microseconds. See `replica/requests/pacing.ts`. */
 export const STEP_BUDGET = 15_000;
 /** A leader rejects client commands above this many committed but unapplied entries. */
@@ -106,9 +106,9 @@ export const MAX_INFLIGHT_BYTES = 4 * 1024 * 1024;
 export const MAX_INTERNAL_COMMAND_BYTES = 64 * 1024;
 
 /** A snapshot is due when the changed records reach this size. */
-export const CUT_BYTES = 256 * 1024;
+export const SNAPSHOT_AFTER_BYTES = 256 * 1024;
 /** A snapshot is also due this long after the first change since the previous snapshot. */
-export const CUT_MS = 1_000;
+export const SNAPSHOT_AFTER_MS = 1_000;
 /** The log that is kept before a snapshot for slow followers. A follower that lags further gets a snapshot. */
 export const LOG_KEEP_BYTES = 8 * 1024 * 1024;
 /** The log that is kept for the oldest snapshot transfer. A transfer that needs more is aborted. */
@@ -139,7 +139,7 @@ export const MAX_ADDRESS_BYTES = 259;
 /** The maximum number of members, learners included. More members would slow every grant for no gain in safety. */
 export const MAX_MEMBERS = 7;
 /** A membership change that has to wait is long-polled for this long. The response then reports its progress. */
-export const MEMBER_CHANGE_HOLD_MS = 1_000;
+export const MEMBER_CHANGE_POLL_MS = 1_000;
 /** A learner may be promoted once it lags by at most this many entries: about 0.1 s of a busy cluster's writes. */
 export const CAUGHT_UP_ENTRIES = 1_000;
 
@@ -154,7 +154,7 @@ export const LOG_KEEP_HEAP_BYTES = 24 * 1024 * 1024;
 export const DISK_FLOOR_BYTES = 512 * 1024 * 1024;
 
 /** Bootstrap fails if the members' wall clocks differ by more than this. */
-export const MAX_FORMING_CLOCK_SPREAD_MS = 10_000;
+export const MAX_BOOTSTRAP_CLOCK_SPREAD_MS = 10_000;
 /** Bootstrap fails if the wall clock is more than this (20 years) after the build date. */
 export const MAX_CLOCK_AFTER_BUILD_MS = 20 * 365.25 * 86_400_000;
 /** A floor may be at most this far (10 years) ahead of the clock, so that revisions remain safe integers. */

@@ -2,7 +2,7 @@
  * The limits that are replicated state, so that all members share them: their public names, their ranges, and the
  * validation of prefix quotas. The configuration, the API and the command line all use this module.
  */
-import { prefixFault } from './domain.js';
+import { prefixProblem } from './domain.js';
 import { MAX_PREFIX_QUOTAS, MAX_QUOTA } from './limits.js';
 
 /**
@@ -59,16 +59,16 @@ export function repeatedPrefixes(quotas: readonly PrefixQuota[]): readonly strin
 }
 
 /** Validates a list of quotas. Each returned problem starts with `field` and, where it applies, the list index. */
-export function quotaFaults(field: string, quotas: readonly PrefixQuota[]): string[] {
+export function quotaProblems(field: string, quotas: readonly PrefixQuota[]): string[] {
   if (quotas.length > MAX_PREFIX_QUOTAS) return [`${field} ${PREFIX_COUNT_RULE}, not ${quotas.length}`];
-  const faults: string[] = [];
+  const problems: string[] = [];
   for (const [at, { prefix, leases, waiters }] of quotas.entries()) {
-    if (prefixFault(prefix) !== undefined) {
-      faults.push(`${field}[${at}].prefix ${PREFIX_RULE}, not ${JSON.stringify(prefix).slice(0, 80)}`);
+    if (prefixProblem(prefix) !== undefined) {
+      problems.push(`${field}[${at}].prefix ${PREFIX_RULE}, not ${JSON.stringify(prefix).slice(0, 80)}`);
     }
     for (const [name, value] of Object.entries({ leases, waiters })) {
-      if (value > MAX_QUOTA) faults.push(`${field}[${at}].${name} is ${value}; it must be from 0 to ${MAX_QUOTA}`);
+      if (value > MAX_QUOTA) problems.push(`${field}[${at}].${name} is ${value}; it must be from 0 to ${MAX_QUOTA}`);
     }
   }
-  return [...faults, ...repeatedPrefixes(quotas).map((prefix) => `${field} names ${prefix} twice`)];
+  return [...problems, ...repeatedPrefixes(quotas).map((prefix) => `${field} names ${prefix} twice`)];
 }

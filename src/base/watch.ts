@@ -21,7 +21,7 @@ export type ChangeView = { readonly revision: Revision } & (
 );
 
 /** One message of a watch. After it, the watcher has every event up to the revision in the message's header. */
-export type WatchNews =
+export type WatchUpdate =
   /** At least one event, oldest first. */
   | { readonly type: 'events'; readonly events: readonly ChangeView[] }
   | { readonly type: 'progress' }

@@ -9,28 +9,28 @@
  * because every member keeps offering the record to listed directories that lack it. See `docs/internals/leases.md`.
  */
 import { assert } from '../base/assert.js';
-import { digestBytes, digestText } from '../base/digest.js';
+import { digestBytes, digestHex } from '../base/digest.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../base/ids.js';
-import { MAX_FORMING_CLOCK_SPREAD_MS } from '../base/limits.js';
+import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../base/limits.js';
 import type { Revision } from '../base/revision.js';
 import { encodeUtf8 } from '../base/utf8.js';
 import type { StateLimits } from '../lease/types.js';
 import { sameMember } from '../raft/member.js';
 import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
-import { clockFault, clocksApart, formingWaits, notAddedYet, notAdmitted } from './messages.js';
+import { clockProblem, clocksApart, waitingForPeers, notAddedYet, notAdmitted } from './messages.js';
 
 /** The newest format of frames and records that this release supports. */
 export const FORMAT = 1;
 /** The interval between two requests to the same peer. */
-const ASK_EVERY_MS = 200;
+const REQUEST_INTERVAL_MS = 200;
 /** After a failed bootstrap the node keeps responding for this long, so that its peers detect the problem too. */
-const REFUSE_AFTER_MS = 1_000;
+const EXIT_DELAY_MS = 1_000;
 /** A waiting node repeats its log line this often. */
-const SAY_EVERY_MS = 10_000;
+const LOG_INTERVAL_MS = 10_000;
 
 /** The settings of one process start. */
-export interface FormingOptions {
+export interface BootstrapOptions {
   readonly self: Member;
   readonly boot: BootId;
   readonly cluster: string;
@@ -51,7 +51,7 @@ export interface FormingOptions {
 }
 
 /** The inputs of the state machine. */
-export type FormingEvent =
+export type BootstrapEvent =
   | { readonly type: 'tick' }
   /** A peer responded to a request. */
   | { readonly type: 'answered'; readonly peer: MemberAddress; readonly response: FormResponse }
@@ -65,7 +65,7 @@ export type FormingEvent =
   | { readonly type: 'configured'; readonly members: readonly ListedMember[] };
 
 /** The outputs of the state machine. The caller performs them in order. */
-export type FormingEffect =
+export type BootstrapEffect =
   | { readonly type: 'ask'; readonly peer: MemberAddress; readonly request: FormRequest }
   | { readonly type: 'respond'; readonly id: number; readonly response: FormResponse }
   /** Initialise the directory with this record, then report `stored`. */
@@ -77,14 +77,14 @@ export type FormingEffect =
   | { readonly type: 'log'; readonly message: string };
 
 /** One member's bootstrap state machine. */
-export interface Forming {
-  step(time: Time, events: readonly FormingEvent[]): FormingEffect[];
+export interface Bootstrap {
+  step(time: Time, events: readonly BootstrapEvent[]): BootstrapEffect[];
 }
 
 interface Peer {
   readonly address: MemberAddress;
   /** The latest response; undefined if the latest request failed. */
-  answer: FormResponse | undefined;
+  response: FormResponse | undefined;
   /** Whether at least one request has finished, successfully or not. */
   tried: boolean;
   asking: boolean;
@@ -92,12 +92,12 @@ interface Peer {
 }
 
 interface Machine {
-  readonly options: FormingOptions;
+  readonly options: BootstrapOptions;
   peers: readonly Peer[];
   /** The members to which this node offers its record. */
   listed: readonly Member[];
   /** A request from a member of an existing cluster with the same name, which this node's settings do not list. */
-  stranger: FormRequest | undefined;
+  unlistedMember: FormRequest | undefined;
   state:
     | { readonly type: 'seeking' }
     | { readonly type: 'storing'; readonly genesis: Genesis }
@@ -105,22 +105,22 @@ interface Machine {
     | { readonly type: 'refusing'; readonly message: string; readonly since: number; told: boolean };
   /** Requests that get their response once the record is stored. */
   readonly waiting: { readonly id: number; readonly request: FormRequest }[];
-  said: { readonly text: string; readonly at: number } | undefined;
+  lastLog: { readonly text: string; readonly at: number } | undefined;
   time: Time;
-  out: FormingEffect[];
+  out: BootstrapEffect[];
 }
 
 /** Creates the state machine for one process start. */
-export function createForming(options: FormingOptions): Forming {
+export function createBootstrap(options: BootstrapOptions): Bootstrap {
   const { genesis } = options;
   const machine: Machine = {
     options,
     peers: peersAt(options, options.members),
     listed: genesis?.members ?? [],
-    stranger: undefined,
+    unlistedMember: undefined,
     state: genesis === undefined ? { type: 'seeking' } : { type: 'member', genesis },
     waiting: [],
-    said: undefined,
+    lastLog: undefined,
     time: { nowMs: 0, unixMs: 0 },
     out: [],
   };
@@ -128,7 +128,7 @@ export function createForming(options: FormingOptions): Forming {
   return {
     step(time, events) {
       machine.time = time;
-      for (const event of events) take(machine, event);
+      for (const event of events) handleEvent(machine, event);
       const { out } = machine;
       machine.out = [];
       return out;
@@ -137,27 +137,27 @@ export function createForming(options: FormingOptions): Forming {
 }
 
 /** Returns the other nodes, each once. A node that is listed with two directories still has only one process. */
-function peersAt({ self }: FormingOptions, members: readonly MemberAddress[]): Peer[] {
+function peersAt({ self }: BootstrapOptions, members: readonly MemberAddress[]): Peer[] {
   const addresses = new Map(members.map(({ node, peerAddress }) => [node, { node, peerAddress }]));
   return [...addresses.values()]
     .filter(({ node, peerAddress }) => node !== self.node && peerAddress !== '')
-    .map((address) => ({ address, answer: undefined, tried: false, asking: false, askedAt: -Infinity }));
+    .map((address) => ({ address, response: undefined, tried: false, asking: false, askedAt: -Infinity }));
 }
 
-function take(machine: Machine, event: FormingEvent): void {
+function handleEvent(machine: Machine, event: BootstrapEvent): void {
   switch (event.type) {
     case 'tick':
       tick(machine);
       return;
     case 'answered':
-      takeAnswer(machine, event.peer, event.response);
-      if (machine.state.type === 'seeking') consider(machine);
+      onResponse(machine, event.peer, event.response);
+      if (machine.state.type === 'seeking') evaluateResponses(machine);
       return;
     case 'unreachable':
-      takeAnswer(machine, event.peer, undefined);
+      onResponse(machine, event.peer, undefined);
       return;
     case 'asked':
-      takeAsk(machine, event.id, event.request);
+      onRequest(machine, event.id, event.request);
       return;
     case 'stored': {
       const { state } = machine;
@@ -176,57 +176,57 @@ function take(machine: Machine, event: FormingEvent): void {
   }
 }
 
-function takeAnswer(machine: Machine, { node, peerAddress }: MemberAddress, answer: FormResponse | undefined): void {
+function onResponse(machine: Machine, { node, peerAddress }: MemberAddress, response: FormResponse | undefined): void {
   // A response from a node's previous address is ignored.
   const peer = machine.peers.find(({ address }) => address.node === node && address.peerAddress === peerAddress);
   if (peer === undefined) return;
   peer.asking = false;
   peer.tried = true;
-  peer.answer = answer;
+  peer.response = response;
 }
 
 function tick(machine: Machine): void {
   const { state, time } = machine;
   if (state.type === 'refusing') {
-    if (!state.told && time.nowMs - state.since >= REFUSE_AFTER_MS) {
+    if (!state.told && time.nowMs - state.since >= EXIT_DELAY_MS) {
       state.told = true;
       machine.out.push({ type: 'refused', message: state.message });
     }
     return;
   }
   for (const peer of machine.peers) {
-    if (peer.asking || time.nowMs - peer.askedAt < ASK_EVERY_MS) continue;
+    if (peer.asking || time.nowMs - peer.askedAt < REQUEST_INTERVAL_MS) continue;
     // A member stops asking a peer once that peer is known to hold a record.
-    if (state.type === 'member' && peer.answer?.genesis !== undefined) continue;
+    if (state.type === 'member' && peer.response?.genesis !== undefined) continue;
     peer.asking = true;
     peer.askedAt = time.nowMs;
-    const request = ownRequest(machine, peer.address.node, peer.answer?.hello.directory);
+    const request = ownRequest(machine, peer.address.node, peer.response?.hello.directory);
     machine.out.push({ type: 'ask', peer: peer.address, request });
   }
-  if (state.type === 'seeking') consider(machine);
+  if (state.type === 'seeking') evaluateResponses(machine);
   // The state is read again, because the line above may have accepted a record.
-  if (machine.state.type === 'seeking') sayWhatIsMissing(machine);
+  if (machine.state.type === 'seeking') logWaitReason(machine);
 }
 
 /** Handles a peer's request, which may offer a record. */
-function takeAsk(machine: Machine, id: number, request: FormRequest): void {
+function onRequest(machine: Machine, id: number, request: FormRequest): void {
   const { genesis, hello } = request;
   if (machine.state.type === 'seeking') {
     if (genesis !== undefined && mayAccept(machine, genesis, request)) store(machine, genesis);
     // This node never asks an unlisted node, so the request is its only chance to learn that the cluster exists.
     else if (isHolder(machine, request) && !machine.peers.some(({ address }) => address.node === hello.node))
-      machine.stranger = request;
+      machine.unlistedMember = request;
   }
   if (machine.state.type === 'storing') machine.waiting.push({ id, request });
   else respond(machine, id, request);
 }
 
 function respond(machine: Machine, id: number, { hello }: FormRequest): void {
-  const forming = machine.state.type === 'seeking' && machine.options.form && holderOf(machine) === undefined;
+  const bootstrapping = machine.state.type === 'seeking' && machine.options.form && holderOf(machine) === undefined;
   machine.out.push({
     type: 'respond',
     id,
-    response: { ...ownRequest(machine, hello.node, hello.directory), forming },
+    response: { ...ownRequest(machine, hello.node, hello.directory), bootstrapping },
   });
 }
 
@@ -255,7 +255,7 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
 /** Digests the initial members' node ids, which must be the same on all of them. Addresses may differ. */
 function membersDigest(members: readonly MemberAddress[]): string {
   const names = members.map(({ node }) => node).sort((left, right) => (left < right ? -1 : 1));
-  return digestText(digestBytes(encodeUtf8(names.join('\n'))));
+  return digestHex(digestBytes(encodeUtf8(names.join('\n'))));
 }
 
 /**
@@ -272,17 +272,18 @@ function mayAccept(machine: Machine, genesis: Genesis, { listedDirectory }: Form
 }
 
 /** Finds a member of an incarnation of this cluster other than `except`. Such a member blocks a new bootstrap. */
-function holderOf(machine: Machine, but?: Incarnation): FormRequest | undefined {
-  const known = machine.stranger === undefined ? answersOf(machine) : [...answersOf(machine), machine.stranger];
-  return known.find((each) => isHolder(machine, each) && each.hello.incarnation !== but);
+function holderOf(machine: Machine, except?: Incarnation): FormRequest | undefined {
+  const known =
+    machine.unlistedMember === undefined ? responsesOf(machine) : [...responsesOf(machine), machine.unlistedMember];
+  return known.find((each) => isHolder(machine, each) && each.hello.incarnation !== except);
 }
 
 function isHolder({ options }: Machine, { hello }: FormRequest): boolean {
   return hello.cluster === options.cluster && hello.incarnation !== '';
 }
 
-function answersOf({ peers }: Machine): readonly FormResponse[] {
-  return peers.flatMap(({ answer }) => (answer === undefined ? [] : [answer]));
+function responsesOf({ peers }: Machine): readonly FormResponse[] {
+  return peers.flatMap(({ response }) => (response === undefined ? [] : [response]));
 }
 
 function store(machine: Machine, genesis: Genesis): void {
@@ -290,62 +291,63 @@ function store(machine: Machine, genesis: Genesis): void {
   machine.out.push({ type: 'store', genesis });
 }
 
-function refuse(machine: Machine, message: string): void {
+function failBootstrap(machine: Machine, message: string): void {
   machine.state = { type: 'refusing', message, since: machine.time.nowMs, told: false };
   machine.out.push({ type: 'log', message });
 }
 
 /** Evaluates the peers' responses, and then accepts a record, fails, creates a record or keeps waiting. */
-function consider(machine: Machine): void {
+function evaluateResponses(machine: Machine): void {
   const { options, peers } = machine;
   // The meaning of one response may depend on the others (how many hold a record), so every peer is tried first.
   if (!peers.every(({ tried }) => tried)) return;
-  const answers = answersOf(machine);
-  const offer = answers.find((each) => each.genesis !== undefined && mayAccept(machine, each.genesis, each));
+  const responses = responsesOf(machine);
+  const offer = responses.find((each) => each.genesis !== undefined && mayAccept(machine, each.genesis, each));
   if (offer?.genesis !== undefined) {
     store(machine, offer.genesis);
     return;
   }
-  const fault = answers.map((answer) => faultOf(machine, answer)).find((each) => each !== undefined);
-  if (fault !== undefined) {
-    refuse(machine, fault);
+  const problem = responses.map((response) => responseProblem(machine, response)).find((each) => each !== undefined);
+  if (problem !== undefined) {
+    failBootstrap(machine, problem);
     return;
   }
   const smallest = peers.every(({ address }) => options.self.node < address.node);
   if (!options.form || !smallest || holderOf(machine) !== undefined) return;
-  if (answers.length === peers.length && answers.every(({ forming }) => forming)) write(machine, answers);
+  if (responses.length === peers.length && responses.every(({ bootstrapping }) => bootstrapping))
+    createGenesis(machine, responses);
 }
 
 /** Returns the reason why a peer's response makes bootstrap impossible, or undefined if there is none. */
-function faultOf(machine: Machine, answer: FormResponse): string | undefined {
+function responseProblem(machine: Machine, response: FormResponse): string | undefined {
   const { options } = machine;
-  const { hello } = answer;
+  const { hello } = response;
   if (hello.cluster !== options.cluster) {
     return `${hello.node} belongs to cluster "${hello.cluster}", but this node belongs to "${options.cluster}": correct "cluster" or "members" in the configuration`;
   }
   // The remaining checks apply only to members that create an incarnation together.
   if (!options.form || holderOf(machine) !== undefined) return undefined;
-  if (answer.initialMembersDigest !== membersDigest(options.members)) {
+  if (response.initialMembersDigest !== membersDigest(options.members)) {
     return `${hello.node} was started with a different list of members than this node: give all nodes the same "members"`;
   }
-  const apartMs = Math.abs(answer.unixUs / 1_000 - machine.time.unixMs);
-  return apartMs > MAX_FORMING_CLOCK_SPREAD_MS ? clocksApart(`${hello.node} and this node`, apartMs) : undefined;
+  const apartMs = Math.abs(response.unixUs / 1_000 - machine.time.unixMs);
+  return apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS ? clocksApart(`${hello.node} and this node`, apartMs) : undefined;
 }
 
 /** Creates the Genesis record, once all initial members have responded, are empty and agree. */
-function write(machine: Machine, answers: readonly FormResponse[]): void {
+function createGenesis(machine: Machine, responses: readonly FormResponse[]): void {
   const { options, time } = machine;
-  const clocks = [Math.floor(time.unixMs * 1_000), ...answers.map(({ unixUs }) => unixUs)];
+  const clocks = [Math.floor(time.unixMs * 1_000), ...responses.map(({ unixUs }) => unixUs)];
   const clock = Math.max(...clocks);
   // Each peer's clock was compared only with this node's clock. Two peers may be further apart.
   const apartMs = (clock - Math.min(...clocks)) / 1_000;
-  const fault =
-    apartMs > MAX_FORMING_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs) : clockFault(clock, options.floor);
-  if (fault !== undefined) {
-    refuse(machine, fault);
+  const problem =
+    apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs) : clockProblem(clock, options.floor);
+  if (problem !== undefined) {
+    failBootstrap(machine, problem);
     return;
   }
-  const members = [options.self, ...answers.map(({ hello: { node, directory } }) => ({ node, directory }))];
+  const members = [options.self, ...responses.map(({ hello: { node, directory } }) => ({ node, directory }))];
   const base = Math.max(clock, options.floor ?? 0) as Revision;
   machine.out.push({
     type: 'log',
@@ -364,22 +366,22 @@ function write(machine: Machine, answers: readonly FormResponse[]): void {
 }
 
 /** Logs the reason for waiting whenever it changes, and repeats it periodically. */
-function sayWhatIsMissing(machine: Machine): void {
-  const { time, said } = machine;
-  const text = whatIsMissing(machine);
-  if (text === '' || (said?.text === text && time.nowMs - said.at < SAY_EVERY_MS)) return;
-  machine.said = { text, at: time.nowMs };
+function logWaitReason(machine: Machine): void {
+  const { time, lastLog } = machine;
+  const text = waitReason(machine);
+  if (text === '' || (lastLog?.text === text && time.nowMs - lastLog.at < LOG_INTERVAL_MS)) return;
+  machine.lastLog = { text, at: time.nowMs };
   machine.out.push({ type: 'log', message: text });
 }
 
-function whatIsMissing(machine: Machine): string {
+function waitReason(machine: Machine): string {
   const { options, peers } = machine;
   if (!peers.every(({ tried }) => tried)) return '';
   const holder = holderOf(machine);
-  if (holder !== undefined) return notAdmitted(options, holder, answersOf(machine));
+  if (holder !== undefined) return notAdmitted(options, holder, responsesOf(machine));
   if (!options.form) return notAddedYet(options);
-  return formingWaits(
-    peers.filter(({ answer }) => answer === undefined).map(({ address }) => address.node),
-    peers.filter(({ answer }) => answer?.forming === false).map(({ address }) => address.node),
+  return waitingForPeers(
+    peers.filter(({ response }) => response === undefined).map(({ address }) => address.node),
+    peers.filter(({ response }) => response?.bootstrapping === false).map(({ address }) => address.node),
   );
 }

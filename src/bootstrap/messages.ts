@@ -4,14 +4,14 @@ import {
   BUILD_DATE_UNIX_MS,
   MAX_CLOCK_AFTER_BUILD_MS,
   MAX_FLOOR_AHEAD_US,
-  MAX_FORMING_CLOCK_SPREAD_MS,
+  MAX_BOOTSTRAP_CLOCK_SPREAD_MS,
 } from '../base/limits.js';
 import type { Revision } from '../base/revision.js';
 import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest } from '../replica/types.js';
 
 /** The settings of the waiting node. */
-export interface Waiting {
+export interface WaitingNode {
   readonly self: Member;
   readonly cluster: string;
   /** The `members` setting of the configuration file. */
@@ -21,7 +21,7 @@ export interface Waiting {
 /** Reports wall clocks that are too far apart for bootstrap. `whose` names their nodes, as in "n1 and this node". */
 export function clocksApart(whose: string, apartMs: number): string {
   return (
-    `the wall clocks of ${whose} are ${Math.round(apartMs / 1_000)} s apart, but bootstrap allows at most ${MAX_FORMING_CLOCK_SPREAD_MS / 1_000} s ` +
+    `the wall clocks of ${whose} are ${Math.round(apartMs / 1_000)} s apart, but bootstrap allows at most ${MAX_BOOTSTRAP_CLOCK_SPREAD_MS / 1_000} s ` +
     'because tokens start at the clock: set the clocks, then start again'
   );
 }
@@ -30,7 +30,7 @@ export function clocksApart(whose: string, apartMs: number): string {
  * Rejects an implausible clock or floor. A clock that is behind would issue old tokens again. A clock or floor far in
  * the future would put tokens above those of any later bootstrap, or beyond the safe integers.
  */
-export function clockFault(clockUs: number, floor: Revision | undefined): string | undefined {
+export function clockProblem(clockUs: number, floor: Revision | undefined): string | undefined {
   const clockMs = clockUs / 1_000;
   if (clockMs < BUILD_DATE_UNIX_MS)
     return 'the wall clock is before the date of this release: set the clock, then start again';
@@ -45,7 +45,7 @@ export function clockFault(clockUs: number, floor: Revision | undefined): string
  * Explains why an empty directory cannot join the existing cluster of which `holder` is a member. `responses` has the
  * latest response of each peer.
  */
-export function notAdmitted(waiting: Waiting, holder: FormRequest, answers: readonly FormRequest[]): string {
+export function notAdmitted(waiting: WaitingNode, holder: FormRequest, responses: readonly FormRequest[]): string {
   const { self, cluster } = waiting;
   const { genesis, listedDirectory } = holder;
   const { incarnation } = holder.hello;
@@ -55,7 +55,7 @@ export function notAdmitted(waiting: Waiting, holder: FormRequest, answers: read
     return `cluster "${cluster}" already exists (incarnation ${incarnation}) and has no member ${self.node}. This node waits to be added: run "${addCommand(waiting)}" against any running member. To bootstrap a separate cluster, use another cluster name`;
   }
   const what = `cluster "${cluster}" lists ${self.node} with data directory ${directory}, but this directory is ${self.directory}: the disk was wiped or replaced, or this is another node's directory`;
-  const few = genesis === undefined ? undefined : fewHolders(genesis.members, incarnation, answers);
+  const few = genesis === undefined ? undefined : fewHolders(genesis.members, incarnation, responses);
   if (few !== undefined) return `${what}. ${few}`;
   return (
     `${what}. A wiped member has lost its votes and cannot rejoin as the same member. The other members continue without it. ` +
@@ -64,14 +64,14 @@ export function notAdmitted(waiting: Waiting, holder: FormRequest, answers: read
 }
 
 /** Explains the wait of an empty node that was started without `--form` and has found no cluster. */
-export function notAddedYet(waiting: Waiting): string {
+export function notAddedYet(waiting: WaitingNode): string {
   return (
     `the data directory is empty and this node was started without --form, so it waits to be added to a cluster: run "${addCommand(waiting)}" against any running member. ` +
     'To bootstrap a new cluster, start all members with --form'
   );
 }
 
-function addCommand({ self, members }: Waiting): string {
+function addCommand({ self, members }: WaitingNode): string {
   const address = members.find(({ node }) => node === self.node)?.peerAddress ?? 'HOST:PORT';
   return `fencepost member add ${self.node} ${address}`;
 }
@@ -83,11 +83,11 @@ function addCommand({ self, members }: Waiting): string {
 function fewHolders(
   members: readonly Member[],
   incarnation: Incarnation | '',
-  answers: readonly FormRequest[],
+  responses: readonly FormRequest[],
 ): string | undefined {
-  const holders = answers.filter(({ hello }) => hello.incarnation === incarnation).length;
+  const holders = responses.filter(({ hello }) => hello.incarnation === incarnation).length;
   const majority = Math.floor(members.length / 2) + 1;
-  if (answers.length < members.length - 1 || holders >= majority) return undefined;
+  if (responses.length < members.length - 1 || holders >= majority) return undefined;
   return (
     `Only ${holders} of ${members.length} members hold its bootstrap record. If the others never did, bootstrap was interrupted and nothing was granted: ` +
     'empty the data directories of all members and bootstrap again. If they lost it, leases may still be live: put the old disks back, or bootstrap again with --hold-ms'
@@ -95,10 +95,10 @@ function fewHolders(
 }
 
 /** Names the peers that bootstrap is waiting for. Returns '' if there are none. */
-export function formingWaits(silent: readonly NodeId[], notForming: readonly NodeId[]): string {
+export function waitingForPeers(unresponsive: readonly NodeId[], notBootstrapping: readonly NodeId[]): string {
   const waits = [
-    ...(silent.length > 0 ? [`for ${silent.join(', ')} to respond`] : []),
-    ...(notForming.length > 0 ? [`for ${notForming.join(', ')} to be started with --form`] : []),
+    ...(unresponsive.length > 0 ? [`for ${unresponsive.join(', ')} to respond`] : []),
+    ...(notBootstrapping.length > 0 ? [`for ${notBootstrapping.join(', ')} to be started with --form`] : []),
   ];
   return waits.length === 0 ? '' : `bootstrap is waiting ${waits.join(' and ')}`;
 }

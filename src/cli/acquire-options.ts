@@ -25,11 +25,11 @@ export const ACQUIRE_OPTIONS: readonly OptionSpec[] = [
     about: 'block new grants for this long if the lease expires, for resources that cannot check tokens (default 0)',
   },
   { flag: 'holder', value: 'NAME', about: 'holder name shown to operators (default user@host)' },
-  { flag: 'meta', value: 'KEY=VALUE', about: 'metadata shown to operators; may be repeated', many: true },
+  { flag: 'meta', value: 'KEY=VALUE', about: 'metadata shown to operators; may be repeated', repeatable: true },
 ];
 
 /** The parsed arguments of an acquire. `ttlMs` is undefined if `--ttl-ms` was not given. */
-export interface Asked {
+export interface AcquireArgs {
   readonly domain: Domain;
   readonly holder: string;
   readonly metadata: Metadata;
@@ -40,17 +40,17 @@ export interface Asked {
 }
 
 /** Reads the domain, `--ttl-ms` and {@link ACQUIRE_OPTIONS}. */
-export function readAsked(input: Input): Asked {
+export function readAcquireArgs(input: Input): AcquireArgs {
   const domain = input.domain();
   const holder = input.text('holder') ?? `${userName()}@${hostname()}`;
   const bytes = Buffer.byteLength(holder);
   if (bytes === 0 || bytes > MAX_HOLDER_BYTES)
-    input.fault(`--holder must be 1 to ${MAX_HOLDER_BYTES} bytes long, not ${bytes}`);
+    input.addProblem(`--holder must be 1 to ${MAX_HOLDER_BYTES} bytes long, not ${bytes}`);
   const metadata = new Map<string, string>();
   for (const text of input.texts('meta')) {
     const at = text.indexOf('=');
-    if (at < 1) input.fault(`--meta must be KEY=VALUE, not ${JSON.stringify(text)}`);
-    else if (metadata.has(text.slice(0, at))) input.fault(`--meta sets the key ${text.slice(0, at)} twice`);
+    if (at < 1) input.addProblem(`--meta must be KEY=VALUE, not ${JSON.stringify(text)}`);
+    else if (metadata.has(text.slice(0, at))) input.addProblem(`--meta sets the key ${text.slice(0, at)} twice`);
     else metadata.set(text.slice(0, at), text.slice(at + 1));
   }
   return {

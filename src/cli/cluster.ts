@@ -1,10 +1,10 @@
 import type { Call, Header } from '../base/api.js';
-import type { AnswerTo } from '../client/rpc/retry.js';
+import type { ResponseTo } from '../client/rpc/retry.js';
 import type { Observation } from '../client/watch/observe.js';
 
 /** A response and its header. */
-export interface Answered<C extends Call> {
-  readonly answer: AnswerTo<C>;
+export interface CallResponse<C extends Call> {
+  readonly answer: ResponseTo<C>;
   readonly header: Header | undefined;
 }
 
@@ -12,9 +12,9 @@ export interface Answered<C extends Call> {
 export interface Cluster {
   readonly endpoints: readonly string[];
   /** Calls any node, and fails over to the others until the timeout. */
-  call<C extends Call>(call: C): Promise<Answered<C>>;
+  call<C extends Call>(call: C): Promise<CallResponse<C>>;
   /** Calls only the node at `endpoint`, without retries. */
-  ask<C extends Call>(endpoint: string, call: C): Promise<Answered<C>>;
+  ask<C extends Call>(endpoint: string, call: C): Promise<CallResponse<C>>;
   /** Streams the changes under `prefix` from revision `from`, or from now if `from` is undefined. */
   observe(prefix: string, from: bigint | undefined): AsyncIterable<Observation>;
   close(): void;

@@ -9,7 +9,7 @@ export interface OptionSpec {
   readonly value?: string;
   readonly about: string;
   /** Whether the flag may be repeated. */
-  readonly many?: boolean;
+  readonly repeatable?: boolean;
 }
 
 /** A command's help text and implementation. */

@@ -6,34 +6,34 @@ import { type OpenCall, Transport } from '../client/rpc/retry.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
 import { securityOf } from '../client/rpc/tls.js';
 import { openGrpcChannel } from '../client/rpc/unary-channel.js';
-import { systemSurroundings } from '../client/runtime.js';
+import { systemRuntime } from '../client/runtime.js';
 import { grpcWatches } from '../client/watch/grpc.js';
 import { observe } from '../client/watch/observe.js';
-import type { Answered, Cluster } from './cluster.js';
+import type { CallResponse, Cluster } from './cluster.js';
 
 /** Creates a gRPC connection to a cluster. It connects lazily, so this function succeeds even if no node is up. */
 export function connect(endpoints: readonly string[], timeoutMs: number, tls?: TlsOptions): Cluster {
-  const surroundings = systemSurroundings();
+  const runtime = systemRuntime();
   const security = securityOf(tls);
-  const timeline = new Timeline(surroundings.clocks);
+  const timeline = new Timeline(runtime.clocks);
   const closed = new AbortController();
   const transport = new Transport(endpoints, {
     timeline,
-    timers: surroundings.timers,
-    random: () => surroundings.random(),
+    timers: runtime.timers,
+    random: () => runtime.random(),
     open: (endpoint) => new ReconnectingChannel(() => openGrpcChannel(endpoint, security)),
   });
   return {
     endpoints,
-    call: (call) => answered(transport.call(call, timeoutMs)),
-    ask: (endpoint, call) => answered(transport.once(call, timeoutMs, endpoint)),
+    call: (call) => responseOf(transport.call(call, timeoutMs)),
+    ask: (endpoint, call) => responseOf(transport.once(call, timeoutMs, endpoint)),
     observe: (prefix, from) =>
       observe(
         {
           endpoints,
           open: grpcWatches(security),
           timeline,
-          surroundings,
+          runtime,
           giveUpMs: timeoutMs,
           closed: closed.signal,
         },
@@ -46,7 +46,7 @@ export function connect(endpoints: readonly string[], timeoutMs: number, tls?: T
   };
 }
 
-async function answered<C extends Call>(open: OpenCall<C>): Promise<Answered<C>> {
+async function responseOf<C extends Call>(open: OpenCall<C>): Promise<CallResponse<C>> {
   const outcome = await open.result;
   if (outcome.type === 'failed') throw outcome.error;
   return { answer: outcome.answer, header: outcome.header };

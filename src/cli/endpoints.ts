@@ -32,14 +32,14 @@ export const CLUSTER_OPTIONS: readonly OptionSpec[] = [
 ];
 
 /** The settings for connecting to a cluster. */
-export interface Where {
+export interface ConnectionSettings {
   readonly endpoints: readonly string[];
   readonly timeoutMs: number;
   readonly tls: TlsOptions | undefined;
 }
 
 /** Reads {@link CLUSTER_OPTIONS}. Call `input.finish` before passing the result to {@link withCluster}. */
-export function readEndpoints(input: Input, io: Io): Where {
+export function readEndpoints(input: Input, io: Io): ConnectionSettings {
   const flag = input.text('endpoints');
   const variable = io.environment[ENDPOINTS_VARIABLE];
   const text = flag ?? variable;
@@ -47,7 +47,9 @@ export function readEndpoints(input: Input, io: Io): Where {
   const origin = flag === undefined ? ENDPOINTS_VARIABLE : '--endpoints';
   for (const endpoint of endpoints)
     if (parseAddress(endpoint) === undefined)
-      input.fault(`${origin} must be HOST:PORT,… with ports from 1 to 65535; ${JSON.stringify(endpoint)} is not one`);
+      input.addProblem(
+        `${origin} must be HOST:PORT,… with ports from 1 to 65535; ${JSON.stringify(endpoint)} is not one`,
+      );
   return {
     endpoints,
     timeoutMs: input.integer('timeout-ms', 1, MAX_TIMEOUT_MS) ?? DEFAULT_TIMEOUT_MS,
@@ -56,8 +58,12 @@ export function readEndpoints(input: Input, io: Io): Where {
 }
 
 /** Calls `use` with a connection to the cluster, and always closes the connection. */
-export async function withCluster<T>(io: Io, where: Where, use: (cluster: Cluster) => Promise<T>): Promise<T> {
-  const cluster = io.connect(where.endpoints, where.timeoutMs, where.tls);
+export async function withCluster<T>(
+  io: Io,
+  connection: ConnectionSettings,
+  use: (cluster: Cluster) => Promise<T>,
+): Promise<T> {
+  const cluster = io.connect(connection.endpoints, connection.timeoutMs, connection.tls);
   try {
     return await use(cluster);
   } finally {

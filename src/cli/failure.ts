@@ -5,7 +5,7 @@ import { printable, printableJson } from './printable.js';
 import { toned } from './table.js';
 
 /** Details that a command adds to an error report. */
-export interface More {
+export interface FailureDetails {
   /** Fields that `--json` prints beside `error`. */
   readonly json: Readonly<Record<string, unknown>>;
   /** A hint that follows the error in text output if the outcome is unknown. */
@@ -13,7 +13,7 @@ export interface More {
 }
 
 /** The advice to print when no node responded, or when the response did not come from a Fencepost node. */
-const WHERE =
+const CONNECTION_HINT =
   'Check that the nodes are running (fencepost status) and that --endpoints or FENCEPOST_ENDPOINTS lists their client addresses.';
 
 /** Prints why `command` failed, and returns the exit code. */
@@ -22,15 +22,15 @@ export function printFailure(
   json: boolean,
   command: string,
   error: FencepostError | ResourceError,
-  more?: More,
+  details?: FailureDetails,
 ): number {
   const { code, outcome } = error;
   const message = io.hideSecrets?.(error.message) ?? error.message;
-  if (json) io.out(printableJson({ error: { code, message, outcome }, ...more?.json }));
+  if (json) io.out(printableJson({ error: { code, message, outcome }, ...details?.json }));
   else {
     io.err(`${toned(code, 'bad', io.colour)}: ${command}: ${printable(message)}`);
-    if (code === 'UNREACHABLE' || code === 'UNEXPECTED_ANSWER') io.err(WHERE);
-    if (more !== undefined && outcome === 'unknown') io.err(more.ifUnknown);
+    if (code === 'UNREACHABLE' || code === 'UNEXPECTED_ANSWER') io.err(CONNECTION_HINT);
+    if (details !== undefined && outcome === 'unknown') io.err(details.ifUnknown);
   }
   return code === 'INVALID_REQUEST' || code === 'INVALID_OPTIONS' ? EXIT.usage : EXIT.failed;
 }

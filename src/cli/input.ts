@@ -1,13 +1,13 @@
 /** Parsing and validation of a command's arguments. */
-import { domainFault, leasedDomainFault } from '../base/domain.js';
+import { domainProblem, leasedDomainProblem } from '../base/domain.js';
 import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } from '../base/ids.js';
 import { MAX_NOTE_BYTES } from '../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { editDistance } from '../base/spelling.js';
-import { UsageFaults } from '../node/usage-error.js';
+import { UsageError } from '../node/usage-error.js';
 
 /** The arguments after the command's name. */
-export interface Words {
+export interface RawArgs {
   /** Operands, and flags that the command does not know. */
   readonly rest: readonly string[];
   /** How many items at the end of `rest` follow `--`. They are operands even if they look like flags. */
@@ -26,39 +26,39 @@ export class Input {
   /** How many of the last operands follow `--`. */
   readonly #literal: number;
   readonly #options: Readonly<Record<string, unknown>>;
-  readonly #faults: string[] = [];
+  readonly #problems: string[] = [];
 
-  constructor(words: Words) {
+  constructor(words: RawArgs) {
     this.#options = words.options;
     this.#literal = words.literal;
     const flags = words.rest.length - words.literal;
     words.rest.forEach((word, at) => {
-      if (at < flags && word.startsWith('-') && word !== '-') this.#faults.push(this.#unknownFlag(word));
+      if (at < flags && word.startsWith('-') && word !== '-') this.#problems.push(this.#unknownFlag(word));
       else this.#operands.push(word);
     });
   }
 
   /** The problems so far. `start` reports them together with those of the configuration. */
-  get faults(): readonly string[] {
-    return this.#faults;
+  get problems(): readonly string[] {
+    return this.#problems;
   }
 
   /** Records a problem that the command found itself. */
-  fault(text: string): void {
-    this.#faults.push(text);
+  addProblem(text: string): void {
+    this.#problems.push(text);
   }
 
   /** Throws a usage error if there was any problem, including an unread operand. */
   finish(command: string): void {
-    this.refuseRest();
-    if (this.#faults.length > 0)
-      throw new UsageFaults(`fencepost ${command} cannot be run (fencepost ${command} --help)`, this.#faults);
+    this.rejectExtraOperands();
+    if (this.#problems.length > 0)
+      throw new UsageError(`fencepost ${command} cannot be run (fencepost ${command} --help)`, this.#problems);
   }
 
   /** Reports unread operands, unless there is a problem already: they may be the values of unknown flags. */
-  refuseRest(): void {
-    if (this.#faults.length > 0) return;
-    for (const word of this.#operands.splice(0)) this.#faults.push(`unexpected argument ${JSON.stringify(word)}`);
+  rejectExtraOperands(): void {
+    if (this.#problems.length > 0) return;
+    for (const word of this.#operands.splice(0)) this.#problems.push(`unexpected argument ${JSON.stringify(word)}`);
   }
 
   /** The next operand, or undefined. */
@@ -69,23 +69,23 @@ export class Input {
   /** The next operand. Records a problem if there is none. */
   operand(name: string): string {
     const word = this.#operands.shift();
-    if (word === undefined) this.#faults.push(`${name} is missing`);
+    if (word === undefined) this.#problems.push(`${name} is missing`);
     return word ?? '';
   }
 
   /** Takes all operands after `--`, if any. Call this before reading the other operands. */
-  behindDashes(): readonly string[] {
+  afterDashes(): readonly string[] {
     return this.#literal === 0 ? [] : this.#operands.splice(-this.#literal);
   }
 
   /** The next operand as a domain to acquire. */
   domain(): Domain {
-    return this.#domain(domainFault);
+    return this.#domain(domainProblem);
   }
 
   /** The next operand as the domain of a lease, which may also be a slot such as `gpu#0`. */
   leasedDomain(): Domain {
-    return this.#domain(leasedDomainFault);
+    return this.#domain(leasedDomainProblem);
   }
 
   /** The next operand as a token. */
@@ -97,13 +97,13 @@ export class Input {
   optionalNode(): NodeId | undefined {
     const text = this.optionalOperand();
     if (text === undefined || isNodeId(text)) return text;
-    this.#faults.push(`node ${JSON.stringify(text)} must be 1–63 characters of [A-Za-z0-9._-]`);
+    this.#problems.push(`node ${JSON.stringify(text)} must be 1–63 characters of [A-Za-z0-9._-]`);
     return undefined;
   }
 
   /** The next operand as the name of a node. */
   node(): NodeId {
-    if (this.#operands.length === 0) this.#faults.push('the node is missing');
+    if (this.#operands.length === 0) this.#problems.push('the node is missing');
     return this.optionalNode() ?? ('' as NodeId);
   }
 
@@ -122,14 +122,14 @@ export class Input {
   text(flag: string): string | undefined {
     const value = this.value(flag);
     if (value !== true) return value;
-    this.#faults.push(`--${flag} needs a value`);
+    this.#problems.push(`--${flag} needs a value`);
     return undefined;
   }
 
   /** The values of a flag that may be repeated. */
   texts(flag: string): readonly string[] {
     const value = this.#options[flag];
-    if (value === true) this.#faults.push(`--${flag} needs a value`);
+    if (value === true) this.#problems.push(`--${flag} needs a value`);
     return Array.isArray(value) ? value.filter((one) => typeof one === 'string') : [];
   }
 
@@ -139,7 +139,7 @@ export class Input {
     if (text === undefined) return undefined;
     const value = /^\d{1,15}$/.test(text) ? Number(text) : NaN;
     if (value >= low && value <= high) return value;
-    this.#faults.push(`--${flag} must be a whole number from ${low} to ${high}, not ${JSON.stringify(text)}`);
+    this.#problems.push(`--${flag} must be a whole number from ${low} to ${high}, not ${JSON.stringify(text)}`);
     return undefined;
   }
 
@@ -154,37 +154,37 @@ export class Input {
     const text = this.text(flag);
     if (text === undefined) return undefined;
     const id = parseRequestId(text);
-    if (id === undefined) this.#faults.push(`--${flag} must be a UUID, not ${JSON.stringify(text)}`);
+    if (id === undefined) this.#problems.push(`--${flag} must be a UUID, not ${JSON.stringify(text)}`);
     return id;
   }
 
   /** The value of the required `--note`: the reason for an operator's intervention. */
   note(): string {
-    if (!this.has('note')) this.#faults.push('--note is missing: give a reason');
+    if (!this.has('note')) this.#problems.push('--note is missing: give a reason');
     const note = this.text('note');
     if (note === undefined) return '';
     const bytes = Buffer.byteLength(note);
     if (note.trim() === '' || bytes > MAX_NOTE_BYTES)
-      this.#faults.push(`--note must give a reason in 1 to ${MAX_NOTE_BYTES} bytes; this one has ${bytes}`);
+      this.#problems.push(`--note must give a reason in 1 to ${MAX_NOTE_BYTES} bytes; this one has ${bytes}`);
     return note;
   }
 
   #domain(problemOf: (text: string) => string | undefined): Domain {
     const text = this.operand('the domain');
     const problem = text === '' ? undefined : problemOf(text);
-    if (problem !== undefined) this.#faults.push(`domain ${JSON.stringify(text)} ${problem}`);
+    if (problem !== undefined) this.#problems.push(`domain ${JSON.stringify(text)} ${problem}`);
     return text as Domain;
   }
 
   /** Reports an unknown flag. Omits an attached value, as in `--password=x` or `-px`, which may be a secret. */
   #unknownFlag(word: string): string {
-    const meant = this.#meant(word);
-    const name = word.startsWith('--') || meant !== '' ? word.replace(/=.*/s, '') : word.slice(0, 2);
-    return `there is no flag ${name}${meant}`;
+    const suggestion = this.#suggestion(word);
+    const name = word.startsWith('--') || suggestion !== '' ? word.replace(/=.*/s, '') : word.slice(0, 2);
+    return `there is no flag ${name}${suggestion}`;
   }
 
   /** Suggests a flag that is at most two edits away, or that only adds the unit, as `--ttl-ms` does to `--ttl`. */
-  #meant(word: string): string {
+  #suggestion(word: string): string {
     const typed = word.replace(/^-+/, '').split('=')[0] ?? '';
     const near = Object.keys(this.#options).find((flag) => editDistance(typed, flag) <= 2 || flag === `${typed}-ms`);
     return near === undefined ? '' : `; did you mean --${near}?`;
@@ -194,7 +194,7 @@ export class Input {
     if (text === '') return ZERO_REVISION;
     const value = /^[1-9]\d{0,15}$/.test(text) ? Number(text) : NaN;
     if (Number.isSafeInteger(value)) return value as Revision;
-    this.#faults.push(`${name} must be a positive number of at most 16 digits, not ${JSON.stringify(text)}`);
+    this.#problems.push(`${name} must be a positive number of at most 16 digits, not ${JSON.stringify(text)}`);
     return ZERO_REVISION;
   }
 }

@@ -4,11 +4,11 @@ import { print } from './print.js';
 import { endedJson, endedRows } from './views.js';
 
 /** Prints the state of one lease, labelled `renewed` or `live`, and returns the exit code. */
-export function showLeaseState(io: Io, json: boolean, asked: string, lease: LeaseRef, state: LeaseState): number {
+export function showLeaseState(io: Io, json: boolean, label: string, lease: LeaseRef, state: LeaseState): number {
   switch (state.type) {
     case 'live':
-      print(io, json, { [asked]: true, domain: lease.domain, token: String(lease.token), ttlMs: state.ttlMs }, [
-        [asked, { text: 'yes', tone: 'good' }],
+      print(io, json, { [label]: true, domain: lease.domain, token: String(lease.token), ttlMs: state.ttlMs }, [
+        [label, { text: 'yes', tone: 'good' }],
         ['domain', lease.domain],
         ['token', String(lease.token)],
         ['ttl', `${state.ttlMs} ms`],
@@ -18,8 +18,8 @@ export function showLeaseState(io: Io, json: boolean, asked: string, lease: Leas
       print(
         io,
         json,
-        { [asked]: false, domain: lease.domain, token: String(lease.token), ended: endedJson(state.ended) },
-        [[asked, { text: 'no', tone: 'bad' }], ...endedRows(state.ended)],
+        { [label]: false, domain: lease.domain, token: String(lease.token), ended: endedJson(state.ended) },
+        [[label, { text: 'no', tone: 'bad' }], ...endedRows(state.ended)],
       );
       return EXIT.no;
   }

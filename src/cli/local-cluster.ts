@@ -9,8 +9,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseAddress } from '../base/address.js';
 import { NO_HTTP, type NodeConfig } from '../node/config/types.js';
-import { UsageFaults } from '../node/usage-error.js';
-import { ask, leaderOf, type NodeStatus } from './commands/status.js';
+import { UsageError } from '../node/usage-error.js';
+import { queryStatus, leaderOf, type NodeStatus } from './commands/status.js';
 import { DEFAULT_ENDPOINTS, ENDPOINTS_VARIABLE } from './endpoints.js';
 import type { Io } from './io.js';
 import { isRoutine, readableLine } from './log-line.js';
@@ -28,15 +28,15 @@ const STOP_MS = 20_000;
 /** How long to wait for a leader before reporting a problem, in milliseconds. */
 const LEADER_MS = 30_000;
 /** The timeout of one status call, in milliseconds. */
-const ASK_MS = 1_000;
+const STATUS_TIMEOUT_MS = 1_000;
 
 /** Whether and where the data is kept after the run. */
-export interface Keeps {
+export interface DataRetention {
   /** The directory to delete for a fresh start, or undefined if the data is temporary. */
   readonly folder: string | undefined;
 }
 
-interface Running {
+interface NodeProcess {
   readonly node: LocalNode;
   readonly process: ChildProcess;
   /** Exit code, or -1 after a signal. */
@@ -46,11 +46,11 @@ interface Running {
 /** Runs the nodes until `stop` aborts or all have exited. Returns 0 after `stop`, otherwise the highest exit code. */
 export async function runLocalCluster(
   nodes: readonly LocalNode[],
-  keeps: Keeps,
+  retention: DataRetention,
   io: Io,
   stop: AbortSignal,
 ): Promise<number> {
-  await refuseTakenPorts(nodes);
+  await checkPortsFree(nodes);
   io.out(`Starting ${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'} …`);
   const log = new StartupLog((line) => {
     io.out(line);
@@ -63,17 +63,17 @@ export async function runLocalCluster(
     });
     if (stop.aborted) resolve();
   });
-  const over = new AbortController();
-  const announced = announce(running, keeps, io, log, over.signal);
+  const cancelled = new AbortController();
+  const announced = announce(running, retention, io, log, cancelled.signal);
   await Promise.race([stopped, allEnded]);
-  over.abort();
+  cancelled.abort();
   await announced;
-  const codes = await endAll(running, allEnded, io);
+  const codes = await stopAll(running, allEnded, io);
   return stop.aborted ? 0 : Math.max(...codes.map((code) => (code < 0 ? 1 : code)));
 }
 
 /** Checks the ports before any node starts, so that one error lists every conflict. */
-async function refuseTakenPorts(nodes: readonly LocalNode[]): Promise<void> {
+async function checkPortsFree(nodes: readonly LocalNode[]): Promise<void> {
   const wanted = nodes.flatMap(({ file, config }) => [
     { file, address: config.clientAddress },
     { file, address: config.peerAddress },
@@ -84,13 +84,13 @@ async function refuseTakenPorts(nodes: readonly LocalNode[]): Promise<void> {
     return first === file ? [] : [`${address} appears in both ${first} and ${file}`];
   });
   if (twice.length > 0)
-    throw new UsageFaults('Each node needs its own clientAddress, peerAddress and httpAddress', twice);
+    throw new UsageError('Each node needs its own clientAddress, peerAddress and httpAddress', twice);
   const taken = await Promise.all(
     wanted.map(async ({ file, address }) => ((await isFree(address)) ? [] : [`${address} is in use (${file})`])),
   );
-  const faults = taken.flat();
-  if (faults.length === 0) return;
-  throw new UsageFaults('The nodes cannot listen; stop the process on these ports (another local cluster?)', faults);
+  const problems = taken.flat();
+  if (problems.length === 0) return;
+  throw new UsageError('The nodes cannot listen; stop the process on these ports (another local cluster?)', problems);
 }
 
 /** Whether a server can listen on `address` right now. */
@@ -109,7 +109,7 @@ export function isFree(address: string): Promise<boolean> {
   });
 }
 
-function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): Running {
+function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): NodeProcess {
   const main = fileURLToPath(new URL('main.js', import.meta.url));
   const preload = new URL('end-with-parent.js', import.meta.url).href;
   const child = spawn(process.execPath, ['--import', preload, main, 'start', '--config', node.file], {
@@ -146,24 +146,24 @@ function environmentWithoutSettings(io: Io): NodeJS.ProcessEnv {
 
 /** Waits until every node knows a leader, then prints the next steps. Returns early when `cancelled` aborts. */
 async function announce(
-  running: readonly Running[],
-  keeps: Keeps,
+  running: readonly NodeProcess[],
+  retention: DataRetention,
   io: Io,
   log: StartupLog,
-  over: AbortSignal,
+  cancelled: AbortSignal,
 ): Promise<void> {
   const endpoints = running.map((one) => one.node.config.clientAddress);
-  const cluster = io.connect(endpoints, ASK_MS);
+  const cluster = io.connect(endpoints, STATUS_TIMEOUT_MS);
   try {
     const until = performance.now() + LEADER_MS;
     for (;;) {
-      const nodes = await Promise.all(endpoints.map((endpoint) => ask(cluster, endpoint)));
-      if (over.aborted) return;
+      const nodes = await Promise.all(endpoints.map((endpoint) => queryStatus(cluster, endpoint)));
+      if (cancelled.aborted) return;
       const late = performance.now() > until;
-      if (nodes.every(serves)) log.discard();
+      if (nodes.every(knowsLeader)) log.discard();
       else if (late) log.flush();
-      if (nodes.every(serves) || (late && leaderOf(nodes) !== undefined)) {
-        io.out(whatToTry(running, nodes, keeps, io));
+      if (nodes.every(knowsLeader) || (late && leaderOf(nodes) !== undefined)) {
+        io.out(nextSteps(running, nodes, retention, io));
         return;
       }
       if (late) {
@@ -178,11 +178,16 @@ async function announce(
 }
 
 /** Whether the node knows a leader, which may be itself. */
-function serves(node: NodeStatus): boolean {
+function knowsLeader(node: NodeStatus): boolean {
   return 'answered' in node && node.answered.answer.leader !== undefined;
 }
 
-function whatToTry(running: readonly Running[], nodes: readonly NodeStatus[], keeps: Keeps, io: Io): string {
+function nextSteps(
+  running: readonly NodeProcess[],
+  nodes: readonly NodeStatus[],
+  retention: DataRetention,
+  io: Io,
+): string {
   const endpoints = running.map((one) => one.node.config.clientAddress).join(',');
   const usual = endpoints === DEFAULT_ENDPOINTS.join(',');
   const about = pairs(
@@ -191,7 +196,7 @@ function whatToTry(running: readonly Running[], nodes: readonly NodeStatus[], ke
         const state = nodes[at];
         return [
           node.config.nodeId,
-          state !== undefined && serves(state)
+          state !== undefined && knowsLeader(state)
             ? { text: `process ${process.pid ?? 'unknown'}`, tone: 'good' }
             : { text: 'not ready; see the log lines above', tone: 'bad' },
         ];
@@ -205,7 +210,7 @@ function whatToTry(running: readonly Running[], nodes: readonly NodeStatus[], ke
     running.length > 1
       ? '\n  kill -9 PID   # kill the leader that status shows, then run status and acquire again'
       : '';
-  const { folder } = keeps;
+  const { folder } = retention;
   const after =
     folder === undefined
       ? 'the data is then deleted (use --data-dir to keep it).'
@@ -224,7 +229,7 @@ Ctrl-C here stops the nodes; ${after}
 }
 
 /** Sends SIGTERM to every node, and SIGKILL to those that are still running after {@link STOP_MS}. */
-async function endAll(running: readonly Running[], allEnded: Promise<number[]>, io: Io): Promise<number[]> {
+async function stopAll(running: readonly NodeProcess[], allEnded: Promise<number[]>, io: Io): Promise<number[]> {
   for (const one of running) one.process.kill('SIGTERM');
   const late = new AbortController();
   const timer = pause(STOP_MS, 'late' as const, { signal: late.signal }).catch(() => 'ended' as const);

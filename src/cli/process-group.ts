@@ -11,8 +11,8 @@ export type CommandEnd =
   | { readonly type: 'notStarted'; readonly error: NodeJS.ErrnoException };
 
 /** The first interval between checks for leftover processes, in milliseconds. It doubles up to the maximum. */
-const FIRST_LOOK_MS = 20;
-const MAX_LOOK_MS = 500;
+const FIRST_POLL_MS = 20;
+const MAX_POLL_MS = 500;
 
 /**
  * Runs a command in its own process group, so that signals reach all its descendants and their exit can be detected.
@@ -59,7 +59,7 @@ export class ProcessGroup {
 
   /** Resolves once {@link isGone} is true. Call it after {@link ended} has resolved. */
   async untilGone(): Promise<void> {
-    for (let ms = FIRST_LOOK_MS; !this.isGone(); ms = Math.min(2 * ms, MAX_LOOK_MS)) await pause(ms);
+    for (let ms = FIRST_POLL_MS; !this.isGone(); ms = Math.min(2 * ms, MAX_POLL_MS)) await pause(ms);
   }
 }
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { FencepostError } from '../client/errors.js';
 import { ResourceError } from '../guard/admin/resource-error.js';
-import { UsageFaults } from '../node/usage-error.js';
+import { UsageError } from '../node/usage-error.js';
 import type { CommandSpec, OptionSpec } from './command.js';
 import { printFailure } from './failure.js';
 import { Input } from './input.js';
@@ -62,8 +62,8 @@ const EXIT_CODES = `Exit codes: 0 success; 1 not granted, or the lease is not li
 problems); 3 the cluster was unreachable or returned an error.`;
 
 /** Runs a command line and returns its exit code. `args` excludes `node` and the script. Prints expected errors. */
-export async function runProgram(words: readonly string[], given: Io): Promise<number> {
-  const hideSecrets = secretHider(words, given.environment);
+export async function runProgram(args: readonly string[], given: Io): Promise<number> {
+  const hideSecrets = secretHider(args, given.environment);
   const io: Io = {
     ...given,
     hideSecrets,
@@ -71,32 +71,32 @@ export async function runProgram(words: readonly string[], given: Io): Promise<n
       given.err(hideSecrets(text));
     },
   };
-  const json = ownWords(words).includes('--json');
+  const json = ownArgs(args).includes('--json');
   try {
-    return await parse(words, io);
+    return await parse(args, io);
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
-    if (error instanceof UsageFaults) {
+    if (error instanceof UsageError) {
       io.err(error.message);
       return EXIT.usage;
     }
     if (error instanceof FencepostError || error instanceof ResourceError) {
-      return printFailure(io, json, words[0] ?? 'fencepost', error);
+      return printFailure(io, json, args[0] ?? 'fencepost', error);
     }
     throw error;
   }
 }
 
 /** Returns the arguments before `--`. Those after it belong to the command that `run` starts. */
-function ownWords(words: readonly string[]): readonly string[] {
-  const dashes = words.indexOf('--');
-  return dashes < 0 ? words : words.slice(0, dashes);
+function ownArgs(args: readonly string[]): readonly string[] {
+  const dashes = args.indexOf('--');
+  return dashes < 0 ? args : args.slice(0, dashes);
 }
 
-async function parse(words: readonly string[], io: Io): Promise<number> {
-  const wanted = words[0] === 'help' ? words[1] : words[0];
+async function parse(args: readonly string[], io: Io): Promise<number> {
+  const wanted = args[0] === 'help' ? args[1] : args[0];
   const chosen = COMMANDS.find((entry) => entry.name === wanted);
-  const program = quiet(new Command('fencepost'), io)
+  const program = redirect(new Command('fencepost'), io)
     .description('Leases with fencing tokens.')
     .version(ownVersion(), '-V, --version', 'print the version')
     .addHelpText(
@@ -105,16 +105,16 @@ async function parse(words: readonly string[], io: Io): Promise<number> {
     );
   let run: (() => Promise<number>) | undefined;
   for (const entry of COMMANDS) {
-    const command = quiet(program.command(entry.name), io).description(entry.about);
+    const command = redirect(program.command(entry.name), io).description(entry.about);
     // Only the chosen command needs its flags. The others are registered so that `--help` lists them.
     if (entry !== chosen) continue;
     const { spec } = await entry.load();
     describe(command, spec);
     command.action(() => {
-      run = () => spec.run(inputOf(command, words), io);
+      run = () => spec.run(inputOf(command, args), io);
     });
   }
-  program.parse(['node', 'fencepost', ...words]);
+  program.parse(['node', 'fencepost', ...args]);
   return run === undefined ? EXIT.usage : await run();
 }
 
@@ -124,7 +124,7 @@ function ownVersion(): string {
 }
 
 /** Makes commander throw instead of exiting, and print through `io`. */
-function quiet(command: Command, io: Io): Command {
+function redirect(command: Command, io: Io): Command {
   return command
     .exitOverride()
     .configureHelp({ optionTerm: (option) => option.flags.replace('[', '<').replace(']', '>') })
@@ -150,7 +150,7 @@ function describe(command: Command, spec: CommandSpec): void {
 
 function addOption(command: Command, option: OptionSpec): void {
   if (option.value === undefined) command.option(`--${option.flag}`, option.about);
-  else if (option.many === true)
+  else if (option.repeatable === true)
     command.option(`--${option.flag} [${option.value}]`, option.about, (text, before: string[] | undefined) => [
       ...(before ?? []),
       text,
@@ -158,9 +158,9 @@ function addOption(command: Command, option: OptionSpec): void {
   else command.option(`--${option.flag} [${option.value}]`, option.about);
 }
 
-function inputOf(command: Command, words: readonly string[]): Input {
-  const dashes = ownWords(words).length < words.length;
-  const literal = dashes ? words.length - ownWords(words).length - 1 : 0;
+function inputOf(command: Command, args: readonly string[]): Input {
+  const dashes = ownArgs(args).length < args.length;
+  const literal = dashes ? args.length - ownArgs(args).length - 1 : 0;
   // Commander keeps the `--` itself in `args` only if an unknown flag precedes it.
   const at = command.args.length - literal - 1;
   const rest = dashes && command.args[at] === '--' ? command.args.toSpliced(at, 1) : command.args;

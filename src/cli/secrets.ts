@@ -7,7 +7,7 @@ import { printable } from './printable.js';
 const HIDDEN = '***';
 
 /** A secret and its surrounding text, which distinguishes it from the same characters elsewhere in a message. */
-type Found = readonly [before: string, secret: string, after: string];
+type SecretMatch = readonly [before: string, secret: string, after: string];
 
 /** Each pattern captures the three parts of a {@link SecretMatch}. */
 const PASSWORDS = [
@@ -21,7 +21,7 @@ const PASSWORDS = [
 /** Flags whose value is a secret in other tools. No Fencepost command has such a flag. */
 const SECRET_FLAG = /^(?:-[apPw]|--?[\w-]*(?:pass|password|passwd|passphrase|pwd|secret|auth|key))$/;
 /** The first part of an address that a space has split before its `@`. */
-const CUT_ADDRESS = /:\/\/[^@]*$/;
+const SPLIT_ADDRESS = /:\/\/[^@]*$/;
 /** Base64 as long as a line of a PEM file. A leading slash marks a path. */
 const BASE64 = /^(?!\/)(?=.*[a-z])(?=.*[A-Z])(?=.*\d)[A-Za-z0-9+/=\r\n]{64,}$/s;
 /** Base64 counts as a key only after such a flag or variable, because a long domain may look the same. */
@@ -40,7 +40,7 @@ export function secretHider(
   return (message) => replacements.reduce((shown, [text, hidden]) => shown.replaceAll(text, () => hidden), message);
 }
 
-function secretsIn(words: readonly string[]): Found[] {
+function secretsIn(words: readonly string[]): SecretMatch[] {
   const found = keysIn(words);
   words.forEach((word, at) => {
     for (const pattern of PASSWORDS) {
@@ -49,14 +49,14 @@ function secretsIn(words: readonly string[]): Found[] {
     }
     const previous = words[at - 1] ?? '';
     if (SECRET_FLAG.test(previous)) found.push(['"', word, '"']);
-    if (CUT_ADDRESS.test(previous) && word.lastIndexOf('@') > 0)
+    if (SPLIT_ADDRESS.test(previous) && word.lastIndexOf('@') > 0)
       found.push(['', word.slice(0, word.lastIndexOf('@')), '@']);
   });
   return found;
 }
 
 /** Finds keys in base64 and in PEM form, which a shell may have split into words. A message may quote any fragment. */
-function keysIn(words: readonly string[]): Found[] {
+function keysIn(words: readonly string[]): SecretMatch[] {
   const pems = words.join(' ').match(/(?<=PRIVATE KEY-----).*?(?=-----END|$)/gs) ?? [];
   const encoded = words
     .filter((word, at) => KEY_SETTING.test(word) || KEY_SETTING.test(words[at - 1] ?? ''))
@@ -67,11 +67,11 @@ function keysIn(words: readonly string[]): Found[] {
 }
 
 /** The forms in which a message may show a secret, each with what to show instead. */
-function replacementsFor([before, secret, after]: Found): (readonly [string, string])[] {
+function replacementsFor([before, secret, after]: SecretMatch): (readonly [string, string])[] {
   // Lists are split at commas, and paths lose repeated slashes.
   const parts = secret.split(/[,/]/);
   const pieces = parts
-    .map((part, at): Found => [at === 0 ? before : '', part, at === parts.length - 1 ? after : ''])
+    .map((part, at): SecretMatch => [at === 0 ? before : '', part, at === parts.length - 1 ? after : ''])
     .filter(([, part]) => part.length > 2);
   return [[before, secret, after] as const, ...pieces].flatMap(([left, text, right]) =>
     [text, printable(text), JSON.stringify(text).slice(1, -1)].map(

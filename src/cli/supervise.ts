@@ -10,7 +10,7 @@ import { type CommandEnd, ProcessGroup } from './process-group.js';
 import { REASONS } from './views.js';
 
 /** The command to run and the way to stop it. */
-export interface Orders {
+export interface SuperviseOptions {
   /** The program's name or path, followed by its arguments. */
   readonly command: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
@@ -31,18 +31,18 @@ export type Outcome =
   | { readonly type: 'lost' };
 
 /** The longest interval between two checks of the lease's deadline, in milliseconds. */
-const MAX_LOOK_MS = 1_000;
+const MAX_CHECK_INTERVAL_MS = 1_000;
 
 /** Runs the command and resolves when its whole process group has exited. */
-export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, orders: Orders): Promise<Outcome> {
-  const { command, environment, stopSignal, killAfterMs, say, forward } = orders;
+export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options: SuperviseOptions): Promise<Outcome> {
+  const { command, environment, stopSignal, killAfterMs, say, forward } = options;
   const group = new ProcessGroup(command, environment);
   forward((signal) => {
     group.signal(signal);
   });
   let stopped = false;
   const isStopped = (): boolean => stopped;
-  let look: NodeJS.Timeout | undefined;
+  let checkTimer: NodeJS.Timeout | undefined;
   let kill: NodeJS.Timeout | undefined;
   const killNow = (): void => {
     group.signal('SIGKILL');
@@ -58,20 +58,20 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, orders:
     if (stopped) killNow();
     else stop(`The lease is lost: ${whyLost(lease.signal.reason)}.`);
   };
-  const lookAtClocks = (): void => {
+  const checkDeadline = (): void => {
     // `leftMs` reads the clocks. If the deadline has passed, it aborts the lease's signal, which calls `lost`.
     const leftMs = lease.leftMs();
     if (isStopped()) return;
     if (leftMs <= killAfterMs)
       stop(`The lease is nearly lost: no renewal was confirmed, and ${Math.floor(leftMs)} ms are left.`);
-    else look = setTimeout(lookAtClocks, Math.min(leftMs - killAfterMs, MAX_LOOK_MS));
+    else checkTimer = setTimeout(checkDeadline, Math.min(leftMs - killAfterMs, MAX_CHECK_INTERVAL_MS));
   };
   // If this process crashes, the lease is no longer renewed, so the command must not survive it.
   process.once('exit', killNow);
   lease.signal.addEventListener('abort', lost);
   try {
     if (lease.signal.aborted) lost();
-    else lookAtClocks();
+    else checkDeadline();
     const end = await group.ended;
     if (end.type === 'notStarted') return end;
     if (!group.isGone()) {
@@ -82,7 +82,7 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, orders:
     lease.leftMs();
     return isStopped() ? { type: 'lost' } : end;
   } finally {
-    clearTimeout(look);
+    clearTimeout(checkTimer);
     clearTimeout(kill);
     lease.signal.removeEventListener('abort', lost);
     process.off('exit', killNow);

@@ -48,9 +48,9 @@ function* layOut(columns: readonly Column[], rows: readonly (readonly Cell[])[],
   for (const row of rows) {
     const cells = columns.map((column, at) => {
       const { text, tone } = parts(row[at]);
-      const room = ' '.repeat((widths[at] ?? 0) - text.length);
+      const padding = ' '.repeat((widths[at] ?? 0) - text.length);
       // The padding stays outside the colour codes, so that `trimEnd` can remove it after the last cell.
-      return column.numeric === true ? room + toned(text, tone, colour) : toned(text, tone, colour) + room;
+      return column.numeric === true ? padding + toned(text, tone, colour) : toned(text, tone, colour) + padding;
     });
     yield cells.join('  ').trimEnd();
   }

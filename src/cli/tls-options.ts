@@ -1,6 +1,6 @@
 /** The TLS flags of the commands that call a cluster. Any one of them enables TLS. */
 import { resolve } from 'node:path';
-import { tlsFaults, type TlsOptions } from '../client/rpc/tls-files.js';
+import { tlsFileProblems, type TlsOptions } from '../client/rpc/tls-files.js';
 import type { OptionSpec } from './command.js';
 import type { Input } from './input.js';
 import type { Io } from './io.js';
@@ -30,6 +30,6 @@ export function readTls(input: Input, io: Io): TlsOptions | undefined {
   };
   const tls = { caFile: pathOf('caFile'), certFile: pathOf('certFile'), keyFile: pathOf('keyFile') };
   if (Object.values(tls).every((path) => path === undefined)) return undefined;
-  for (const fault of tlsFaults(tls, originOf)) input.fault(fault);
+  for (const problem of tlsFileProblems(tls, originOf)) input.addProblem(problem);
   return tls;
 }

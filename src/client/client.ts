@@ -24,8 +24,8 @@ import {
   observeSettings,
 } from './options.js';
 import type { OpenChannel } from './rpc/channel.js';
-import { type AnswerTo, type CallOutcome, Transport } from './rpc/retry.js';
-import type { Surroundings } from './runtime.js';
+import { type ResponseTo, type CallOutcome, Transport } from './rpc/retry.js';
+import type { Runtime } from './runtime.js';
 import {
   domainInfo,
   type DomainInfo,
@@ -41,17 +41,12 @@ import { type Observation, observe, type ObservePorts } from './watch/observe.js
 const STATUS_MS = 2_000;
 
 /** Creates a client with the given runtime and channels. `connect`, the tests and the simulator use it. */
-export let createClient: (
-  options: ConnectOptions,
-  surroundings: Surroundings,
-  open: OpenChannel,
-  openWatch: OpenWatch,
-) => Client;
+export let createClient: (options: ConnectOptions, runtime: Runtime, open: OpenChannel, openWatch: OpenWatch) => Client;
 
 /** A client of one cluster, created by {@link connect}. It keeps the process alive while it holds leases. */
 export class Client implements AsyncDisposable {
   readonly #settings: ClientSettings;
-  readonly #surroundings: Surroundings;
+  readonly #runtime: Runtime;
   readonly #transport: Transport;
   readonly #holdings: Holdings;
   readonly #elections = new Set<AbortController>();
@@ -63,22 +58,22 @@ export class Client implements AsyncDisposable {
     createClient = (...all) => new Client(...all);
   }
 
-  private constructor(options: ConnectOptions, surroundings: Surroundings, open: OpenChannel, openWatch: OpenWatch) {
+  private constructor(options: ConnectOptions, runtime: Runtime, open: OpenChannel, openWatch: OpenWatch) {
     this.#settings = clientSettings(options);
-    this.#surroundings = surroundings;
-    const timeline = new Timeline(surroundings.clocks);
+    this.#runtime = runtime;
+    const timeline = new Timeline(runtime.clocks);
     this.#transport = new Transport(this.#settings.endpoints, {
       timeline,
-      timers: surroundings.timers,
-      random: () => surroundings.random(),
+      timers: runtime.timers,
+      random: () => runtime.random(),
       open,
     });
-    this.#holdings = new Holdings(this.#settings, surroundings, timeline, this.#transport);
+    this.#holdings = new Holdings(this.#settings, runtime, timeline, this.#transport);
     this.#observePorts = {
       endpoints: this.#settings.endpoints,
       open: openWatch,
       timeline,
-      surroundings,
+      runtime,
       giveUpMs: this.#settings.callTimeoutMs,
       closed: this.#closed.signal,
     };
@@ -153,11 +148,7 @@ export class Client implements AsyncDisposable {
     try {
       const acquireLease = (settings: AcquireOptions, retrying: (error: FencepostError) => void): Promise<Lease> =>
         this.#holdings.acquireOrThrow(domain, settings, retrying);
-      return await elect(
-        { surroundings: this.#surroundings, close: close.signal, acquire: acquireLease },
-        options,
-        lead,
-      );
+      return await elect({ runtime: this.#runtime, close: close.signal, acquire: acquireLease }, options, lead);
     } finally {
       this.#elections.delete(close);
     }
@@ -176,8 +167,8 @@ export class Client implements AsyncDisposable {
    * that this client acquired are renewed automatically.
    */
   async renew(domain: string, token: bigint): Promise<TokenState> {
-    const answer = await this.#request({ type: 'renew', leases: [checkedLease(domain, token)] });
-    const [state] = answer.results;
+    const response = await this.#request({ type: 'renew', leases: [checkedLease(domain, token)] });
+    const [state] = response.results;
     if (state === undefined) throw new UnexpectedAnswerError('The response to a renewal of one lease has no result.');
     return tokenState(state);
   }
@@ -195,8 +186,8 @@ export class Client implements AsyncDisposable {
    * time you act on it. The resource must compare tokens itself.
    */
   async verify(domain: string, token: bigint, freshness: Freshness = 'linearizable'): Promise<TokenState> {
-    const answer = await this.#request({ type: 'verify', lease: checkedLease(domain, token), freshness });
-    return tokenState(answer.outcome);
+    const response = await this.#request({ type: 'verify', lease: checkedLease(domain, token), freshness });
+    return tokenState(response.outcome);
   }
 
   /**
@@ -240,9 +231,9 @@ export class Client implements AsyncDisposable {
       this.endpoints.map(async (endpoint): Promise<NodeStatus> => {
         const outcome = await this.#transport.once({ type: 'getStatus' }, STATUS_MS, endpoint).result;
         if (outcome.type === 'failed') return { type: 'failed', endpoint, error: outcome.error };
-        const { answer, header, version } = outcome;
+        const { answer: response, header, version } = outcome;
         const { cluster, incarnation } = header ?? { cluster: '', incarnation: '' };
-        return { type: 'answered', endpoint, cluster, incarnation, version, status: nodeInfo(answer) };
+        return { type: 'answered', endpoint, cluster, incarnation, version, status: nodeInfo(response) };
       }),
     );
   }
@@ -267,8 +258,8 @@ export class Client implements AsyncDisposable {
    * repeat the call to continue. Repeating is safe. `force` applies the change even if the cluster may lose quorum.
    */
   async changeMembers(change: MembersChange, force = false): Promise<MembersProgress> {
-    const answer = await this.#request({ type: 'changeMembers', change: checkedChange(change), force });
-    return membersProgress(answer);
+    const response = await this.#request({ type: 'changeMembers', change: checkedChange(change), force });
+    return membersProgress(response);
   }
 
   /**
@@ -292,7 +283,7 @@ export class Client implements AsyncDisposable {
     return this.#holdings.close(closed);
   }
 
-  async #request<C extends Call>(call: C): Promise<AnswerTo<C>> {
+  async #request<C extends Call>(call: C): Promise<ResponseTo<C>> {
     const outcome: CallOutcome<C> = await this.#transport.call(call, this.#settings.callTimeoutMs).result;
     if (outcome.type === 'failed') throw outcome.error;
     return outcome.answer;

@@ -2,7 +2,7 @@
 import type { NotGrantedReason } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import { ERRORS, type Failure, type Outcome, type Reason } from '../base/errors.js';
-import { withTextTokens } from '../base/json.js';
+import { withStringTokens } from '../base/json.js';
 import { CLIENT_ERRORS, type ErrorCode } from './error-codes.js';
 import type { EndInfo, LeaseInfo } from './views.js';
 
@@ -43,7 +43,7 @@ export abstract class FencepostError extends Error {
 
   /** Returns the message and all fields for `JSON.stringify`, with tokens and revisions as decimal strings. */
   toJSON(): Record<string, unknown> {
-    return { ...withTextTokens(this), message: this.message };
+    return { ...withStringTokens(this), message: this.message };
   }
 }
 
@@ -138,15 +138,15 @@ export function errorWith(
   message: string,
   details?: ErrorDetails,
 ): FencepostError {
-  return isOwn(code) ? new CLASSES[code](message, details) : new ClusterError(code, message, details);
+  return isClientCode(code) ? new CLASSES[code](message, details) : new ClusterError(code, message, details);
 }
 
-function isOwn(code: ErrorCode): code is keyof typeof CLASSES {
+function isClientCode(code: ErrorCode): code is keyof typeof CLASSES {
   return code in CLASSES;
 }
 
 /** Copies the error of a call, with a different message or outcome. */
-export function retold({ code }: FencepostError, message: string, details: ErrorDetails): FencepostError {
+export function rewrapError({ code }: FencepostError, message: string, details: ErrorDetails): FencepostError {
   assert(
     code !== 'NOT_GRANTED' && code !== 'LEASE_LOST' && code !== 'COMPACTED',
     () => `${code} is not the error of a call and cannot be copied`,
@@ -155,7 +155,7 @@ export function retold({ code }: FencepostError, message: string, details: Error
 }
 
 /** Creates the error for a failure that the node at `endpoint` reported. */
-export function errorOf(failure: Failure, endpoint: string): ClusterError {
+export function errorFromFailure(failure: Failure, endpoint: string): ClusterError {
   return new ClusterError(failure.reason, `${failure.message} (from ${endpoint}). ${ERRORS[failure.reason].remedy}`, {
     outcome: failure.outcome,
   });
@@ -186,7 +186,7 @@ export class NotGrantedError extends FencepostError {
     super(
       'NOT_GRANTED',
       CLIENT_ERRORS.NOT_GRANTED,
-      `${domain} was not granted${waited(reason, waitMs)}: ${own ? HELD_BY_ITSELF : why(reason, current)}.`,
+      `${domain} was not granted${waited(reason, waitMs)}: ${own ? HELD_BY_THIS_CLIENT : why(reason, current)}.`,
       {
         retryable: reason !== 'slots_differ',
       },
@@ -197,7 +197,7 @@ export class NotGrantedError extends FencepostError {
   }
 }
 
-const HELD_BY_ITSELF =
+const HELD_BY_THIS_CLIENT =
   'this client already holds it, and leases are not re-entrant. Pass the lease to nested code, or wait for its release';
 
 function waited(reason: NotGrantedReason, waitMs: number): string {

@@ -9,7 +9,7 @@ import { openPipelineChannel } from './rpc/pipeline-channel.js';
 import { ReconnectingChannel } from './rpc/reconnecting-channel.js';
 import { securityOf } from './rpc/tls.js';
 import { openGrpcChannel } from './rpc/unary-channel.js';
-import { systemSurroundings } from './runtime.js';
+import { systemRuntime } from './runtime.js';
 import { grpcWatches } from './watch/grpc.js';
 
 /**
@@ -23,7 +23,7 @@ export function connect(options: ConnectOptions): Client {
   const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;
   return createClient(
     options,
-    systemSurroundings(),
+    systemRuntime(),
     (endpoint) => new ReconnectingChannel(() => open(endpoint, security)),
     grpcWatches(security),
   );

@@ -59,18 +59,18 @@ export interface MemberInfo {
 }
 
 /** Converts a status response to its public type. */
-export function nodeInfo(answer: GetStatusAnswer): NodeInfo {
-  const { node, leader, role, term, members, alarms } = answer;
+export function nodeInfo(response: GetStatusAnswer): NodeInfo {
+  const { node, leader, role, term, members, alarms } = response;
   return serializable({
     node,
     leader,
     role,
     term,
-    base: BigInt(answer.base),
-    lastRevision: BigInt(answer.lastRevision),
-    durableRevision: BigInt(answer.durableRevision),
-    committedRevision: BigInt(answer.committedRevision),
-    appliedRevision: BigInt(answer.appliedRevision),
+    base: BigInt(response.base),
+    lastRevision: BigInt(response.lastRevision),
+    durableRevision: BigInt(response.durableRevision),
+    committedRevision: BigInt(response.committedRevision),
+    appliedRevision: BigInt(response.appliedRevision),
     members: members.map(memberInfo),
     alarms,
   });

@@ -2,9 +2,9 @@
 import { hostname } from 'node:os';
 import type { Metadata } from '../base/api.js';
 import {
-  domainFault,
-  leasedDomainFault,
-  MAX_COUNTING_NAME_BYTES,
+  domainProblem,
+  leasedDomainProblem,
+  MAX_SEMAPHORE_NAME_BYTES,
   MAX_DOMAIN_BYTES,
   MAX_SLOTS,
 } from '../base/domain.js';
@@ -22,7 +22,7 @@ import {
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { utf8Length } from '../base/utf8.js';
 import { type FencepostError, InvalidOptionsError } from './errors.js';
-import { tlsFaults, type TlsOptions } from './rpc/tls-files.js';
+import { tlsFileProblems, type TlsOptions } from './rpc/tls-files.js';
 
 /** The options of {@link connect}. */
 export interface ConnectOptions {
@@ -127,7 +127,7 @@ const ENDPOINT = /^(?:\[[0-9A-Fa-f:.%]+\]|[^\s:/[\]]+):(\d{1,5})$/;
 
 /** Validates the options of `connect`. */
 export function clientSettings(options: ConnectOptions): ClientSettings {
-  refuseNoObject('connect', options);
+  requireObject('connect', options);
   const {
     endpoints,
     holder = defaultHolder(),
@@ -136,67 +136,69 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
     tls,
     ...others
   } = options;
-  const faults = unknownFaults(others);
+  const problems = unknownOptionProblems(others);
   if (!Array.isArray(endpoints) || endpoints.length === 0 || endpoints.length > MAX_ENDPOINTS) {
-    faults.push(`endpoints must be a list of 1 to ${MAX_ENDPOINTS} addresses`);
+    problems.push(`endpoints must be a list of 1 to ${MAX_ENDPOINTS} addresses`);
   } else {
     const seen = new Set<unknown>();
     for (const endpoint of endpoints as readonly unknown[]) {
       const port = typeof endpoint === 'string' ? ENDPOINT.exec(endpoint)?.[1] : undefined;
       if (port === undefined || Number(port) < 1 || Number(port) > 65_535) {
-        faults.push(`endpoints: ${show(endpoint)} must be host:port (IPv6 in brackets, port 1 to 65535)`);
+        problems.push(`endpoints: ${show(endpoint)} must be host:port (IPv6 in brackets, port 1 to 65535)`);
       }
-      if (seen.has(endpoint)) faults.push(`endpoints: ${show(endpoint)} is listed twice`);
+      if (seen.has(endpoint)) problems.push(`endpoints: ${show(endpoint)} is listed twice`);
       seen.add(endpoint);
     }
   }
   if (typeof holder !== 'string' || !holder.isWellFormed() || !within(utf8Length(holder), 1, MAX_HOLDER_BYTES)) {
-    faults.push(`holder must be a well-formed string of 1 to ${MAX_HOLDER_BYTES} bytes`);
+    problems.push(`holder must be a well-formed string of 1 to ${MAX_HOLDER_BYTES} bytes`);
   }
   if (!isInteger(callTimeoutMs, MIN_CALL_MS, MAX_CALL_MS)) {
-    faults.push(`callTimeoutMs must be an integer from ${MIN_CALL_MS} to ${MAX_CALL_MS}, not ${show(callTimeoutMs)}`);
+    problems.push(`callTimeoutMs must be an integer from ${MIN_CALL_MS} to ${MAX_CALL_MS}, not ${show(callTimeoutMs)}`);
   }
   if (!TRANSPORTS.includes(transport))
-    faults.push(`transport must be ${TRANSPORTS.join(' or ')}, not ${show(transport)}`);
-  if (tls !== undefined) faults.push(...tlsOptionFaults(tls));
-  refuse('connect', faults);
+    problems.push(`transport must be ${TRANSPORTS.join(' or ')}, not ${show(transport)}`);
+  if (tls !== undefined) problems.push(...tlsOptionProblems(tls));
+  throwIfInvalid('connect', problems);
   return { endpoints: [...endpoints], holder, callTimeoutMs };
 }
 
 /** Validates the arguments of an acquire. */
 export function acquireSettings(domain: string, options: AcquireOptions): AcquireSettings {
-  refuseNoObject('acquire', options);
+  requireObject('acquire', options);
   const { ttlMs = DEFAULT_TTL_MS, waitMs = 0, coolDownMs = 0, slots = 1, metadata = {}, signal, ...others } = options;
-  const faults = [...domainFaults(domain), ...unknownFaults(others)];
+  const problems = [...domainProblems(domain), ...unknownOptionProblems(others)];
   if (!isInteger(ttlMs, 1, MAX_TTL_MS))
-    faults.push(`ttlMs must be an integer from 1 to ${MAX_TTL_MS}, not ${show(ttlMs)}`);
+    problems.push(`ttlMs must be an integer from 1 to ${MAX_TTL_MS}, not ${show(ttlMs)}`);
   if (!isInteger(waitMs, 0, MAX_WAIT_MS))
-    faults.push(`waitMs must be an integer from 0 to ${MAX_WAIT_MS}, not ${show(waitMs)}`);
+    problems.push(`waitMs must be an integer from 0 to ${MAX_WAIT_MS}, not ${show(waitMs)}`);
   if (!isInteger(coolDownMs, 0, MAX_COOL_DOWN_MS))
-    faults.push(`coolDownMs must be an integer from 0 to ${MAX_COOL_DOWN_MS}, not ${show(coolDownMs)}`);
+    problems.push(`coolDownMs must be an integer from 0 to ${MAX_COOL_DOWN_MS}, not ${show(coolDownMs)}`);
   if (!isInteger(slots, 1, MAX_SLOTS))
-    faults.push(`slots must be an integer from 1 to ${MAX_SLOTS}, not ${show(slots)}`);
-  if (slots > 1 && typeof domain === 'string' && domain.length > MAX_COUNTING_NAME_BYTES)
-    faults.push(`domain ${show(domain)} exceeds the limit of ${MAX_COUNTING_NAME_BYTES} bytes for a name with slots`);
-  if (!isSignal(signal)) faults.push('signal must be an AbortSignal');
+    problems.push(`slots must be an integer from 1 to ${MAX_SLOTS}, not ${show(slots)}`);
+  if (slots > 1 && typeof domain === 'string' && domain.length > MAX_SEMAPHORE_NAME_BYTES)
+    problems.push(
+      `domain ${show(domain)} exceeds the limit of ${MAX_SEMAPHORE_NAME_BYTES} bytes for a name with slots`,
+    );
+  if (!isSignal(signal)) problems.push('signal must be an AbortSignal');
   const pairs = isObject(metadata) ? Object.entries(metadata).sort(([a], [b]) => (a < b ? -1 : 1)) : [];
   if (!isObject(metadata)) {
-    faults.push(`metadata must be an object with string values, not ${show(metadata)}`);
+    problems.push(`metadata must be an object with string values, not ${show(metadata)}`);
   } else if (pairs.some((pair) => pair.some((text: unknown) => typeof text !== 'string' || !text.isWellFormed()))) {
-    faults.push('metadata keys and values must be well-formed strings');
+    problems.push('metadata keys and values must be well-formed strings');
   } else if (pairs.reduce((sum, [key, value]) => sum + utf8Length(key) + utf8Length(value), 0) > MAX_METADATA_BYTES) {
-    faults.push(`metadata has more than ${MAX_METADATA_BYTES} bytes, keys and values together`);
+    problems.push(`metadata has more than ${MAX_METADATA_BYTES} bytes, keys and values together`);
   }
-  refuse('acquire', faults);
+  throwIfInvalid('acquire', problems);
   return { domain: domain as Domain, ttlMs, waitMs, coolDownMs, slots, metadata: pairs, signal };
 }
 
 /** Validates the arguments of `elect`, which are those of an acquire plus `onRetry`. */
 export function checkElection(domain: string, options: AcquireOptions & { readonly onRetry?: unknown }): void {
-  refuseNoObject('elect', options);
-  const { onRetry, ...asked } = options;
-  acquireSettings(domain, asked);
-  refuse('elect', onRetry === undefined || typeof onRetry === 'function' ? [] : ['onRetry must be a function']);
+  requireObject('elect', options);
+  const { onRetry, ...acquireOptions } = options;
+  acquireSettings(domain, acquireOptions);
+  throwIfInvalid('elect', onRetry === undefined || typeof onRetry === 'function' ? [] : ['onRetry must be a function']);
 }
 
 /** Validates a semaphore's name and slot count. */
@@ -206,61 +208,64 @@ export function checkedSlots(name: string, count: number): Domain {
 
 /** Validates the arguments of `observe`. */
 export function observeSettings(prefix: string, options: ObserveOptions): ObserveSettings {
-  refuseNoObject('observe', options);
+  requireObject('observe', options);
   const { from, signal, ...others } = options;
-  const faults = unknownFaults(others);
+  const problems = unknownOptionProblems(others);
   if (typeof prefix !== 'string' || !prefix.isWellFormed() || utf8Length(prefix) > MAX_DOMAIN_BYTES) {
-    faults.push(`prefix must be a well-formed string of at most ${MAX_DOMAIN_BYTES} bytes`);
+    problems.push(`prefix must be a well-formed string of at most ${MAX_DOMAIN_BYTES} bytes`);
   }
   if (from !== undefined && (typeof from !== 'bigint' || from < 1n || from > BigInt(Number.MAX_SAFE_INTEGER))) {
-    faults.push(`from must be a bigint from 1 to 2^53 - 1, not ${show(from)}`);
+    problems.push(`from must be a bigint from 1 to 2^53 - 1, not ${show(from)}`);
   }
-  if (!isSignal(signal)) faults.push('signal must be an AbortSignal');
-  refuse('observe', faults);
+  if (!isSignal(signal)) problems.push('signal must be an AbortSignal');
+  throwIfInvalid('observe', problems);
   return { prefix, from: from === undefined ? ZERO_REVISION : (Number(from) as Revision), signal };
 }
 
 /** Validates the domain of a lease, which may name a slot. */
 export function checkedDomain(domain: string): Domain {
-  refuse('call', domainFaults(domain, leasedDomainFault));
+  throwIfInvalid('call', domainProblems(domain, leasedDomainProblem));
   return domain as Domain;
 }
 
 /** Validates a domain and a token. */
 export function checkedLease(domain: string, token: bigint): { domain: Domain; token: Revision } {
-  const faults = domainFaults(domain, leasedDomainFault);
+  const problems = domainProblems(domain, leasedDomainProblem);
   if (typeof token !== 'bigint' || token < 1n || token > BigInt(Number.MAX_SAFE_INTEGER)) {
-    faults.push(`token must be a bigint from 1 to 2^53 - 1, not ${show(token)}`);
+    problems.push(`token must be a bigint from 1 to 2^53 - 1, not ${show(token)}`);
   }
-  refuse('call', faults);
+  throwIfInvalid('call', problems);
   return { domain: domain as Domain, token: Number(token) as Revision };
 }
 
 /** Validates a node id. */
 export function checkedNode(name: string): NodeId {
-  refuse('call', isNodeId(name) ? [] : [`node ${show(name)} must be 1–63 characters of [A-Za-z0-9._-]`]);
+  throwIfInvalid('call', isNodeId(name) ? [] : [`node ${show(name)} must be 1–63 characters of [A-Za-z0-9._-]`]);
   return name as NodeId;
 }
 
-function tlsOptionFaults(tls: TlsOptions): string[] {
+function tlsOptionProblems(tls: TlsOptions): string[] {
   if (!isObject(tls)) return ['tls must be an object, with any of caFile, certFile and keyFile'];
   const { caFile, certFile, keyFile, ...others } = tls;
-  return [...unknownFaults(others).map((fault) => `tls: ${fault}`), ...tlsFaults({ caFile, certFile, keyFile })];
+  return [
+    ...unknownOptionProblems(others).map((problem) => `tls: ${problem}`),
+    ...tlsFileProblems({ caFile, certFile, keyFile }),
+  ];
 }
 
 function defaultHolder(): string {
   return `${hostname()}/pid-${process.pid}`;
 }
 
-function domainFaults(domain: string, faultOf: (text: string) => string | undefined = domainFault): string[] {
-  const fault = typeof domain === 'string' ? faultOf(domain) : 'must be a string';
-  return fault === undefined ? [] : [`domain ${show(domain)} ${fault}`];
+function domainProblems(domain: string, problemOf: (text: string) => string | undefined = domainProblem): string[] {
+  const problem = typeof domain === 'string' ? problemOf(domain) : 'must be a string';
+  return problem === undefined ? [] : [`domain ${show(domain)} ${problem}`];
 }
 
 /** Validates the callback of `withLease` or `elect`. Call it before the lease is acquired. */
-export function checkWork(what: string, work: unknown): void {
-  refuse(
-    what,
+export function checkWork(method: string, work: unknown): void {
+  throwIfInvalid(
+    method,
     typeof work === 'function'
       ? []
       : ['the argument after the options ({} for none) must be a function that takes the lease'],
@@ -268,12 +273,12 @@ export function checkWork(what: string, work: unknown): void {
 }
 
 /** Reports unknown options. Otherwise a typo such as `ttl` for `ttlMs` would silently select the default. */
-function unknownFaults(others: object): string[] {
+function unknownOptionProblems(others: object): string[] {
   return Object.keys(others).map((name) => `unknown option ${name}`);
 }
 
-function refuseNoObject(what: string, options: unknown): void {
-  if (!isObject(options)) refuse(what, [`options must be an object, not ${show(options)}`]);
+function requireObject(method: string, options: unknown): void {
+  if (!isObject(options)) throwIfInvalid(method, [`options must be an object, not ${show(options)}`]);
 }
 
 /** Avoids `instanceof`, so that a signal from another realm or from a polyfill is accepted. */
@@ -287,16 +292,16 @@ function isObject(value: unknown): boolean {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function refuse(what: string, faults: readonly string[]): void {
-  if (faults.length > 0) throw new InvalidOptionsError(`${what}: ${faults.join('; ')}.`);
+function throwIfInvalid(method: string, problems: readonly string[]): void {
+  if (problems.length > 0) throw new InvalidOptionsError(`${method}: ${problems.join('; ')}.`);
 }
 
-function isInteger(value: unknown, least: number, greatest: number): boolean {
-  return Number.isInteger(value) && within(value as number, least, greatest);
+function isInteger(value: unknown, min: number, max: number): boolean {
+  return Number.isInteger(value) && within(value as number, min, max);
 }
 
-function within(value: number, least: number, greatest: number): boolean {
-  return value >= least && value <= greatest;
+function within(value: number, min: number, max: number): boolean {
+  return value >= min && value <= max;
 }
 
 function show(value: unknown): string {

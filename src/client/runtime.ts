@@ -14,7 +14,7 @@ export interface Timers {
 }
 
 /** The client's sources of nondeterminism, apart from the network. */
-export interface Surroundings {
+export interface Runtime {
   readonly clocks: Clocks;
   readonly timers: Timers;
   /** Uniform in [0, 1). */
@@ -27,21 +27,21 @@ export interface Surroundings {
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
 /** Returns the real runtime of this process. */
-export function systemSurroundings(): Surroundings {
+export function systemRuntime(): Runtime {
   return {
     clocks: systemClocks(),
     timers: {
       set(delayMs, fire) {
-        let behindReading: NodeJS.Immediate | undefined;
+        let afterIo: NodeJS.Immediate | undefined;
         const timer = setTimeout(
           () => {
-            behindReading = setImmediate(fire);
+            afterIo = setImmediate(fire);
           },
           Math.min(Math.max(0, delayMs), MAX_DELAY_MS),
         );
         return () => {
           clearTimeout(timer);
-          clearImmediate(behindReading);
+          clearImmediate(afterIo);
         };
       },
     },

@@ -127,8 +127,8 @@ export function tokenState(state: LeaseState): TokenState {
 }
 
 /** Converts a Get response to its public type. */
-export function domainInfo(answer: GetAnswer): DomainInfo {
-  return { ...domainSummary(answer), waiters: answer.waiters.map(waiterInfo) };
+export function domainInfo(response: GetAnswer): DomainInfo {
+  return { ...domainSummary(response), waiters: response.waiters.map(waiterInfo) };
 }
 
 /** Converts an entry of a List response to its public type. */

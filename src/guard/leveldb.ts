@@ -7,9 +7,9 @@
  */
 import { serializable } from '../base/json.js';
 import { encodeUtf8 } from '../base/utf8.js';
-import { admitAll, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
+import { admitAll, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
 import { Mutex } from './core/mutex.js';
-import { inTime, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
+import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
 
 export type { Fence } from './core/fence.js';
@@ -141,8 +141,8 @@ export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptio
       const verdict = admitAll(leases, (domain) => fences.get(domain));
       if (verdict.status !== 'admitted') return verdict;
       const operations: LevelOperation<K, V>[] = [];
-      const { result, stop } = gathering(db, operations, work);
-      const value = await inTime(result, workTimeoutMs, () => {
+      const { result, stop } = collectChanges(db, operations, work);
+      const value = await withTimeout(result, workTimeoutMs, () => {
         stop();
         const domains = leases.map(({ domain }) => domain).join(', ');
         return new Error(
@@ -158,7 +158,7 @@ export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptio
   return {
     run,
     async open(lease) {
-      const opened = copyOf(lease);
+      const opened = copyLease(lease);
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
@@ -189,7 +189,7 @@ function mutexOf(db: object): Mutex {
 }
 
 /** Runs `work` with a handle that appends changes to `operations`. `stop` invalidates the handle. */
-function gathering<K, V, T>(
+function collectChanges<K, V, T>(
   db: LevelDatabase<K, V>,
   operations: LevelOperation<K, V>[],
   work: LevelWork<K, V, T>,

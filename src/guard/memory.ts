@@ -11,9 +11,9 @@
  * @packageDocumentation
  */
 import { serializable } from '../base/json.js';
-import { admitAll, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
+import { admitAll, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
 import { Mutex } from './core/mutex.js';
-import { inTime, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
+import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
 
 export type { Fence } from './core/fence.js';
@@ -79,13 +79,13 @@ export interface MemoryFence<R> {
 }
 
 /** The state of one domain. It is never evicted, because a forgotten fence would let a stale holder write. */
-interface Place {
+interface DomainState {
   readonly mutex: Mutex;
   fence: Fence | undefined;
 }
 
 /** The domains of each resource, shared by all guards of that resource. */
-const places = new WeakMap<object, Map<string, Place>>();
+const domainsByResource = new WeakMap<object, Map<string, DomainState>>();
 
 /**
  * Creates a guard for `resource`. The guard exposes the resource only inside {@link Act}; do not access it through any
@@ -93,27 +93,27 @@ const places = new WeakMap<object, Map<string, Place>>();
  */
 export function memoryFence<R extends object>(resource: R, options: WorkTimeOptions = {}): MemoryFence<R> {
   const limitMs = workTimeoutOf(options);
-  const known = places.get(resource) ?? new Map<string, Place>();
-  places.set(resource, known);
+  const domainStates = domainsByResource.get(resource) ?? new Map<string, DomainState>();
+  domainsByResource.set(resource, domainStates);
 
-  const placeOf = (domain: string): Place => {
-    const place = known.get(domain) ?? { mutex: new Mutex(), fence: undefined };
-    known.set(domain, place);
-    return place;
+  const stateOf = (domain: string): DomainState => {
+    const state = domainStates.get(domain) ?? { mutex: new Mutex(), fence: undefined };
+    domainStates.set(domain, state);
+    return state;
   };
 
-  const admitted = async <T>(
+  const checkAndRun = async <T>(
     leases: readonly FencedLease[],
-    turn: Turn<R>,
+    runner: EffectRunner<R>,
     work: MemoryWork<R, T>,
   ): Promise<MemoryOutcome<T>> => {
-    const verdict = admitAll(leases, (domain) => placeOf(domain).fence);
+    const verdict = admitAll(leases, (domain) => stateOf(domain).fence);
     if (verdict.status !== 'admitted') return verdict;
     // Raise before the work, because effects cannot be undone. If failed work left the fence low, a stale holder could
     // act after those effects. A fence raised without effects is harmless.
-    for (const { domain, fence } of verdict.raised) placeOf(domain).fence = fence;
-    const value = await inTime(turn.run(work), limitMs, () => {
-      turn.giveUp();
+    for (const { domain, fence } of verdict.raised) stateOf(domain).fence = fence;
+    const value = await withTimeout(runner.run(work), limitMs, () => {
+      runner.abort();
       const domains = leases.map(({ domain }) => domain).join(', ');
       return new Error(
         `the guarded work on ${domains} did not finish within workTimeoutMs = ${limitMs}: no further effect starts. ` +
@@ -128,49 +128,49 @@ export function memoryFence<R extends object>(resource: R, options: WorkTimeOpti
     work: MemoryWork<R, T>,
   ): Promise<MemoryOutcome<T>> => {
     const leases = leasesOf(given);
-    const mutexes = leases.map(({ domain }) => placeOf(domain).mutex);
-    const turn = new Turn(resource);
+    const mutexes = leases.map(({ domain }) => stateOf(domain).mutex);
+    const runner = new EffectRunner(resource);
     // The caller's promise settles at the timeout, but the locks are held until all effects in flight have ended.
     return new Promise((resolve, reject) => {
-      const whole = inTurn(mutexes, async () => {
-        await admitted(leases, turn, work).then(resolve, reject);
-        await turn.quiet();
+      const locked = withLocks(mutexes, async () => {
+        await checkAndRun(leases, runner, work).then(resolve, reject);
+        await runner.drain();
       });
-      whole.catch(reject);
+      locked.catch(reject);
     });
   };
 
   return {
     run,
     async open(lease) {
-      const opened = copyOf(lease);
+      const opened = copyLease(lease);
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
       return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
     },
-    fence: (domain) => known.get(domain)?.fence,
+    fence: (domain) => domainStates.get(domain)?.fence,
     allowIssuer(domain, cluster) {
-      const place = known.get(domain);
-      if (place?.fence === undefined) return false;
-      place.fence = serializable({ ...place.fence, issuer: issuerOf(cluster) });
+      const state = domainStates.get(domain);
+      if (state?.fence === undefined) return false;
+      state.fence = serializable({ ...state.fence, issuer: issuerOf(cluster) });
       return true;
     },
     reset(lease) {
       checkLease(lease);
-      placeOf(lease.domain).fence = fenceOf(lease);
+      stateOf(lease.domain).fence = fenceOf(lease);
     },
   };
 }
 
 /** Runs `work` while holding all mutexes. Every caller passes them in domain order, which prevents deadlock. */
-function inTurn(mutexes: readonly Mutex[], work: () => Promise<void>): Promise<void> {
+function withLocks(mutexes: readonly Mutex[], work: () => Promise<void>): Promise<void> {
   const [first, ...others] = mutexes;
-  return first === undefined ? work() : first.run(() => inTurn(others, work));
+  return first === undefined ? work() : first.run(() => withLocks(others, work));
 }
 
 /** Tracks the effects of one run. */
-class Turn<R> {
+class EffectRunner<R> {
   readonly #resource: R;
   readonly #abort = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
@@ -189,13 +189,13 @@ class Turn<R> {
   }
 
   /** Blocks new effects and aborts the signal of the effects in flight. */
-  giveUp(): void {
+  abort(): void {
     this.#open = false;
     this.#abort.abort(new Error('the guarded run timed out'));
   }
 
   /** Resolves when no effect is in flight. Call it only after new effects have been blocked. */
-  async quiet(): Promise<void> {
+  async drain(): Promise<void> {
     await Promise.allSettled(this.#running);
   }
 

@@ -1,36 +1,36 @@
 /** Applies the Acquire command. */
 import type { Domain } from '../base/ids.js';
 import type { CommandOf } from './commands.js';
-import { grantPlace, grantWaiter } from './grant-next.js';
-import { askedFor, endedRequest, findRequest, type FoundRequest, leaseInTheWay, queueOf } from './lookup.js';
-import { beginCounting, joinQueue } from './mutate.js';
-import { overLeases, overNames, overWaiters } from './quotas.js';
+import { grantDomain, grantWaiter } from './grant-next.js';
+import { termsOf, endedRequest, findRequest, type FoundRequest, blockingLease, queueOf } from './lookup.js';
+import { createSemaphore, joinQueue } from './mutate.js';
+import { overLeases, overSemaphores, overWaiters } from './quotas.js';
 import { differenceFrom } from './reuse.js';
-import { freePlace, slotDomain, slotsDiffer } from './slots.js';
+import { firstFree, slotDomain, slotsDiffer } from './slots.js';
 import type { State } from './state.js';
-import type { Doing, RefusalReason, Result, Waiter } from './types.js';
+import type { ApplyEffects, RejectReason, Result, Waiter } from './types.js';
 
 /** An Acquire as it is stored in the log. */
 export type AcquireCommand = CommandOf<'acquire'>;
 
 /** Grants the domain, or one of its slots, to a new request id. If none is free, queues or rejects the request. */
-export function acquire(state: State, command: AcquireCommand, doing: Doing): Result {
+export function acquire(state: State, command: AcquireCommand, effects: ApplyEffects): Result {
   const found = findRequest(state, command.requestId);
-  if (found !== undefined) return repeated(state, command, found, doing);
+  if (found !== undefined) return repeatAcquire(state, command, found, effects);
   const { forgotten } = state.requests;
   // The id may have taken effect already, and its record may have been evicted. A grant could then be the second one.
   if (command.seenRevision < forgotten) return { type: 'tooOld', forgotten };
   const { domain, slots } = command;
-  if (slotsDiffer(state, domain, slots)) return refused(state, domain, 'slots_differ');
+  if (slotsDiffer(state, domain, slots)) return notGranted(state, domain, 'slots_differ');
   // The first grant creates the semaphore and takes slot 0.
-  const begins = slots > 1 && !state.slots.has(domain);
-  const place = begins ? slotDomain(domain, 0) : freePlace(state, domain);
-  if (place === undefined || state.holding) return queueOr(state, command, doing);
-  const over = begins ? overNames(state, command) : undefined;
-  const refusal = over ?? overLeases(state, command);
-  if (refusal !== undefined) return refusal;
-  if (begins) beginCounting(state, { name: domain, slots, principal: command.principal });
-  return { type: 'granted', lease: grantPlace(state, place, command, command.atUnixMs, doing) };
+  const createsSemaphore = slots > 1 && !state.slots.has(domain);
+  const target = createsSemaphore ? slotDomain(domain, 0) : firstFree(state, domain);
+  if (target === undefined || state.holding) return queueOrReject(state, command, effects);
+  const over = createsSemaphore ? overSemaphores(state, command) : undefined;
+  const rejection = over ?? overLeases(state, command);
+  if (rejection !== undefined) return rejection;
+  if (createsSemaphore) createSemaphore(state, { name: domain, slots, principal: command.principal });
+  return { type: 'granted', lease: grantDomain(state, target, command, command.atUnixMs, effects) };
 }
 
 /**
@@ -40,7 +40,7 @@ export function acquire(state: State, command: AcquireCommand, doing: Doing): Re
  * The domain, TTL, holder, cool-down, slot count and owner must match the first request. The metadata, `waitMs` and
  * `seenRevision` may differ. A waiter whose domain is free is granted: a handoff had skipped it, or grants were frozen.
  */
-function repeated(state: State, command: AcquireCommand, found: FoundRequest, doing: Doing): Result {
+function repeatAcquire(state: State, command: AcquireCommand, found: FoundRequest, effects: ApplyEffects): Result {
   const difference = differenceOf(state, command, found);
   if (difference !== undefined) return { type: 'reused', difference };
   switch (found.type) {
@@ -50,9 +50,9 @@ function repeated(state: State, command: AcquireCommand, found: FoundRequest, do
       return { type: 'ended', ended: endedRequest(state, found.request) };
     case 'waiting': {
       const { waiter } = found;
-      const place = state.holding ? undefined : freePlace(state, waiter.domain);
-      if (place === undefined) return { type: 'queued', waiter, current: leaseInTheWay(state, waiter.domain) };
-      return { type: 'granted', lease: grantWaiter(state, place, waiter, command.atUnixMs, doing) };
+      const target = state.holding ? undefined : firstFree(state, waiter.domain);
+      if (target === undefined) return { type: 'queued', waiter, current: blockingLease(state, waiter.domain) };
+      return { type: 'granted', lease: grantWaiter(state, target, waiter, command.atUnixMs, effects) };
     }
   }
 }
@@ -65,7 +65,7 @@ export function differenceOf(
 ): string | undefined {
   switch (found.type) {
     case 'live':
-      return differenceFrom(found.lease, askedFor(state, found.lease), command);
+      return differenceFrom(found.lease, termsOf(state, found.lease), command);
     case 'waiting':
       return differenceFrom(found.waiter, found.waiter, command);
     case 'finished':
@@ -73,28 +73,28 @@ export function differenceOf(
   }
 }
 
-function queueOr(state: State, command: AcquireCommand, doing: Doing): Result {
+function queueOrReject(state: State, command: AcquireCommand, effects: ApplyEffects): Result {
   const { domain, waitMs } = command;
-  if (waitMs === 0) return refused(state, domain, whyNot(state, domain));
+  if (waitMs === 0) return notGranted(state, domain, rejectReason(state, domain));
   // The semaphore does not exist yet, so it has no queue to join. This happens only during a grant freeze.
-  if (command.slots > 1 && !state.slots.has(domain)) return refused(state, domain, 'recovering');
-  if (queueOf(state, domain).length >= state.limits.queue) return refused(state, domain, 'queue_full');
+  if (command.slots > 1 && !state.slots.has(domain)) return notGranted(state, domain, 'recovering');
+  if (queueOf(state, domain).length >= state.limits.queue) return notGranted(state, domain, 'queue_full');
   const over = overWaiters(state, command);
   if (over !== undefined) return over;
   const waiter = waiterFrom(state, command);
   joinQueue(state, waiter);
-  doing.queued = waiter;
-  return { type: 'queued', waiter, current: leaseInTheWay(state, domain) };
+  effects.queued = waiter;
+  return { type: 'queued', waiter, current: blockingLease(state, domain) };
 }
 
 /** A domain that is neither held nor free is in a cool-down. For a semaphore, all slots are. */
-function whyNot(state: State, domain: Domain): RefusalReason {
+function rejectReason(state: State, domain: Domain): RejectReason {
   if (state.holding) return 'recovering';
-  return leaseInTheWay(state, domain) === undefined ? 'cool_down' : 'held';
+  return blockingLease(state, domain) === undefined ? 'cool_down' : 'held';
 }
 
-function refused(state: State, domain: Domain, reason: RefusalReason): Result {
-  return { type: 'notGranted', reason, current: leaseInTheWay(state, domain) };
+function notGranted(state: State, domain: Domain, reason: RejectReason): Result {
+  return { type: 'notGranted', reason, current: blockingLease(state, domain) };
 }
 
 function waiterFrom(state: State, command: AcquireCommand): Waiter {

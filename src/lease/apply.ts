@@ -5,14 +5,14 @@
 import { AssertionFailed, unreachable } from '../base/assert.js';
 import type { Revision } from '../base/revision.js';
 import { acquire } from './acquire.js';
-import { checkpoint, endCoolDown, stopHolding, voidCheckpoints } from './checkpoint.js';
+import { checkpoint, endCoolDown, endGrantFreeze, clearCheckpoints } from './checkpoint.js';
 import type { Command } from './commands.js';
 import { changeLimits } from './limits.js';
 import { finishedLease } from './lookup.js';
-import { forgetOldest } from './mutate.js';
+import { evictOldest } from './mutate.js';
 import { endWait, expire, forceRelease, release, withdraw } from './release.js';
 import type { State } from './state.js';
-import type { Applied, Doing, Result } from './types.js';
+import type { Applied, ApplyEffects, Result } from './types.js';
 
 /** The position of an entry in the log. */
 export interface EntryAt {
@@ -36,48 +36,48 @@ export function apply(state: State, at: EntryAt, command: Command | undefined): 
     throw new AssertionFailed(`revision ${at.revision} does not directly follow applied revision ${state.revision}`);
   }
   state.revision = at.revision;
-  const doing: Doing = { granted: [], ended: [], queued: undefined, left: [], closed: [], opened: [] };
-  if (command === undefined) return applied(DONE, doing);
-  const result = dispatch(state, at.term, command, doing) ?? DONE;
-  forgetOldest(state);
-  check(state, doing);
-  return applied(result, doing);
+  const effects: ApplyEffects = { granted: [], ended: [], queued: undefined, left: [], closed: [], opened: [] };
+  if (command === undefined) return applied(DONE, effects);
+  const result = dispatch(state, at.term, command, effects) ?? DONE;
+  evictOldest(state);
+  check(state, effects);
+  return applied(result, effects);
 }
 
-function applied(result: Result, { granted, ended, queued, left, closed, opened }: Doing): Applied {
+function applied(result: Result, { granted, ended, queued, left, closed, opened }: ApplyEffects): Applied {
   return { result, granted, ended, queued, left, closed, opened };
 }
 
 /** Returns the result for the client, or undefined for an internal command. */
-function dispatch(state: State, term: number, command: Command, doing: Doing): Result | undefined {
+function dispatch(state: State, term: number, command: Command, effects: ApplyEffects): Result | undefined {
   switch (command.type) {
     case 'acquire':
-      return acquire(state, command, doing);
+      return acquire(state, command, effects);
     case 'withdraw':
-      return withdraw(state, command, doing);
+      return withdraw(state, command, effects);
     case 'release':
-      return release(state, command, doing);
+      return release(state, command, effects);
     case 'forceRelease':
-      return forceRelease(state, command, doing);
+      return forceRelease(state, command, effects);
     case 'limits':
       return changeLimits(state, command);
     case 'expire':
-      expire(state, command, term, doing);
+      expire(state, command, term, effects);
       return undefined;
     case 'endWait':
-      endWait(state, command, term, doing);
+      endWait(state, command, term, effects);
       return undefined;
     case 'endCoolDown':
-      endCoolDown(state, command, term, doing);
+      endCoolDown(state, command, term, effects);
       return undefined;
     case 'checkpoint':
       checkpoint(state, command);
       return undefined;
-    case 'void':
-      voidCheckpoints(state, command);
+    case 'clearCheckpoint':
+      clearCheckpoints(state, command);
       return undefined;
     case 'endHold':
-      stopHolding(state, command, term);
+      endGrantFreeze(state, command, term);
       return undefined;
   }
   return unreachable(command);
@@ -87,7 +87,7 @@ function dispatch(state: State, term: number, command: Command, doing: Doing): R
  * Asserts that the reported effects match the state; `mutate.ts` asserts the preconditions. This also detects an entry
  * that grants one domain twice, because the state holds only one of the two leases.
  */
-function check(state: State, { granted, ended, queued, left, closed }: Doing): void {
+function check(state: State, { granted, ended, queued, left, closed }: ApplyEffects): void {
   const { revision } = state;
   for (const lease of granted) {
     if (lease.token !== revision || state.leases.get(lease.domain) !== lease) {

@@ -4,11 +4,11 @@
  */
 import type { Domain } from '../base/ids.js';
 import type { CommandOf } from './commands.js';
-import { handOverAll } from './grant-next.js';
+import { grantNextAll } from './grant-next.js';
 import { coolDownOf, liveLease } from './lookup.js';
 import { endHold, open, setCheckpoint } from './mutate.js';
 import type { State } from './state.js';
-import type { Doing } from './types.js';
+import type { ApplyEffects } from './types.js';
 
 /**
  * Records the remaining time of each listed lease that is live. No term check is needed: a Checkpoint of an earlier
@@ -25,7 +25,7 @@ export function checkpoint(state: State, command: CommandOf<'checkpoint'>): void
  * Clears the checkpoint of each listed lease that is live, whichever leader wrote it. The version rises even if no
  * checkpoint was set. A renewal waits for this entry, and an Expire decided before that renewal must not end the lease.
  */
-export function voidCheckpoints(state: State, command: CommandOf<'void'>): void {
+export function clearCheckpoints(state: State, command: CommandOf<'clearCheckpoint'>): void {
   for (const key of command.leases) {
     const lease = liveLease(state, key);
     if (lease !== undefined) setCheckpoint(state, lease, undefined);
@@ -35,23 +35,28 @@ export function voidCheckpoints(state: State, command: CommandOf<'void'>): void 
 /**
  * Ends each listed cool-down that is still the domain's current one. Ignored unless the entry has the proposer's term.
  */
-export function endCoolDown(state: State, command: CommandOf<'endCoolDown'>, term: number, doing: Doing): void {
+export function endCoolDown(
+  state: State,
+  command: CommandOf<'endCoolDown'>,
+  term: number,
+  effects: ApplyEffects,
+): void {
   if (command.term !== term) return;
   const freed: Domain[] = [];
   for (const key of command.domains) {
     const coolDown = coolDownOf(state, key.domain);
     if (coolDown?.since !== key.since) continue;
     open(state, coolDown);
-    doing.opened.push(coolDown);
+    effects.opened.push(coolDown);
     freed.push(key.domain);
   }
-  handOverAll(state, freed, command.domains, command.atUnixMs, doing);
+  grantNextAll(state, freed, command.domains, command.atUnixMs, effects);
 }
 
 /**
  * Ends the grant freeze. Ignored unless the entry has the proposer's term, because each leader must time the whole
  * freeze itself. This entry grants nothing: a waiter is granted by its next call, or by its open long poll.
  */
-export function stopHolding(state: State, command: CommandOf<'endHold'>, term: number): void {
+export function endGrantFreeze(state: State, command: CommandOf<'endHold'>, term: number): void {
   if (command.term === term && state.holding) endHold(state);
 }

@@ -14,36 +14,36 @@ export interface LeaseKey {
   readonly token: Revision;
 }
 /** A lease and its remaining time in milliseconds, rounded up. */
-export interface LeaseLeft extends LeaseKey {
+export interface LeaseCheckpoint extends LeaseKey {
   readonly leftMs: number;
 }
 /**
  * The disconnected waiters that a handoff skips, as the proposer saw the queue. They keep their queue positions. If a
  * command frees several slots of one semaphore, only the first of those slots carries the list.
  */
-export interface Passing {
+export interface SkipList {
   readonly detached: readonly RequestId[];
 }
 /**
  * The leader's wall clock at the proposal, in Unix milliseconds. It is shown as the time of a grant and decides
  * nothing.
  */
-export interface Stamped {
+export interface Timestamped {
   readonly atUnixMs: number;
 }
 /** A lease to expire, with the version that the proposer saw. */
-export interface LeaseEnd extends LeaseKey, Passing {
+export interface LeaseEnd extends LeaseKey, SkipList {
   readonly version: number;
 }
 /** A cool-down to end, identified by the revision at which it began. */
-export interface CoolDownEnd extends Passing {
+export interface CoolDownEnd extends SkipList {
   readonly domain: Domain;
   readonly since: Revision;
 }
 /**
  * A waiter that has stopped calling or has timed out. The skip list is used if the waiter was granted in the meantime.
  */
-export interface WaitEnd extends Passing {
+export interface WaitEnd extends SkipList {
   readonly requestId: RequestId;
 }
 
@@ -64,26 +64,26 @@ export type Command =
       readonly seenRevision: Revision;
       readonly owner: string;
       readonly principal: string;
-    } & Stamped)
+    } & Timestamped)
   | ({
       readonly type: 'withdraw';
       readonly domain: Domain;
       readonly requestId: RequestId;
       readonly owner: string;
-    } & Passing &
-      Stamped)
-  | ({ readonly type: 'release'; readonly owner: string } & LeaseKey & Passing & Stamped)
-  | ({ readonly type: 'forceRelease'; readonly note: string; readonly by: string } & LeaseKey & Passing & Stamped)
+    } & SkipList &
+      Timestamped)
+  | ({ readonly type: 'release'; readonly owner: string } & LeaseKey & SkipList & Timestamped)
+  | ({ readonly type: 'forceRelease'; readonly note: string; readonly by: string } & LeaseKey & SkipList & Timestamped)
   /** Sets only the limits in `change`, so it does not undo a concurrent change of other limits. */
   | { readonly type: 'limits'; readonly change: Partial<ChangeableLimits>; readonly by: string }
   /** Ends each lease whose version is unchanged, if the entry's term is `term`. */
-  | ({ readonly type: 'expire'; readonly term: number; readonly leases: readonly LeaseEnd[] } & Stamped)
+  | ({ readonly type: 'expire'; readonly term: number; readonly leases: readonly LeaseEnd[] } & Timestamped)
   /** Removes waiters, and revokes grants made to them since the proposal, if the entry's term is `term`. */
-  | ({ readonly type: 'endWait'; readonly term: number; readonly waits: readonly WaitEnd[] } & Stamped)
+  | ({ readonly type: 'endWait'; readonly term: number; readonly waits: readonly WaitEnd[] } & Timestamped)
   /** Ends each listed cool-down that is still current, if the entry's term is `term`. */
-  | ({ readonly type: 'endCoolDown'; readonly term: number; readonly domains: readonly CoolDownEnd[] } & Stamped)
-  | { readonly type: 'checkpoint'; readonly leases: readonly LeaseLeft[] }
-  | { readonly type: 'void'; readonly leases: readonly LeaseKey[] }
+  | ({ readonly type: 'endCoolDown'; readonly term: number; readonly domains: readonly CoolDownEnd[] } & Timestamped)
+  | { readonly type: 'checkpoint'; readonly leases: readonly LeaseCheckpoint[] }
+  | { readonly type: 'clearCheckpoint'; readonly leases: readonly LeaseKey[] }
   /** Ends the grant freeze, if the entry's term is `term`. */
   | { readonly type: 'endHold'; readonly term: number };
 

@@ -4,7 +4,7 @@
  * them with a real heap.
  */
 import type { Metadata } from '../base/api.js';
-import type { CoolDown, CountingName, Lease } from './types.js';
+import type { CoolDown, Semaphore, Lease } from './types.js';
 
 /** One lease or waiter, without the characters of its strings. */
 const OBJECT_BYTES = 240;
@@ -18,15 +18,15 @@ const PAIR_BYTES = 128;
 const CHARACTER_BYTES = 2;
 
 /** The fields that decide the size of a lease, of a waiter, or of the acquire that creates one. */
-export type Requested = Pick<Lease, 'domain' | 'requestId' | 'holder' | 'metadata' | 'owner' | 'principal'>;
+export type RequestFields = Pick<Lease, 'domain' | 'requestId' | 'holder' | 'metadata' | 'owner' | 'principal'>;
 
 /** A lease or a waiter in the state. */
-export function requestFootprint(request: Requested): number {
+export function requestFootprint(request: RequestFields): number {
   return INDEX_BYTES + bareFootprint(request);
 }
 
 /** A lease that no index refers to. */
-export function bareFootprint({ domain, requestId, holder, metadata, owner, principal }: Requested): number {
+export function bareFootprint({ domain, requestId, holder, metadata, owner, principal }: RequestFields): number {
   const characters = domain.length + holder.length + owner.length + principal.length;
   return OBJECT_BYTES + requestId.length + CHARACTER_BYTES * characters + metadataFootprint(metadata);
 }
@@ -44,6 +44,6 @@ export function coolDownFootprint({ domain }: CoolDown): number {
 }
 
 /** A semaphore with its table of slots. */
-export function semaphoreFootprint({ name, slots, principal }: CountingName): number {
+export function semaphoreFootprint({ name, slots, principal }: Semaphore): number {
   return SEMAPHORE_BYTES + 8 * slots + CHARACTER_BYTES * (name.length + principal.length);
 }

@@ -22,7 +22,7 @@ export function createScan(state: State): HashScan {
     leases: [],
     waiters: [],
     coolDowns: [],
-    semaphores: Array.from(state.slots.values(), ({ counting }) => counting),
+    semaphores: Array.from(state.slots.values(), ({ semaphore }) => semaphore),
     finished: from(state.requests.order, 0),
   };
 }

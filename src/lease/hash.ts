@@ -3,7 +3,7 @@
  * of each lease, waiter, cool-down, semaphore and finished request. The sum depends neither on iteration order nor on
  * how a member's snapshots group the records. Members with different hashes at one revision have therefore diverged.
  */
-import { addDigest, digestText, digestValue } from '../base/digest.js';
+import { addDigest, digestHex, digestValue } from '../base/digest.js';
 import { collectNext, createScan } from './hash-scan.js';
 import type { HashScan, State } from './state.js';
 import type { FinishedRequest, Lease, Waiter } from './types.js';
@@ -29,7 +29,7 @@ export function* hashInSteps(state: State): Generator<number, string> {
     } else if (!collectNext(state, scan)) break;
   }
   state.scans.splice(state.scans.indexOf(scan), 1);
-  return digestText(sum);
+  return digestHex(sum);
 }
 
 function takeRecord(scan: HashScan): { readonly fields: readonly unknown[]; readonly cost: number } | undefined {
@@ -56,9 +56,9 @@ function costOf({ metadata }: Lease | Waiter): number {
 }
 
 function summaryFields({ revision, requests, holding, limits }: State): readonly unknown[] {
-  const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, countingNames, prefixes } = limits;
+  const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores, prefixes } = limits;
   const quotas = prefixes.map(({ prefix, leases, waiters }) => [prefix, leases, waiters]);
-  const numbers = [finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, countingNames];
+  const numbers = [finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores];
   return ['summary', revision, requests.forgotten, holding, numbers, quotas];
 }
 

@@ -1,19 +1,19 @@
 /** Builds the state from its records, at startup or from a received snapshot. Inconsistent records are rejected. */
 import { BigMap } from '../base/big-map.js';
-import { leasedDomainFault, MAX_SLOTS, prefixFault, slotOf } from '../base/domain.js';
+import { leasedDomainProblem, MAX_SLOTS, prefixProblem, slotOf } from '../base/domain.js';
 import type { History, Revision } from '../base/revision.js';
 import { createFifo, push } from './fifo.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
 import { addName } from './names.js';
 import { enqueue } from './queue.js';
-import { count, countName, createCounts } from './quotas.js';
-import { createRequests, ended, hold, remember, wait } from './requests.js';
+import { count, countSemaphore, createCounts } from './quotas.js';
+import { createRequests, finishedByLease, markHolding, markFinished, markWaiting } from './requests.js';
 import { recordBytes } from './size.js';
 import { createSlots, setTaken } from './slots.js';
 import type { State } from './state.js';
 import type {
   CoolDown,
-  CountingName,
+  Semaphore,
   FinishedRequest,
   Lease,
   StateLimits,
@@ -25,8 +25,10 @@ import type {
 /** The records of a state contradict each other or the summary: the table is damaged, or mixed from two states. */
 export class CorruptState extends Error {
   override readonly name = 'CorruptState';
-  constructor(fault: string) {
-    super(`the state table is corrupt: ${fault}; do not start this member on it, replace the member's data directory`);
+  constructor(problem: string) {
+    super(
+      `the state table is corrupt: ${problem}; do not start this member on it, replace the member's data directory`,
+    );
   }
 }
 
@@ -39,7 +41,7 @@ interface Sorted {
   readonly leases: (readonly [key: string, lease: Lease])[];
   readonly waiters: (readonly [key: Revision, waiter: Waiter])[];
   readonly coolDowns: (readonly [key: string, coolDown: CoolDown])[];
-  readonly counting: (readonly [key: string, counting: CountingName])[];
+  readonly semaphore: (readonly [key: string, semaphore: Semaphore])[];
   readonly finished: FinishedRequest[];
   readonly batches: Revision[];
 }
@@ -73,11 +75,11 @@ export function* loadInSteps(
 ): Generator<number, State> {
   const { limits, forgotten, holding } = summary;
   checkLimits(limits);
-  demand(
+  check(
     appliedRevision >= history.base,
     () => `its revision ${appliedRevision} is below the incarnation's base ${history.base}`,
   );
-  demand(
+  check(
     forgotten <= appliedRevision,
     () => `requests are evicted up to revision ${forgotten}, above the applied revision ${appliedRevision}`,
   );
@@ -95,7 +97,7 @@ export function* loadInSteps(
     counts: createCounts(limits),
     changes: {
       takenAt: appliedRevision,
-      dirty: { domain: new Map(), waiter: new Map(), coolDown: new Map(), counting: new Map() },
+      dirty: { domain: new Map(), waiter: new Map(), coolDown: new Map(), semaphore: new Map() },
       batches: createFifo(),
       outdated: [],
       bytes: 0,
@@ -105,8 +107,8 @@ export function* loadInSteps(
   };
   const sorted = yield* sort(state, records);
   // Slots are checked against their semaphores, so semaphores are loaded first.
-  for (const [key, counting] of sorted.counting) {
-    loadCounting(state, key, counting);
+  for (const [key, semaphore] of sorted.semaphore) {
+    loadSemaphore(state, key, semaphore);
     yield LOAD_COST;
   }
   for (const [key, lease] of sorted.leases) {
@@ -124,30 +126,30 @@ export function* loadInSteps(
 }
 
 function checkLimits(limits: StateLimits): void {
-  const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, countingNames, prefixes } = limits;
-  demand(
+  const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores, prefixes } = limits;
+  check(
     Number.isSafeInteger(finishedRequests) && finishedRequests >= 1,
     () => `its limit of finished requests is ${finishedRequests}; the minimum is 1`,
   );
-  const numbers = { queue, leasesPerPrincipal, waitersPerPrincipal, countingNames };
+  const numbers = { queue, leasesPerPrincipal, waitersPerPrincipal, semaphores };
   for (const [name, limit] of Object.entries(numbers)) {
-    demand(Number.isSafeInteger(limit) && limit >= 0, () => `its limit ${name} is ${limit}`);
+    check(Number.isSafeInteger(limit) && limit >= 0, () => `its limit ${name} is ${limit}`);
   }
   for (const { prefix, ...quota } of prefixes) {
-    const fault = prefixFault(prefix);
-    demand(fault === undefined, () => `the quota prefix ${prefix} ${fault ?? ''}`);
+    const problem = prefixProblem(prefix);
+    check(problem === undefined, () => `the quota prefix ${prefix} ${problem ?? ''}`);
     for (const [name, limit] of Object.entries(quota)) {
-      demand(Number.isSafeInteger(limit) && limit >= 0, () => `its limit of ${name} for prefix ${prefix} is ${limit}`);
+      check(Number.isSafeInteger(limit) && limit >= 0, () => `its limit of ${name} for prefix ${prefix} is ${limit}`);
     }
   }
-  demand(
+  check(
     new Set(prefixes.map(({ prefix }) => prefix)).size === prefixes.length,
     () => 'two quotas have the same prefix',
   );
 }
 
 function* sort(state: State, records: Iterable<StateRecord>): Generator<number, Sorted> {
-  const sorted: Sorted = { leases: [], waiters: [], coolDowns: [], counting: [], finished: [], batches: [] };
+  const sorted: Sorted = { leases: [], waiters: [], coolDowns: [], semaphore: [], finished: [], batches: [] };
   for (const record of records) {
     switch (record.type) {
       case 'domain':
@@ -159,8 +161,8 @@ function* sort(state: State, records: Iterable<StateRecord>): Generator<number, 
       case 'coolDown':
         sorted.coolDowns.push([record.domain, record.coolDown]);
         break;
-      case 'counting':
-        sorted.counting.push([record.domain, record.counting]);
+      case 'semaphore':
+        sorted.semaphore.push([record.domain, record.semaphore]);
         break;
       case 'finished':
         loadBatch(state, record.lastRevision, record.requests, sorted.finished);
@@ -171,26 +173,26 @@ function* sort(state: State, records: Iterable<StateRecord>): Generator<number, 
   return sorted;
 }
 
-function loadCounting(state: State, key: string, counting: CountingName): void {
-  const { name, slots } = counting;
-  demand(name === key, () => `the record of semaphore ${key} holds semaphore ${name}`);
-  demand(slotOf(name) === undefined, () => `semaphore ${name} has the name of a slot`);
-  demand(!state.slots.has(name), () => `there are two records of semaphore ${name}`);
-  demand(Number.isInteger(slots) && slots >= 2 && slots <= MAX_SLOTS, () => `semaphore ${name} has ${slots} slots`);
-  state.slots.set(name, createSlots(counting));
-  countName(state, counting);
-  state.footprint += semaphoreFootprint(counting);
+function loadSemaphore(state: State, key: string, semaphore: Semaphore): void {
+  const { name, slots } = semaphore;
+  check(name === key, () => `the record of semaphore ${key} holds semaphore ${name}`);
+  check(slotOf(name) === undefined, () => `semaphore ${name} has the name of a slot`);
+  check(!state.slots.has(name), () => `there are two records of semaphore ${name}`);
+  check(Number.isInteger(slots) && slots >= 2 && slots <= MAX_SLOTS, () => `semaphore ${name} has ${slots} slots`);
+  state.slots.set(name, createSlots(semaphore));
+  countSemaphore(state, semaphore);
+  state.footprint += semaphoreFootprint(semaphore);
 }
 
 function loadLease(state: State, key: string, lease: Lease): void {
   const { domain, token, requestId } = lease;
-  demand(domain === key, () => `the record of domain ${key} holds a lease of ${domain}`);
-  demand(!state.leases.has(domain), () => `there are two records of domain ${domain}`);
-  demandPlace(state, domain);
-  demandRevision(state, token, () => `domain ${domain} is held by token ${token}`);
-  demand(!state.requests.known.has(requestId), () => `request ${requestId} holds two domains, including ${domain}`);
+  check(domain === key, () => `the record of domain ${key} holds a lease of ${domain}`);
+  check(!state.leases.has(domain), () => `there are two records of domain ${domain}`);
+  checkDomain(state, domain);
+  checkRevision(state, token, () => `domain ${domain} is held by token ${token}`);
+  check(!state.requests.known.has(requestId), () => `request ${requestId} holds two domains, including ${domain}`);
   state.leases.set(domain, lease);
-  hold(state.requests, requestId, domain);
+  markHolding(state.requests, requestId, domain);
   setTaken(state, domain, true);
   count(state, 'leases', lease, 1);
   addName(state.names, domain);
@@ -199,11 +201,11 @@ function loadLease(state: State, key: string, lease: Lease): void {
 
 function loadCoolDown(state: State, key: string, coolDown: CoolDown): void {
   const { domain, since } = coolDown;
-  demand(domain === key, () => `the record of domain ${key} holds a cool-down of ${domain}`);
-  demand(!state.coolDowns.has(domain), () => `there are two cool-downs of domain ${domain}`);
-  demand(!state.leases.has(domain), () => `domain ${domain} has both a lease and a cool-down`);
-  demandPlace(state, domain);
-  demandRevision(state, since, () => `the cool-down of ${domain} began at ${since}`);
+  check(domain === key, () => `the record of domain ${key} holds a cool-down of ${domain}`);
+  check(!state.coolDowns.has(domain), () => `there are two cool-downs of domain ${domain}`);
+  check(!state.leases.has(domain), () => `domain ${domain} has both a lease and a cool-down`);
+  checkDomain(state, domain);
+  checkRevision(state, since, () => `the cool-down of ${domain} began at ${since}`);
   state.coolDowns.set(domain, coolDown);
   addName(state.names, domain);
   state.footprint += coolDownFootprint(coolDown);
@@ -211,13 +213,13 @@ function loadCoolDown(state: State, key: string, coolDown: CoolDown): void {
 }
 
 /** A slot must belong to a semaphore that has that many slots. Any other domain must not be a semaphore's name. */
-function demandPlace(state: State, domain: Lease['domain']): void {
+function checkDomain(state: State, domain: Lease['domain']): void {
   const slot = slotOf(domain);
-  if (slot === undefined) demand(!state.slots.has(domain), () => `semaphore ${domain} is used as an exclusive domain`);
+  if (slot === undefined) check(!state.slots.has(domain), () => `semaphore ${domain} is used as an exclusive domain`);
   else {
-    const slots = state.slots.get(slot.name)?.counting.slots ?? 0;
-    demand(
-      leasedDomainFault(domain) === undefined && slot.number < slots,
+    const slots = state.slots.get(slot.name)?.semaphore.slots ?? 0;
+    check(
+      leasedDomainProblem(domain) === undefined && slot.number < slots,
       () => `${domain} is not a slot of a semaphore`,
     );
   }
@@ -227,15 +229,15 @@ function* loadWaiters(state: State, waiters: Sorted['waiters'][number][]): Gener
   waiters.sort(([left], [right]) => left - right);
   for (const [position, [key, waiter]] of waiters.entries()) {
     const { domain, queuedAt, requestId, slots } = waiter;
-    demand(queuedAt === key, () => `the waiter record ${key} holds a waiter queued at ${queuedAt}`);
-    demand(key !== waiters[position - 1]?.[0], () => `there are two waiters queued at ${key}`);
-    demandRevision(state, queuedAt, () => `request ${requestId} was queued at ${queuedAt}`);
-    demand(!state.requests.known.has(requestId), () => `waiting request ${requestId} appears twice`);
-    demand(
-      slotOf(domain) === undefined && slots === (state.slots.get(domain)?.counting.slots ?? 1),
+    check(queuedAt === key, () => `the waiter record ${key} holds a waiter queued at ${queuedAt}`);
+    check(key !== waiters[position - 1]?.[0], () => `there are two waiters queued at ${key}`);
+    checkRevision(state, queuedAt, () => `request ${requestId} was queued at ${queuedAt}`);
+    check(!state.requests.known.has(requestId), () => `waiting request ${requestId} appears twice`);
+    check(
+      slotOf(domain) === undefined && slots === (state.slots.get(domain)?.semaphore.slots ?? 1),
       () => `request ${requestId} waits for one of ${slots} slots of ${domain}, which has a different slot count`,
     );
-    wait(state.requests, waiter);
+    markWaiting(state.requests, waiter);
     const queue = state.queues.get(domain);
     if (queue === undefined) state.queues.set(domain, [waiter]);
     else enqueue(queue, waiter);
@@ -258,13 +260,13 @@ function loadBatch(
     if (request.finishedAt > last) last = request.finishedAt;
     if (request.finishedAt > state.requests.forgotten) into.push(request);
   }
-  demand(last === lastRevision, () => `the record of requests finished up to ${lastRevision} ends at ${last}`);
+  check(last === lastRevision, () => `the record of requests finished up to ${lastRevision} ends at ${last}`);
 }
 
 function loadBatches(state: State, keys: Revision[]): void {
   keys.sort((left, right) => left - right);
   for (const [position, key] of keys.entries()) {
-    demand(key !== keys[position - 1], () => `there are two records of requests finished up to ${key}`);
+    check(key !== keys[position - 1], () => `there are two records of requests finished up to ${key}`);
     if (key > state.requests.forgotten) push(state.changes.batches, key);
     else {
       state.changes.outdated.push(key);
@@ -279,29 +281,29 @@ function* loadFinished(state: State, requests: FinishedRequest[]): Generator<num
   for (const request of requests) {
     const { requestId, domain, finishedAt, token } = request;
     // `finishedAt` is not checked against the base: a request may have finished in an earlier incarnation.
-    demand(
+    check(
       finishedAt <= state.revision,
       () => `request ${requestId} finished at ${finishedAt}, above the applied revision ${state.revision}`,
     );
-    demand(!state.requests.known.has(requestId), () => `finished request ${requestId} appears twice`);
+    check(!state.requests.known.has(requestId), () => `finished request ${requestId} appears twice`);
     if (token !== undefined) {
-      demand(token < finishedAt, () => `request ${requestId} finished at ${finishedAt}, not after its token ${token}`);
-      demand(
-        state.leases.get(domain)?.token !== token && ended(state.requests, domain, token) === undefined,
+      check(token < finishedAt, () => `request ${requestId} finished at ${finishedAt}, not after its token ${token}`);
+      check(
+        state.leases.get(domain)?.token !== token && finishedByLease(state.requests, domain, token) === undefined,
         () => `token ${token} of ${domain} was granted twice, once to request ${requestId}`,
       );
     }
-    remember(state.requests, request);
+    markFinished(state.requests, request);
     yield LOAD_COST;
   }
 }
 
 /** Checks that `revision` is above the base and not above the applied revision. `what` begins the error message. */
-function demandRevision(state: State, revision: Revision, what: () => string): void {
-  demand(revision > state.history.base, () => `${what()}, not above the incarnation's base ${state.history.base}`);
-  demand(revision <= state.revision, () => `${what()}, above the applied revision ${state.revision}`);
+function checkRevision(state: State, revision: Revision, what: () => string): void {
+  check(revision > state.history.base, () => `${what()}, not above the incarnation's base ${state.history.base}`);
+  check(revision <= state.revision, () => `${what()}, above the applied revision ${state.revision}`);
 }
 
-function demand(condition: boolean, fault: () => string): void {
-  if (!condition) throw new CorruptState(fault());
+function check(condition: boolean, problem: () => string): void {
+  if (!condition) throw new CorruptState(problem());
 }

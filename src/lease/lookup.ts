@@ -6,11 +6,11 @@ import type { Domain, RequestId } from '../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import type { LeaseKey } from './commands.js';
 import { namesFrom } from './names.js';
-import { placeOf, type Queue } from './queue.js';
-import { ended, isFinished } from './requests.js';
+import { indexOfWaiter, type Queue } from './queue.js';
+import { finishedByLease, isFinished } from './requests.js';
 import { slotDomain } from './slots.js';
 import type { State } from './state.js';
-import type { Asked, CoolDown, FinishedRequest, Lease, Waiter } from './types.js';
+import type { AcquireTerms, CoolDown, FinishedRequest, Lease, Waiter } from './types.js';
 
 /** The state of a known request id. */
 export type FoundRequest =
@@ -57,17 +57,17 @@ export function findRequest(state: State, id: RequestId): FoundRequest | undefin
 
 /** Returns the finished request that held the lease (domain, token), unless its record was evicted. */
 export function finishedLease(state: State, { domain, token }: LeaseKey): FinishedRequest | undefined {
-  return ended(state.requests, domain, token);
+  return finishedByLease(state.requests, domain, token);
 }
 
 /** Returns the terms of the Acquire that created a live lease. */
-export function askedFor(state: State, { domain, ttlMs, holder, coolDownMs }: Lease): Asked {
+export function termsOf(state: State, { domain, ttlMs, holder, coolDownMs }: Lease): AcquireTerms {
   return { ttlMs, holder, coolDownMs, slots: slotsOf(state, nameOf(domain)) ?? 1 };
 }
 
 /** Returns the slot count of a semaphore, or undefined if `name` is not a semaphore. */
 export function slotsOf(state: State, name: Domain): number | undefined {
-  return state.slots.get(name)?.counting.slots;
+  return state.slots.get(name)?.semaphore.slots;
 }
 
 /** Returns the waiters of a domain or semaphore in FIFO order. The caller must not modify the queue. */
@@ -77,7 +77,7 @@ export function queueOf(state: State, name: Domain): Readonly<Queue> {
 
 /** Returns the waiter's queue position, counted from 1. */
 export function position(state: State, waiter: Waiter): number {
-  return placeOf(state.queues.get(waiter.domain) ?? [], waiter) + 1;
+  return indexOfWaiter(state.queues.get(waiter.domain) ?? [], waiter) + 1;
 }
 
 /** The cool-down of a domain or a slot. */
@@ -103,7 +103,7 @@ export function listNames(state: State, prefix: string, after: string, limit: nu
 }
 
 /** Returns the lease that blocks an Acquire of `name`. For a semaphore, that is the lease of the lowest held slot. */
-export function leaseInTheWay(state: State, name: Domain): Lease | undefined {
+export function blockingLease(state: State, name: Domain): Lease | undefined {
   const slots = slotsOf(state, name);
   if (slots === undefined) return state.leases.get(name);
   for (let number = 0; number < slots; number++) {

@@ -9,12 +9,12 @@ import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footp
 import { beforeChange } from './hash-scan.js';
 import { addName, removeName } from './names.js';
 import { dequeue, enqueue } from './queue.js';
-import { count, countName, recountPrefixes } from './quotas.js';
-import { ended, evict, hold, remember, wait } from './requests.js';
+import { count, countSemaphore, recountPrefixes } from './quotas.js';
+import { finishedByLease, evict, markHolding, markFinished, markWaiting } from './requests.js';
 import { recordBytes } from './size.js';
 import { createSlots, setTaken } from './slots.js';
 import type { State } from './state.js';
-import type { Asked, CoolDown, CountingName, FinishedRequest, Lease, StateLimits, Waiter } from './types.js';
+import type { AcquireTerms, CoolDown, Semaphore, FinishedRequest, Lease, StateLimits, Waiter } from './types.js';
 
 // These checks run for every entry, so their messages are built only on failure.
 
@@ -30,12 +30,12 @@ export function grant(state: State, lease: Lease): void {
   }
   if (state.coolDowns.has(domain)) throw new AssertionFailed(`${domain} is granted at ${token} during its cool-down`);
   // Two grants of one domain at one revision would create two leases with the same token.
-  if (ended(state.requests, domain, token) !== undefined) {
+  if (finishedByLease(state.requests, domain, token) !== undefined) {
     throw new AssertionFailed(`${domain} is granted at ${token} a second time`);
   }
   beforeChange(state, domain);
   state.footprint += requestFootprint(lease);
-  hold(state.requests, requestId, domain);
+  markHolding(state.requests, requestId, domain);
   markDirty(state, state.changes.dirty.domain, domain, false, recordBytes.asked(lease));
   state.leases.set(domain, lease);
   addName(state.names, domain);
@@ -70,7 +70,7 @@ export function setCheckpoint(state: State, lease: Lease, checkpointLeftMs: numb
 export function end(
   state: State,
   lease: Lease,
-  asked: Asked,
+  asked: AcquireTerms,
   reason: FinishedRequest['reason'],
   by = '',
   note = '',
@@ -99,7 +99,7 @@ export function joinQueue(state: State, waiter: Waiter): void {
   }
   beforeChange(state, domain);
   state.footprint += requestFootprint(waiter);
-  wait(state.requests, waiter);
+  markWaiting(state.requests, waiter);
   const queue = state.queues.get(domain);
   if (queue === undefined) state.queues.set(domain, [waiter]);
   else enqueue(queue, waiter);
@@ -130,7 +130,7 @@ export function leaveQueue(state: State, waiter: Waiter): void {
 export function finishUngranted(
   state: State,
   request: { readonly requestId: RequestId; readonly domain: Domain; readonly owner: string },
-  asked: Asked | undefined,
+  asked: AcquireTerms | undefined,
   reason: 'withdrawn' | 'left_queue',
 ): void {
   const { requestId, domain, owner } = request;
@@ -169,13 +169,13 @@ export function open(state: State, coolDown: CoolDown): void {
 }
 
 /** Makes a name a semaphore. This is permanent. */
-export function beginCounting(state: State, counting: CountingName): void {
-  const { name } = counting;
+export function createSemaphore(state: State, semaphore: Semaphore): void {
+  const { name } = semaphore;
   if (state.slots.has(name)) throw new AssertionFailed(`${name} is already a semaphore`);
-  markDirty(state, state.changes.dirty.counting, name, false, recordBytes.counting(counting));
-  state.slots.set(name, createSlots(counting));
-  state.footprint += semaphoreFootprint(counting);
-  countName(state, counting);
+  markDirty(state, state.changes.dirty.semaphore, name, false, recordBytes.semaphore(semaphore));
+  state.slots.set(name, createSlots(semaphore));
+  state.footprint += semaphoreFootprint(semaphore);
+  countSemaphore(state, semaphore);
 }
 
 /** Ends the grant freeze. */
@@ -192,7 +192,7 @@ export function setLimits(state: State, limits: StateLimits): void {
 }
 
 /** Evicts the oldest finished requests above the limit. Called once for each command, after it is applied. */
-export function forgetOldest(state: State): void {
+export function evictOldest(state: State): void {
   const { changes, requests, limits } = state;
   if (requests.order.length <= limits.finishedRequests) return;
   evict(requests, limits.finishedRequests, (request) => {
@@ -211,7 +211,7 @@ function dropName({ names, leases, queues, coolDowns }: State, name: Domain): vo
 }
 
 function finish(state: State, request: FinishedRequest): void {
-  remember(state.requests, request);
+  markFinished(state.requests, request);
   state.changes.bytes += recordBytes.finished(request);
 }
 

@@ -18,9 +18,9 @@ export function addName(names: Names, name: Domain): void {
     names.push([name]);
     return;
   }
-  const place = placeIn(block, name);
-  if (block[place] === name) return;
-  block.splice(place, 0, name);
+  const index = indexIn(block, name);
+  if (block[index] === name) return;
+  block.splice(index, 0, name);
   if (block.length > BLOCK) names.splice(at + 1, 0, block.splice(BLOCK / 2));
 }
 
@@ -29,9 +29,9 @@ export function removeName(names: Names, name: Domain): void {
   const at = blockOf(names, name);
   const block = names[at];
   if (block === undefined) return;
-  const place = placeIn(block, name);
-  if (block[place] !== name) return;
-  block.splice(place, 1);
+  const index = indexIn(block, name);
+  if (block[index] !== name) return;
+  block.splice(index, 1);
   if (block.length === 0) names.splice(at, 1);
 }
 
@@ -43,8 +43,8 @@ export function namesFrom(names: Names, prefix: string, after: string, limit: nu
   const start = after > prefix ? after : prefix;
   for (let at = blockOf(names, start); at < names.length; at++) {
     const block = names[at] ?? [];
-    for (let place = placeIn(block, start); place < block.length; place++) {
-      const name = block[place];
+    for (let index = indexIn(block, start); index < block.length; index++) {
+      const name = block[index];
       if (name === undefined || name === after) continue;
       if (!name.startsWith(prefix) || found.length === limit) return found;
       found.push(name);
@@ -62,7 +62,7 @@ export function countNames(names: Names, prefix: string): number {
 /** How many names sort before `name`. */
 function rankOf(names: Names, name: string): number {
   const last = blockOf(names, name);
-  let rank = placeIn(names[last] ?? [], name);
+  let rank = indexIn(names[last] ?? [], name);
   for (let at = 0; at < last; at++) rank += names[at]?.length ?? 0;
   return rank;
 }
@@ -80,7 +80,7 @@ function blockOf(names: Names, name: string): number {
 }
 
 /** Returns the index of `name` in `block`, or its insertion point. */
-function placeIn(block: readonly Domain[], name: string): number {
+function indexIn(block: readonly Domain[], name: string): number {
   let low = 0;
   let high = block.length;
   while (low < high) {

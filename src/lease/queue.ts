@@ -24,11 +24,11 @@ export function enqueue(queue: Queue, waiter: Waiter): void {
 
 /** Removes `waiter`, which must be in the queue. */
 export function dequeue(queue: Queue, waiter: Waiter): void {
-  queue.splice(placeOf(queue, waiter), 1);
+  queue.splice(indexOfWaiter(queue, waiter), 1);
 }
 
 /** Returns the index of `waiter`, which must be in the queue. */
-export function placeOf(queue: Queue, waiter: Waiter): number {
+export function indexOfWaiter(queue: Queue, waiter: Waiter): number {
   let low = 0;
   let high = queue.length;
   while (low < high) {
@@ -42,6 +42,6 @@ export function placeOf(queue: Queue, waiter: Waiter): number {
 }
 
 /** Returns the first waiter that is not in `skipped`. */
-export function firstBut(queue: Queue, passed: ReadonlySet<RequestId>): Waiter | undefined {
-  return queue.find(({ requestId }) => !passed.has(requestId));
+export function firstNotSkipped(queue: Queue, skipped: ReadonlySet<RequestId>): Waiter | undefined {
+  return queue.find(({ requestId }) => !skipped.has(requestId));
 }

@@ -4,10 +4,10 @@
  */
 import { AssertionFailed } from '../base/assert.js';
 import { countNames } from './names.js';
-import type { Counted, Counts, State } from './state.js';
-import type { CountingName, QuotaKind, Result, StateLimits } from './types.js';
+import type { Usage, Counts, State } from './state.js';
+import type { Semaphore, QuotaKind, Result, StateLimits } from './types.js';
 
-const NONE: Readonly<Counted> = { leases: 0, waiters: 0 };
+const NONE: Readonly<Usage> = { leases: 0, waiters: 0 };
 
 /** The fields of a lease or waiter that quotas use. */
 interface Owned {
@@ -25,20 +25,20 @@ export function createCounts({ prefixes }: StateLimits): Counts {
 }
 
 /** Adds (`by` = 1) or removes (`by` = −1) a lease or waiter. A principal with neither is dropped from the map. */
-export function count({ counts }: State, what: keyof Counted, { domain, principal }: Owned, by: 1 | -1): void {
-  let counted = counts.principals.get(principal);
-  if (counted === undefined) {
-    counted = { leases: 0, waiters: 0 };
-    counts.principals.set(principal, counted);
+export function count({ counts }: State, what: keyof Usage, { domain, principal }: Owned, by: 1 | -1): void {
+  let usage = counts.principals.get(principal);
+  if (usage === undefined) {
+    usage = { leases: 0, waiters: 0 };
+    counts.principals.set(principal, usage);
   }
-  counted[what] += by;
-  if (counted[what] < 0) throw new AssertionFailed(`${principal} has ${counted[what]} ${what}`);
-  if (counted.leases === 0 && counted.waiters === 0) counts.principals.delete(principal);
+  usage[what] += by;
+  if (usage[what] < 0) throw new AssertionFailed(`${principal} has ${usage[what]} ${what}`);
+  if (usage.leases === 0 && usage.waiters === 0) counts.principals.delete(principal);
   for (const [prefix, below] of counts.prefixes) if (domain.startsWith(prefix)) below[what] += by;
 }
 
 /** Counts a new semaphore against its creator. Semaphores are never removed. */
-export function countName({ counts: { names } }: State, { principal }: CountingName): void {
+export function countSemaphore({ counts: { names } }: State, { principal }: Semaphore): void {
   names.set(principal, (names.get(principal) ?? 0) + 1);
 }
 
@@ -53,21 +53,21 @@ export function recountPrefixes(state: State): void {
   );
 }
 
-function below({ names, leases, queues, coolDowns }: State, prefix: string): Counted {
+function below({ names, leases, queues, coolDowns }: State, prefix: string): Usage {
   // Every name has a lease, unless it is in a cool-down or only has a queue.
-  const counted = { leases: countNames(names, prefix), waiters: 0 };
-  for (const name of coolDowns.keys()) if (name.startsWith(prefix)) counted.leases--;
+  const usage = { leases: countNames(names, prefix), waiters: 0 };
+  for (const name of coolDowns.keys()) if (name.startsWith(prefix)) usage.leases--;
   for (const [name, queue] of queues) {
     if (!name.startsWith(prefix)) continue;
-    counted.waiters += queue.length;
-    if (!leases.has(name) && !coolDowns.has(name)) counted.leases--;
+    usage.waiters += queue.length;
+    if (!leases.has(name) && !coolDowns.has(name)) usage.leases--;
   }
-  return counted;
+  return usage;
 }
 
 /** Returns the rejection if one more lease would exceed a quota, or undefined. */
 export function overLeases(state: State, owned: Owned): Result | undefined {
-  return overBoth(state, owned) ?? overPrefix(state, 'leases', owned);
+  return overLeasesAndWaiters(state, owned) ?? overPrefix(state, 'leases', owned);
 }
 
 /**
@@ -76,37 +76,37 @@ export function overLeases(state: State, owned: Owned): Result | undefined {
 export function overWaiters(state: State, owned: Owned): Result | undefined {
   const { principal } = owned;
   const limit = state.limits.waitersPerPrincipal;
-  if ((state.counts.principals.get(principal)?.waiters ?? 0) >= limit) return refusal(principal, 'waiters', limit);
-  return overBoth(state, owned) ?? overPrefix(state, 'waiters', owned);
+  if ((state.counts.principals.get(principal)?.waiters ?? 0) >= limit) return overQuota(principal, 'waiters', limit);
+  return overLeasesAndWaiters(state, owned) ?? overPrefix(state, 'waiters', owned);
 }
 
 /**
  * Returns the rejection if one more semaphore would exceed the cluster's limit or the principal's share, or undefined.
  */
-export function overNames(state: State, { principal }: Owned): Result | undefined {
-  const { countingNames } = state.limits;
-  const left = countingNames - state.slots.size;
-  if (left <= 0) return refusal('this cluster', 'counting names', countingNames);
+export function overSemaphores(state: State, { principal }: Owned): Result | undefined {
+  const { semaphores } = state.limits;
+  const left = semaphores - state.slots.size;
+  if (left <= 0) return overQuota('this cluster', 'semaphores', semaphores);
   const own = state.counts.names.get(principal) ?? 0;
-  return own >= left ? refusal(principal, 'counting names', own) : undefined;
+  return own >= left ? overQuota(principal, 'semaphores', own) : undefined;
 }
 
-function overBoth({ counts, limits }: State, { principal }: Owned): Result | undefined {
+function overLeasesAndWaiters({ counts, limits }: State, { principal }: Owned): Result | undefined {
   const { leases, waiters } = counts.principals.get(principal) ?? NONE;
   const limit = limits.leasesPerPrincipal;
-  return leases + waiters >= limit ? refusal(principal, 'leases and waiters', limit) : undefined;
+  return leases + waiters >= limit ? overQuota(principal, 'leases and waiters', limit) : undefined;
 }
 
-function overPrefix({ counts, limits }: State, what: keyof Counted, { domain }: Owned): Result | undefined {
+function overPrefix({ counts, limits }: State, what: keyof Usage, { domain }: Owned): Result | undefined {
   for (const quota of limits.prefixes) {
     if (!domain.startsWith(quota.prefix)) continue;
     if ((counts.prefixes.get(quota.prefix)?.[what] ?? 0) >= quota[what]) {
-      return refusal(`prefix ${quota.prefix}`, what, quota[what]);
+      return overQuota(`prefix ${quota.prefix}`, what, quota[what]);
     }
   }
   return undefined;
 }
 
-function refusal(of: string, what: QuotaKind, limit: number): Result {
+function overQuota(of: string, what: QuotaKind, limit: number): Result {
   return { type: 'overQuota', of, what, limit };
 }

@@ -32,9 +32,9 @@ export function takeChanges(state: State): StateChanges {
     if (coolDown !== undefined) put.push({ type: 'coolDown', domain, coolDown });
     else if (stored) remove.push({ type: 'coolDown', domain });
   }
-  for (const [domain] of dirty.counting) {
-    const counting = state.slots.get(domain)?.counting;
-    if (counting !== undefined) put.push({ type: 'counting', domain, counting });
+  for (const [domain] of dirty.semaphore) {
+    const semaphore = state.slots.get(domain)?.semaphore;
+    if (semaphore !== undefined) put.push({ type: 'semaphore', domain, semaphore });
   }
   for (const [waiter, { stored }] of dirty.waiter) {
     const { queuedAt } = waiter;
@@ -64,7 +64,7 @@ export function changedBytes(state: State): number {
  * Returns the whole state as records, for copying a state that has no table. Finished requests are grouped by count.
  */
 export function* allRecords(state: State): Iterable<StateRecord> {
-  for (const [domain, counting] of state.slots) yield { type: 'counting', domain, counting: counting.counting };
+  for (const [domain, semaphore] of state.slots) yield { type: 'semaphore', domain, semaphore: semaphore.semaphore };
   for (const [domain, lease] of state.leases) yield { type: 'domain', domain, lease };
   for (const [domain, coolDown] of state.coolDowns) yield { type: 'coolDown', domain, coolDown };
   for (const queue of state.queues.values()) {

@@ -6,27 +6,27 @@ import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import { ZERO_REVISION } from '../base/revision.js';
 import type { CommandOf } from './commands.js';
-import { handOver, handOverAll } from './grant-next.js';
-import { askedFor, currentToken, describeEnd, findRequest, finishedLease, liveLease } from './lookup.js';
+import { grantNext, grantNextAll } from './grant-next.js';
+import { termsOf, currentToken, describeEnd, findRequest, finishedLease, liveLease } from './lookup.js';
 import { close, end, finishUngranted, leaveQueue } from './mutate.js';
-import { isForeign } from './reuse.js';
+import { hasOtherOwner } from './reuse.js';
 import type { State } from './state.js';
-import type { Doing, FinishedRequest, Lease, Result, Waiter } from './types.js';
+import type { ApplyEffects, FinishedRequest, Lease, Result, Waiter } from './types.js';
 
 /**
  * Ends the lease (domain, token) if it is live. The command names the token, so a late or repeated Release cannot end a
  * newer lease. A repeat of a successful Release also succeeds. Only the owner may release a lease that has one.
  */
-export function release(state: State, command: CommandOf<'release'>, doing: Doing): Result {
+export function release(state: State, command: CommandOf<'release'>, effects: ApplyEffects): Result {
   const lease = liveLease(state, command);
   if (lease !== undefined) {
-    if (isForeign(lease, command)) return { type: 'reused', difference: 'owner' };
-    endLease(state, lease, 'released', doing);
-    handOver(state, nameOf(lease.domain), new Set(command.detached), command.atUnixMs, doing);
+    if (hasOtherOwner(lease, command)) return { type: 'reused', difference: 'owner' };
+    endLease(state, lease, 'released', effects);
+    grantNext(state, nameOf(lease.domain), new Set(command.detached), command.atUnixMs, effects);
     return { type: 'released', released: true, ended: undefined };
   }
   const finished = finishedLease(state, command);
-  if (finished !== undefined && isForeign(finished, command)) return { type: 'reused', difference: 'owner' };
+  if (finished !== undefined && hasOtherOwner(finished, command)) return { type: 'reused', difference: 'owner' };
   if (finished?.reason === 'released') return { type: 'released', released: true, ended: undefined };
   return { type: 'released', released: false, ended: describeEnd(state, command) };
 }
@@ -35,7 +35,7 @@ export function release(state: State, command: CommandOf<'release'>, doing: Doin
  * Ends the request's lease or removes it from its queue. An unknown id is recorded as finished, so that an Acquire
  * which the Withdraw overtook has no effect. In every case the request then neither holds nor waits.
  */
-export function withdraw(state: State, command: CommandOf<'withdraw'>, doing: Doing): Result {
+export function withdraw(state: State, command: CommandOf<'withdraw'>, effects: ApplyEffects): Result {
   const { requestId, domain } = command;
   const found = findRequest(state, requestId);
   if (found === undefined) {
@@ -43,12 +43,12 @@ export function withdraw(state: State, command: CommandOf<'withdraw'>, doing: Do
     return { type: 'withdrawn' };
   }
   const known = found.type === 'live' ? found.lease : found.type === 'waiting' ? found.waiter : found.request;
-  if (isForeign(known, command)) return { type: 'reused', difference: 'owner' };
+  if (hasOtherOwner(known, command)) return { type: 'reused', difference: 'owner' };
   if (nameOf(known.domain) !== domain) return { type: 'reused', difference: 'domain' };
-  if (found.type === 'waiting') endWaiter(state, found.waiter, 'withdrawn', doing);
+  if (found.type === 'waiting') endWaiter(state, found.waiter, 'withdrawn', effects);
   if (found.type === 'live') {
-    endLease(state, found.lease, 'withdrawn', doing);
-    handOver(state, domain, new Set(command.detached), command.atUnixMs, doing);
+    endLease(state, found.lease, 'withdrawn', effects);
+    grantNext(state, domain, new Set(command.detached), command.atUnixMs, effects);
   }
   return { type: 'withdrawn' };
 }
@@ -57,11 +57,11 @@ export function withdraw(state: State, command: CommandOf<'withdraw'>, doing: Do
  * Ends the lease (domain, token), whatever its owner. The command names the token, so a retry cannot end the next
  * lease.
  */
-export function forceRelease(state: State, command: CommandOf<'forceRelease'>, doing: Doing): Result {
+export function forceRelease(state: State, command: CommandOf<'forceRelease'>, effects: ApplyEffects): Result {
   const lease = liveLease(state, command);
   if (lease !== undefined) {
-    endLease(state, lease, 'force_released', doing, command.by, command.note);
-    handOver(state, nameOf(lease.domain), new Set(command.detached), command.atUnixMs, doing);
+    endLease(state, lease, 'force_released', effects, command.by, command.note);
+    grantNext(state, nameOf(lease.domain), new Set(command.detached), command.atUnixMs, effects);
   }
   const now = lease === undefined ? currentToken(state, command.domain) : ZERO_REVISION;
   return { type: 'forceReleased', released: lease !== undefined, currentToken: now };
@@ -74,20 +74,20 @@ export function forceRelease(state: State, command: CommandOf<'forceRelease'>, d
  * The command is ignored unless the entry has the proposer's term. A decision from an earlier term cannot account for
  * the renewals that later leaders acknowledged.
  */
-export function expire(state: State, command: CommandOf<'expire'>, term: number, doing: Doing): void {
+export function expire(state: State, command: CommandOf<'expire'>, term: number, effects: ApplyEffects): void {
   if (command.term !== term) return;
   const freed: Domain[] = [];
   for (const key of command.leases) {
     const lease = liveLease(state, key);
     if (lease?.version !== key.version) continue;
-    endLease(state, lease, 'expired', doing);
+    endLease(state, lease, 'expired', effects);
     if (lease.coolDownMs > 0) {
       const coolDown = { domain: lease.domain, since: state.revision, ms: lease.coolDownMs };
       close(state, coolDown);
-      doing.closed.push(coolDown);
+      effects.closed.push(coolDown);
     } else freed.push(lease.domain);
   }
-  handOverAll(state, freed, command.leases, command.atUnixMs, doing);
+  grantNextAll(state, freed, command.leases, command.atUnixMs, effects);
 }
 
 /**
@@ -95,35 +95,35 @@ export function expire(state: State, command: CommandOf<'expire'>, term: number,
  * grant, because the proposer sends no response for the id while its EndWait is in flight. That holds only for the
  * proposer, so the command is ignored unless the entry has the proposer's term.
  */
-export function endWait(state: State, command: CommandOf<'endWait'>, term: number, doing: Doing): void {
+export function endWait(state: State, command: CommandOf<'endWait'>, term: number, effects: ApplyEffects): void {
   if (command.term !== term) return;
   const freed: Domain[] = [];
   for (const { requestId } of command.waits) {
     const found = findRequest(state, requestId);
-    if (found?.type === 'waiting') endWaiter(state, found.waiter, 'left_queue', doing);
+    if (found?.type === 'waiting') endWaiter(state, found.waiter, 'left_queue', effects);
     if (found?.type !== 'live') continue;
-    endLease(state, found.lease, 'left_queue', doing);
+    endLease(state, found.lease, 'left_queue', effects);
     freed.push(found.lease.domain);
   }
   // The handoff comes last, so that it cannot grant to a waiter that this same entry removes.
-  handOverAll(state, freed, command.waits, command.atUnixMs, doing);
+  grantNextAll(state, freed, command.waits, command.atUnixMs, effects);
 }
 
-function endWaiter(state: State, waiter: Waiter, reason: 'withdrawn' | 'left_queue', doing: Doing): void {
+function endWaiter(state: State, waiter: Waiter, reason: 'withdrawn' | 'left_queue', effects: ApplyEffects): void {
   leaveQueue(state, waiter);
   const { ttlMs, holder, coolDownMs, slots } = waiter;
   finishUngranted(state, waiter, { ttlMs, holder, coolDownMs, slots }, reason);
-  doing.left.push(waiter);
+  effects.left.push(waiter);
 }
 
 function endLease(
   state: State,
   lease: Lease,
   reason: FinishedRequest['reason'],
-  doing: Doing,
+  effects: ApplyEffects,
   by?: string,
   note?: string,
 ): void {
-  end(state, lease, askedFor(state, lease), reason, by, note);
-  doing.ended.push({ lease, reason });
+  end(state, lease, termsOf(state, lease), reason, by, note);
+  effects.ended.push({ lease, reason });
 }

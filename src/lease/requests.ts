@@ -42,12 +42,12 @@ export function isFinished(known: Domain | Waiter | FinishedRequest | undefined)
 }
 
 /** Returns the finished request that held the lease (domain, token), unless it was evicted. */
-export function ended(table: RequestTable, domain: Domain, token: Revision): FinishedRequest | undefined {
+export function finishedByLease(table: RequestTable, domain: Domain, token: Revision): FinishedRequest | undefined {
   return findByLease(table.byLease, domain, token);
 }
 
 /** Records that `requestId` holds `domain`. The id must be unknown or waiting. */
-export function hold(table: RequestTable, requestId: RequestId, domain: Domain): void {
+export function markHolding(table: RequestTable, requestId: RequestId, domain: Domain): void {
   const known = table.known.get(requestId);
   if (typeof known === 'string' || isFinished(known)) {
     throw new AssertionFailed(`request ${requestId} is granted a second time, in ${domain}`);
@@ -56,7 +56,7 @@ export function hold(table: RequestTable, requestId: RequestId, domain: Domain):
 }
 
 /** Records that `waiter` waits. Its id must be unknown. */
-export function wait(table: RequestTable, waiter: Waiter): void {
+export function markWaiting(table: RequestTable, waiter: Waiter): void {
   if (table.known.has(waiter.requestId)) {
     throw new AssertionFailed(`request ${waiter.requestId} is already known but is queued for ${waiter.domain}`);
   }
@@ -66,7 +66,7 @@ export function wait(table: RequestTable, waiter: Waiter): void {
 /**
  * Records a finished request. It must not have finished before, and must not be older than any request in the table.
  */
-export function remember(table: RequestTable, request: FinishedRequest): void {
+export function markFinished(table: RequestTable, request: FinishedRequest): void {
   const { requestId, finishedAt, token } = request;
   const newest = at(table.order, table.order.length - 1);
   if (newest !== undefined && newest.finishedAt > finishedAt) {

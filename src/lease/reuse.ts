@@ -1,7 +1,7 @@
 /** Detects a request id or lease that is used by a different owner or with different terms. */
 import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
-import type { Asked } from './types.js';
+import type { AcquireTerms } from './types.js';
 
 /** `owner` is the authenticated subject that a request id is bound to, or '' if it is unbound. */
 interface Bound {
@@ -9,7 +9,7 @@ interface Bound {
 }
 
 /** Whether `bound` has an owner other than `caller`. */
-export function isForeign(bound: Bound, caller: Bound): boolean {
+export function hasOtherOwner(bound: Bound, caller: Bound): boolean {
   return bound.owner !== '' && bound.owner !== caller.owner;
 }
 
@@ -21,10 +21,10 @@ export function isForeign(bound: Bound, caller: Bound): boolean {
  */
 export function differenceFrom(
   known: Bound & { readonly domain: Domain },
-  asked: Asked | undefined,
-  command: Bound & Asked & { readonly domain: Domain },
+  asked: AcquireTerms | undefined,
+  command: Bound & AcquireTerms & { readonly domain: Domain },
 ): string | undefined {
-  if (isForeign(known, command)) return 'owner';
+  if (hasOtherOwner(known, command)) return 'owner';
   if (nameOf(known.domain) !== command.domain) return 'domain';
   if (asked === undefined) return undefined;
   if (asked.ttlMs !== command.ttlMs) return 'ttl_ms';

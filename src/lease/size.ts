@@ -1,5 +1,5 @@
 import type { Domain } from '../base/ids.js';
-import type { CountingName, FinishedRequest, Lease, Waiter } from './types.js';
+import type { Semaphore, FinishedRequest, Lease, Waiter } from './types.js';
 
 /**
  * Estimated sizes of the records in a snapshot, in bytes. Each character counts as one byte. That is exact enough,
@@ -11,7 +11,7 @@ export const recordBytes = {
   waiterKey: 16,
   domainKey: (domain: Domain): number => 8 + domain.length,
   coolDown: (domain: Domain): number => 32 + domain.length,
-  counting: ({ name, principal }: CountingName): number => 32 + name.length + principal.length,
+  semaphore: ({ name, principal }: Semaphore): number => 32 + name.length + principal.length,
   /** A lease or a waiter. */
   asked: ({ domain, requestId, holder, owner, principal, metadata }: Lease | Waiter): number => {
     let bytes = 96 + 2 * domain.length + requestId.length + holder.length + owner.length + principal.length;

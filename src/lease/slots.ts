@@ -7,11 +7,11 @@ import { AssertionFailed } from '../base/assert.js';
 import { slotOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import type { Slots, State } from './state.js';
-import type { CountingName } from './types.js';
+import type { Semaphore } from './types.js';
 
 /** Returns a slot table in which all slots are free. */
-export function createSlots(counting: CountingName): Slots {
-  return { counting, taken: new Array<boolean>(counting.slots).fill(false), count: 0 };
+export function createSlots(semaphore: Semaphore): Slots {
+  return { semaphore, taken: new Array<boolean>(semaphore.slots).fill(false), count: 0 };
 }
 
 /** Marks a slot as taken or free. Does nothing for an exclusive domain. */
@@ -29,24 +29,24 @@ export function setTaken(state: State, domain: Domain, taken: boolean): void {
 /**
  * Returns the domain `name`, or its lowest slot, that has neither a lease nor a cool-down; undefined if there is none.
  */
-export function freePlace(state: State, name: Domain): Domain | undefined {
+export function firstFree(state: State, name: Domain): Domain | undefined {
   const slots = state.slots.get(name);
   if (slots === undefined) return state.leases.has(name) || state.coolDowns.has(name) ? undefined : name;
-  if (slots.count === slots.counting.slots) return undefined;
+  if (slots.count === slots.semaphore.slots) return undefined;
   return slotDomain(name, slots.taken.indexOf(false));
 }
 
 /** Returns the number of free slots of a semaphore, or 0 or 1 for an exclusive domain. */
-export function freePlaces(state: State, name: Domain): number {
+export function freeCount(state: State, name: Domain): number {
   const slots = state.slots.get(name);
-  if (slots !== undefined) return slots.counting.slots - slots.count;
-  return freePlace(state, name) === undefined ? 0 : 1;
+  if (slots !== undefined) return slots.semaphore.slots - slots.count;
+  return firstFree(state, name) === undefined ? 0 : 1;
 }
 
 /** Whether an Acquire with this slot count conflicts with the current use of `name`. */
 export function slotsDiffer(state: State, name: Domain, slots: number): boolean {
-  const counting = state.slots.get(name);
-  if (counting !== undefined) return counting.counting.slots !== slots;
+  const semaphore = state.slots.get(name);
+  if (semaphore !== undefined) return semaphore.semaphore.slots !== slots;
   if (slots === 1) return false;
   // A name stays exclusive while it has a lease, a cool-down or a queue.
   return state.leases.has(name) || state.coolDowns.has(name) || state.queues.has(name);

@@ -9,7 +9,7 @@ import type { Fifo } from './fifo.js';
 import type { Names } from './names.js';
 import type { Queue } from './queue.js';
 import type { RequestTable } from './requests.js';
-import type { CoolDown, CountingName, FinishedRequest, Lease, StateLimits, StateSummary, Waiter } from './types.js';
+import type { CoolDown, Semaphore, FinishedRequest, Lease, StateLimits, StateSummary, Waiter } from './types.js';
 
 /** The state at one revision. Other modules read it through the functions of this folder where those exist. */
 export interface State {
@@ -49,20 +49,20 @@ export interface HashScan {
   readonly leases: Lease[];
   readonly waiters: Waiter[];
   readonly coolDowns: CoolDown[];
-  readonly semaphores: CountingName[];
+  readonly semaphores: Semaphore[];
   readonly finished: FinishedRequest[];
 }
 
 /** A semaphore and its taken slots. A slot is taken while it has a lease or a cool-down. */
 export interface Slots {
-  readonly counting: CountingName;
+  readonly semaphore: Semaphore;
   readonly taken: boolean[];
   /** The number of taken slots. */
   count: number;
 }
 
 /** The quota usage of one principal or prefix. */
-export interface Counted {
+export interface Usage {
   leases: number;
   waiters: number;
 }
@@ -71,9 +71,9 @@ export interface Counted {
 export interface Counts {
   /** The number of semaphores that each principal created. */
   readonly names: Map<string, number>;
-  readonly principals: Map<string, Counted>;
+  readonly principals: Map<string, Usage>;
   /** Replaced when the limits change. */
-  prefixes: ReadonlyMap<string, Counted>;
+  prefixes: ReadonlyMap<string, Usage>;
 }
 
 /** The changes since the last snapshot. */
@@ -85,7 +85,7 @@ export interface ChangeLog {
     readonly domain: Map<Domain, Dirty>;
     readonly waiter: Map<Waiter, Dirty>;
     readonly coolDown: Map<Domain, Dirty>;
-    readonly counting: Map<Domain, Dirty>;
+    readonly semaphore: Map<Domain, Dirty>;
   };
   /** The key of every `finished` record that the table holds, ascending. */
   readonly batches: Fifo<Revision>;

@@ -63,7 +63,7 @@ export interface CoolDown {
 }
 
 /** A name with several slots. Its first grant creates it, and it is never removed. */
-export interface CountingName {
+export interface Semaphore {
   readonly name: Domain;
   /** 2–1 000. */
   readonly slots: number;
@@ -72,7 +72,7 @@ export interface CountingName {
 }
 
 /** The terms of an Acquire, apart from the domain. A retry with the same id must have the same terms. */
-export interface Asked {
+export interface AcquireTerms {
   readonly ttlMs: number;
   readonly holder: string;
   readonly coolDownMs: number;
@@ -94,7 +94,7 @@ export interface FinishedRequest {
   readonly note: string;
   readonly owner: string;
   /** Undefined for a withdrawal of an unknown id. */
-  readonly asked: Asked | undefined;
+  readonly asked: AcquireTerms | undefined;
 }
 
 /** The replicated limits that `apply` uses. Genesis sets them; an operator may change the {@link ChangeableLimits}. */
@@ -114,7 +114,7 @@ export interface StateLimits {
    * The maximum number of semaphores, which are never removed. A principal may create another one only while it has
    * fewer than remain available, so the first principal can take at most half.
    */
-  readonly countingNames: number;
+  readonly semaphores: number;
   /** Quotas for all domains that start with a prefix, across all principals. */
   readonly prefixes: readonly PrefixQuota[];
 }
@@ -128,7 +128,7 @@ export type Result =
   | { readonly type: 'granted'; readonly lease: Lease }
   /** The request waits. `current` is a lease that blocks it. */
   | { readonly type: 'queued'; readonly waiter: Waiter; readonly current: Lease | undefined }
-  | { readonly type: 'notGranted'; readonly reason: RefusalReason; readonly current: Lease | undefined }
+  | { readonly type: 'notGranted'; readonly reason: RejectReason; readonly current: Lease | undefined }
   /** A quota is exhausted. `of` names the principal, prefix or cluster that it belongs to. */
   | { readonly type: 'overQuota'; readonly of: string; readonly what: QuotaKind; readonly limit: number }
   /** The id is known and has finished. */
@@ -145,9 +145,9 @@ export type Result =
   | { readonly type: 'done' };
 
 /** The reason why an entry did not grant an Acquire. */
-export type RefusalReason = 'held' | 'recovering' | 'queue_full' | 'cool_down' | 'slots_differ';
+export type RejectReason = 'held' | 'recovering' | 'queue_full' | 'cool_down' | 'slots_differ';
 /** The resource that a quota counts, as error messages name it. */
-export type QuotaKind = 'leases' | 'leases and waiters' | 'waiters' | 'counting names';
+export type QuotaKind = 'leases' | 'leases and waiters' | 'waiters' | 'semaphores';
 
 /** The result and all effects of one entry. */
 export interface Applied {
@@ -167,7 +167,7 @@ export interface Applied {
 }
 
 /** Collects the effects of an entry while it is applied: the mutable form of {@link Applied}, without the result. */
-export interface Doing {
+export interface ApplyEffects {
   readonly granted: Lease[];
   readonly ended: { readonly lease: Lease; readonly reason: FinishedRequest['reason'] }[];
   queued: Waiter | undefined;
@@ -182,7 +182,7 @@ export type StateRecord =
   | { readonly type: 'domain'; readonly domain: Domain; readonly lease: Lease }
   | { readonly type: 'waiter'; readonly queuedAt: Revision; readonly waiter: Waiter }
   | { readonly type: 'coolDown'; readonly domain: Domain; readonly coolDown: CoolDown }
-  | { readonly type: 'counting'; readonly domain: Domain; readonly counting: CountingName }
+  | { readonly type: 'semaphore'; readonly domain: Domain; readonly semaphore: Semaphore }
   /** The requests that finished between two snapshots, in order. The key is the last request's revision. */
   | { readonly type: 'finished'; readonly lastRevision: Revision; readonly requests: readonly FinishedRequest[] };
 
@@ -190,7 +190,7 @@ export type StateRecord =
 export type RecordKey =
   | { readonly type: 'domain'; readonly domain: Domain }
   | { readonly type: 'coolDown'; readonly domain: Domain }
-  | { readonly type: 'counting'; readonly domain: Domain }
+  | { readonly type: 'semaphore'; readonly domain: Domain }
   | { readonly type: 'waiter'; readonly queuedAt: Revision }
   | { readonly type: 'finished'; readonly lastRevision: Revision };
 

@@ -7,7 +7,7 @@ export interface AuditQueuePorts<Line> {
   /** Starts writing `text`. Calls `done` once, asynchronously, with an error if the text was not written completely. */
   readonly write: (text: string, done: (error: Error | undefined) => void) => void;
   /** Runs `work` after the current turn of the event loop (`setImmediate`). */
-  readonly soon: (work: () => void) => void;
+  readonly defer: (work: () => void) => void;
 }
 
 /** The capacity of the queue: twice the lines that a mass expiry of 50 000 leases produces. */
@@ -26,7 +26,7 @@ export class AuditQueue<Line> {
   readonly #ports: AuditQueuePorts<Line>;
   #waiting: Line[] = [];
   /** The number of lines at the front of `#waiting` that have already been dequeued. */
-  #gone = 0;
+  #head = 0;
   /** The lines dropped since the last report of dropped lines. */
   #dropped = 0;
   #busy = false;
@@ -38,14 +38,14 @@ export class AuditQueue<Line> {
 
   /** Queues a line, or drops it if the queue is full. A `detail` line has a lower limit. */
   add(line: Line, detail: boolean): void {
-    if (this.#waiting.length - this.#gone >= (detail ? MAX_AUDIT_DETAILS : MAX_AUDIT_LINES)) {
+    if (this.#waiting.length - this.#head >= (detail ? MAX_AUDIT_DETAILS : MAX_AUDIT_LINES)) {
       this.#dropped++;
       return;
     }
     this.#waiting.push(line);
     if (this.#busy) return;
     this.#busy = true;
-    this.#ports.soon(() => {
+    this.#ports.defer(() => {
       this.#writeSome();
     });
   }
@@ -59,7 +59,7 @@ export class AuditQueue<Line> {
   }
 
   /** Removes all lines that are not being written yet and returns their text. For a process that is about to exit. */
-  rest(): string {
+  takeRemaining(): string {
     let text = '';
     for (let line = this.#next(); line !== undefined; line = this.#next()) text += this.#ports.format(line);
     return text;
@@ -92,7 +92,7 @@ export class AuditQueue<Line> {
 
   /** Returns the next line to write, or undefined if the queue is empty. */
   #peek(): Line | undefined {
-    const line = this.#waiting[this.#gone];
+    const line = this.#waiting[this.#head];
     return line !== undefined && this.#dropped > 0 ? this.#ports.dropped(this.#dropped) : line;
   }
 
@@ -104,11 +104,11 @@ export class AuditQueue<Line> {
       this.#dropped = 0;
       return line;
     }
-    this.#gone++;
+    this.#head++;
     // Compacting only when half of the array is consumed keeps the amortized cost of a dequeue constant.
-    if (this.#gone * 2 >= this.#waiting.length) {
-      this.#waiting = this.#waiting.slice(this.#gone);
-      this.#gone = 0;
+    if (this.#head * 2 >= this.#waiting.length) {
+      this.#waiting = this.#waiting.slice(this.#head);
+      this.#head = 0;
     }
     return line;
   }

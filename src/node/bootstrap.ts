@@ -1,9 +1,9 @@
-import type { Forming, FormingEffect, FormingEvent } from '../bootstrap/machine.js';
+import type { Bootstrap, BootstrapEffect, BootstrapEvent } from '../bootstrap/machine.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
 
 /** The dependencies of a {@link BootstrapDriver}. */
-export interface FormingPorts {
+export interface BootstrapPorts {
   readonly time: () => Time;
   readonly ask: (peer: MemberAddress, request: FormRequest, timeoutMs: number) => Promise<FormResponse>;
   /** Writes the Genesis record to the data directory. Rejects if the write fails or the directory is unusable. */
@@ -16,22 +16,22 @@ export interface FormingPorts {
 }
 
 /** The time limit for a peer's response to a bootstrap request. */
-const ASK_TIMEOUT_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 1_000;
 const TICK_MS = 50;
 
 /**
  * Connects the bootstrap state machine to the peer port and the data directory. The driver runs for the lifetime of the
  * node, because peers with an empty data directory may send bootstrap requests at any time.
  */
-export class FormingDriver {
-  readonly #forming: Forming;
-  readonly #ports: FormingPorts;
-  readonly #asked = new Map<number, (response: FormResponse) => void>();
-  #lastAsk = 0;
+export class BootstrapDriver {
+  readonly #machine: Bootstrap;
+  readonly #ports: BootstrapPorts;
+  readonly #pending = new Map<number, (response: FormResponse) => void>();
+  #lastRequestId = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(forming: Forming, ports: FormingPorts) {
-    this.#forming = forming;
+  constructor(machine: Bootstrap, ports: BootstrapPorts) {
+    this.#machine = machine;
     this.#ports = ports;
   }
 
@@ -48,11 +48,11 @@ export class FormingDriver {
   }
 
   /** Responds to a peer's bootstrap request. */
-  answer(request: FormRequest): Promise<FormResponse> {
+  respond(request: FormRequest): Promise<FormResponse> {
     return new Promise((resolve) => {
-      this.#lastAsk++;
-      this.#asked.set(this.#lastAsk, resolve);
-      this.#step({ type: 'asked', id: this.#lastAsk, request });
+      this.#lastRequestId++;
+      this.#pending.set(this.#lastRequestId, resolve);
+      this.#step({ type: 'asked', id: this.#lastRequestId, request });
     });
   }
 
@@ -61,15 +61,15 @@ export class FormingDriver {
     this.#step({ type: 'configured', members });
   }
 
-  #step(event: FormingEvent): void {
-    for (const effect of this.#forming.step(this.#ports.time(), [event])) this.#perform(effect);
+  #step(event: BootstrapEvent): void {
+    for (const effect of this.#machine.step(this.#ports.time(), [event])) this.#perform(effect);
   }
 
-  #perform(effect: FormingEffect): void {
+  #perform(effect: BootstrapEffect): void {
     switch (effect.type) {
       case 'ask': {
         const { peer, request } = effect;
-        this.#ports.ask(peer, request, ASK_TIMEOUT_MS).then(
+        this.#ports.ask(peer, request, REQUEST_TIMEOUT_MS).then(
           (response) => {
             if (this.#timer !== undefined) this.#step({ type: 'answered', peer, response });
           },
@@ -80,8 +80,8 @@ export class FormingDriver {
         return;
       }
       case 'respond':
-        this.#asked.get(effect.id)?.(effect.response);
-        this.#asked.delete(effect.id);
+        this.#pending.get(effect.id)?.(effect.response);
+        this.#pending.delete(effect.id);
         return;
       case 'store':
         this.#ports.store(effect.genesis).then(

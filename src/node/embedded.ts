@@ -17,7 +17,7 @@ import {
 } from '../base/limits.js';
 import { ZERO_REVISION } from '../base/revision.js';
 import { leaseOf } from '../lease/lookup.js';
-import { endTime } from '../replica/expiry/clock.js';
+import { expireNow } from '../replica/expiry/clock.js';
 import type { Store } from '../replica/ports.js';
 import type { Replica } from '../replica/replica.js';
 import type { Event, Genesis } from '../replica/types.js';
@@ -27,7 +27,7 @@ import { type Ending, Node } from './node.js';
 import { type NodePorts, systemPorts } from './ports.js';
 
 /** The options of {@link startEmbeddedNode}. */
-export interface LoneNodeOptions {
+export interface EmbeddedNodeOptions {
   /** Name of the cluster. */
   readonly cluster: string;
   /** Creates a store that contains only this Genesis record. */
@@ -37,7 +37,7 @@ export interface LoneNodeOptions {
 }
 
 /** A running embedded node. */
-export interface LoneNode {
+export interface EmbeddedNode {
   /** The client port on 127.0.0.1. */
   readonly port: number;
   /** Expires the lease of a domain or slot now. Resolves once that is applied; with false if there is no lease. */
@@ -50,9 +50,9 @@ const NODE = 'n1' as NodeId;
 /** The step by which the clock is advanced before the first election. One replica step runs at most ten ticks. */
 const SKIP_MS = 10 * TICK_MS;
 /** The polling interval for conditions. */
-const LOOK_MS = 5;
+const POLL_MS = 5;
 
-const SILENT: Log = {
+const NULL_LOG: Log = {
   info: () => undefined,
   warn: () => undefined,
   error: () => undefined,
@@ -62,7 +62,7 @@ const SILENT: Log = {
 };
 
 /** Starts an embedded node. Resolves when the node serves requests. */
-export async function startLoneNode({ cluster, createStore, failed }: LoneNodeOptions): Promise<LoneNode> {
+export async function startEmbeddedNode({ cluster, createStore, failed }: EmbeddedNodeOptions): Promise<EmbeddedNode> {
   let skippedMs = 0;
   let running: { readonly replica: Replica; readonly dispatch: (event: Event) => void } | undefined;
   let ending: Ending | undefined;
@@ -70,9 +70,9 @@ export async function startLoneNode({ cluster, createStore, failed }: LoneNodeOp
   const ended = new Promise<void>((resolve) => (end = resolve));
   let started = false;
   const ports: NodePorts = {
-    ...lonePorts(createStore),
+    ...embeddedPorts(createStore),
     time: () => ({ nowMs: performance.now() + skippedMs, unixMs: Date.now() }),
-    runs: (replica, dispatch) => (running = { replica, dispatch }),
+    onReplicaStarted: (replica, dispatch) => (running = { replica, dispatch }),
   };
   const onEnd = (how: Ending): void => {
     ending = how;
@@ -80,14 +80,14 @@ export async function startLoneNode({ cluster, createStore, failed }: LoneNodeOp
     const error = errorOf(how);
     if (started && error !== undefined) failed(error);
   };
-  const node = new Node(configOf(cluster), 'testing', SILENT, onEnd, ports);
+  const node = new Node(configOf(cluster), 'testing', NULL_LOG, onEnd, ports);
   await node.start();
   while (running?.replica.context.leadership?.ready === undefined) {
     if (ending !== undefined) {
       node.stop();
       throw errorOf(ending) ?? new Error('the server was stopped during startup');
     }
-    await delay(LOOK_MS);
+    await delay(POLL_MS);
     // This node is the only candidate, so it is safe to fast-forward the election timeout.
     skippedMs += SKIP_MS;
   }
@@ -102,11 +102,11 @@ export async function startLoneNode({ cluster, createStore, failed }: LoneNodeOp
       if (token === undefined) return false;
       while (ending === undefined && leaseOf(replica.context.lease, domain)?.token === token) {
         const { leadership, time } = replica.context;
-        const timed = leadership?.clock.timed.get(domain);
+        const timer = leadership?.clock.timers.get(domain);
         // Repeat in every iteration, because a renewal in flight extends the deadline again.
-        if (leadership !== undefined && timed?.token === token) endTime(leadership.clock, timed, time.nowMs);
+        if (leadership !== undefined && timer?.token === token) expireNow(leadership.clock, timer, time.nowMs);
         dispatch({ type: 'tick' });
-        await delay(LOOK_MS);
+        await delay(POLL_MS);
       }
       return true;
     },
@@ -169,7 +169,7 @@ function configOf(cluster: string): NodeConfig {
   };
 }
 
-function lonePorts(createStore: (genesis: Genesis) => Store): NodePorts {
+function embeddedPorts(createStore: (genesis: Genesis) => Store): NodePorts {
   let store: Store | undefined;
   return {
     ...systemPorts,

@@ -84,8 +84,8 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
       case 'persist':
         store.write(effect.write);
         return;
-      case 'cut':
-        store.cut(effect.cut);
+      case 'saveSnapshot':
+        store.saveSnapshot(effect.snapshot);
         return;
       case 'stage':
         store.stage(effect.chunk);
@@ -99,14 +99,14 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
       case 'identify':
       case 'sendSnapshot':
       case 'abortSnapshot':
-      case 'refuseChunks':
+      case 'rejectChunks':
       case 'chunksDone':
         peers.perform(effect);
         return;
       case 'answer':
         clients.answer(effect.id, effect.header, effect.result);
         return;
-      case 'watchNews':
+      case 'watchUpdate':
       case 'watchFailed':
         watchers.perform(effect);
         return;
@@ -128,8 +128,8 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
     written: (seq) => {
       dispatch({ type: 'written', seq });
     },
-    cutWritten: (index) => {
-      dispatch({ type: 'cutWritten', index });
+    snapshotWritten: (index) => {
+      dispatch({ type: 'snapshotWritten', index });
     },
     staged: (request, sequence) => {
       peers.chunkStaged(request, sequence);

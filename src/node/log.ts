@@ -77,7 +77,7 @@ export function createLog(level: LogLevel, base: LogFields, to?: DestinationStre
         setImmediate(done, undefined);
       }
     },
-    soon: setImmediate,
+    defer: setImmediate,
   });
   return {
     info: (message, fields = {}) => {
@@ -101,7 +101,7 @@ export function createLog(level: LogLevel, base: LogFields, to?: DestinationStre
       clearTimeout(timer);
     },
     flushNow: () => {
-      const rest = queue.rest();
+      const rest = queue.takeRemaining();
       try {
         if (rest !== '') writeTo(rest);
       } catch {

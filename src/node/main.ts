@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import { isDiskFull } from '../storage/database.js';
-import { DirectoryRefused, MAKE_ROOM } from '../storage/refused.js';
+import { DirectoryRefused, CHECK_DISK } from '../storage/refused.js';
 import type { NodeConfig } from './config/types.js';
 import { createLog, type Log } from './log.js';
 import { type Ending, Node } from './node.js';
@@ -56,12 +56,12 @@ export async function runNode(config: NodeConfig, warnings: readonly string[]): 
   const offSignals = onStopSignals(() => {
     node.stop();
   });
-  const defect = (error: unknown): void => {
+  const onUncaught = (error: unknown): void => {
     end({ type: 'defect', error: error instanceof Error ? error : new Error(String(error)) });
   };
   // These errors have no caller that could catch them, for example in a socket callback.
-  process.on('uncaughtException', defect);
-  process.on('unhandledRejection', defect);
+  process.on('uncaughtException', onUncaught);
+  process.on('unhandledRejection', onUncaught);
   try {
     await node.start();
     notifyStarted(log);
@@ -78,15 +78,15 @@ export async function runNode(config: NodeConfig, warnings: readonly string[]): 
     process.exit(isDiskFull(error) ? EXIT.disk : EXIT.refused);
   } finally {
     offSignals();
-    process.off('uncaughtException', defect);
-    process.off('unhandledRejection', defect);
+    process.off('uncaughtException', onUncaught);
+    process.off('unhandledRejection', onUncaught);
   }
 }
 
 /** For an operating-system error, logs the remedy instead of the stack trace, which would not help the operator. */
 function logFailure(log: Log, type: 'disk' | 'defect', error: Error): void {
   const message = type === 'disk' ? 'a write to the disk failed' : 'an assertion failed';
-  const detail = type === 'disk' && 'code' in error ? { next: MAKE_ROOM } : { stack: error.stack ?? '' };
+  const detail = type === 'disk' && 'code' in error ? { next: CHECK_DISK } : { stack: error.stack ?? '' };
   log.error(`${'code' in error && error.code === 'EACCES' ? NO_ACCESS : message}; the process is exiting`, {
     error: error.message,
     ...detail,

@@ -9,7 +9,7 @@ import type { Log } from './log.js';
 import { addGauges } from './metrics/gauges.js';
 import { measureLoopDelay } from './metrics/loop-delay.js';
 import { createMeter } from './metrics/meter.js';
-import { unreadiness } from './readiness.js';
+import { notReadyReasons } from './readiness.js';
 
 /** The node's current lifecycle state. */
 export interface NodeView {
@@ -31,7 +31,7 @@ export class Monitor {
   #context: Readonly<Context> | undefined;
   #stopMeasuring: (() => void) | undefined;
   /** The highest commit index that a leader has sent, in an append or as a snapshot; 0 before the first. */
-  #announced = 0;
+  #leaderCommit = 0;
 
   /** `address` is `host:port`, or {@link NO_HTTP}. */
   constructor(address: string, pool: ConnectionPool, log: Log, view: () => NodeView) {
@@ -62,16 +62,16 @@ export class Monitor {
   }
 
   /** Attaches the replica's state. Called once, when the state has been loaded. */
-  runs(context: Readonly<Context>): void {
+  attach(context: Readonly<Context>): void {
     this.#context = context;
-    addGauges(this.registry, context, () => this.#announced);
+    addGauges(this.registry, context, () => this.#leaderCommit);
   }
 
   /** Tracks the leader's commit index in the events from peers. */
-  heard(event: Event): void {
+  observe(event: Event): void {
     if (event.type === 'message' && event.message.type === 'append')
-      this.#announced = Math.max(this.#announced, event.message.commit);
-    else if (event.type === 'chunk') this.#announced = Math.max(this.#announced, event.chunk.meta.index);
+      this.#leaderCommit = Math.max(this.#leaderCommit, event.message.commit);
+    else if (event.type === 'chunk') this.#leaderCommit = Math.max(this.#leaderCommit, event.chunk.meta.index);
   }
 
   async #metrics(): Promise<Page> {
@@ -83,7 +83,7 @@ export class Monitor {
     const reasons =
       this.#context === undefined
         ? [`starting: ${waitingFor[0] ?? 'the data directory is being read'}`]
-        : unreadiness(this.#context, this.#announced);
+        : notReadyReasons(this.#context, this.#leaderCommit);
     if (stopping) reasons.unshift('draining: this node is shutting down');
     return reasons.length === 0 ? OK : { status: 503, body: `${reasons.join('\n')}\n` };
   }

@@ -4,7 +4,7 @@ import { AssertionFailed } from '../base/assert.js';
 import { failure } from '../base/errors.js';
 import type { BootId, DirectoryId, Incarnation } from '../base/ids.js';
 import { MAX_TTL_MS } from '../base/limits.js';
-import { createForming, FORMAT } from '../bootstrap/machine.js';
+import { createBootstrap, FORMAT } from '../bootstrap/machine.js';
 import { findRequest } from '../lease/lookup.js';
 import { limitsAlarm } from '../replica/limits.js';
 import type { Store } from '../replica/ports.js';
@@ -18,7 +18,7 @@ import { WatchTable } from '../server/watch-table.js';
 import { DirectoryRefused } from '../storage/refused.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
-import { FormingDriver } from './bootstrap.js';
+import { BootstrapDriver } from './bootstrap.js';
 import { addressesOf, limitsOf, replicaOptions } from './config/replica-options.js';
 import type { NodeConfig } from './config/types.js';
 import { Connections } from './connections.js';
@@ -30,7 +30,7 @@ import { Monitor } from './monitor.js';
 import { type NodePorts, systemPorts } from './ports.js';
 import { startTicker } from './ticker.js';
 import { loadTls } from './tls/node-tls.js';
-import { UsageFaults } from './usage-error.js';
+import { UsageError } from './usage-error.js';
 
 /** The reason why a node ended. */
 export type Ending =
@@ -44,7 +44,7 @@ export type Ending =
 
 /** The time that open calls get to finish when the server closes. */
 const CLOSE_GRACE_MS = 500;
-const DISK_LOOK_MS = 1_000;
+const DISK_POLL_MS = 1_000;
 
 /**
  * The node that `fencepost start` runs. It binds the ports, bootstraps or opens the data directory, runs the replica
@@ -62,7 +62,7 @@ export class Node {
   readonly #transport: Transport;
   readonly #monitor: Monitor;
   #directory: DirectoryId | undefined;
-  #forming: FormingDriver | undefined;
+  #bootstrap: BootstrapDriver | undefined;
   #waitingFor: string[] = [];
   /** The member names at the last call of `#compareMembers`. */
   #members = '';
@@ -133,10 +133,10 @@ export class Node {
       pool: connections.pools.peer,
       tls: tls.peer,
       listener: (event) => {
-        this.#monitor.heard(event);
+        this.#monitor.observe(event);
         this.#executor?.dispatch(event);
       },
-      onForm: (request) => this.#forming?.answer(request) ?? Promise.reject(new Error('this node is starting')),
+      onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),
       openSnapshot: () => {
         if (this.#store === undefined) throw new Error('a snapshot was requested before the store was opened');
         return this.#store.openSnapshot();
@@ -156,11 +156,11 @@ export class Node {
     try {
       await this.#opening;
     } catch (error) {
-      if (error instanceof UsageFaults || error instanceof DirectoryRefused) throw error;
+      if (error instanceof UsageError || error instanceof DirectoryRefused) throw error;
       this.#end(
         error instanceof AssertionFailed
           ? { type: 'defect', error }
-          : { type: 'disk', error: error instanceof Error ? error : new Error(textOf(error)) },
+          : { type: 'disk', error: error instanceof Error ? error : new Error(messageOf(error)) },
       );
     }
   }
@@ -173,8 +173,8 @@ export class Node {
     if (found.type === 'member') this.#store = await this.#ports.openStore(path, expected);
     this.#directory =
       found.type === 'member' ? found.identity.directory : await this.#ports.prepareDirectory(path, expected);
-    this.#forming = this.#form(this.#directory, this.#store?.loaded.genesis);
-    this.#forming.start();
+    this.#bootstrap = this.#createBootstrapDriver(this.#directory, this.#store?.loaded.genesis);
+    this.#bootstrap.start();
   }
 
   /** The client port; undefined before it is bound. */
@@ -188,28 +188,28 @@ export class Node {
     this.#stopping = true;
     this.#log.info('stopping');
     this.#server.setServing(false);
-    const handOver = (): void => {
+    const shutDown = (): void => {
       if (this.#executor === undefined || this.#failed) this.#close();
       else this.#executor.dispatch({ type: 'stop' });
     };
     // A node that was never ready is not in any load balancer, so it need not drain.
-    if (this.#config.drainMs === 0 || this.#executor === undefined) handOver();
-    else setTimeout(handOver, this.#config.drainMs);
+    if (this.#config.drainMs === 0 || this.#executor === undefined) shutDown();
+    else setTimeout(shutDown, this.#config.drainMs);
   }
 
   async #listen(): Promise<void> {
     const results = await Promise.allSettled([this.#server.listen(), this.#transport.listen(), this.#monitor.listen()]);
     const [clients] = results;
     if (clients.status === 'fulfilled') this.#clientPort = clients.value;
-    const faults = results.flatMap((result) => (result.status === 'rejected' ? [textOf(result.reason)] : []));
-    if (faults.length === 0) return;
+    const problems = results.flatMap((result) => (result.status === 'rejected' ? [messageOf(result.reason)] : []));
+    if (problems.length === 0) return;
     await Promise.all([this.#server.close(0), this.#transport.close(), this.#monitor.close()]);
-    throw new UsageFaults('The node cannot listen', faults);
+    throw new UsageError('The node cannot listen', problems);
   }
 
-  #form(directory: DirectoryId, genesis: Genesis | undefined): FormingDriver {
+  #createBootstrapDriver(directory: DirectoryId, genesis: Genesis | undefined): BootstrapDriver {
     const { cluster, nodeId: node, dataDir, form, floor, holdMs } = this.#config;
-    const forming = createForming({
+    const machine = createBootstrap({
       self: { node, directory },
       boot: this.#boot,
       cluster,
@@ -221,7 +221,7 @@ export class Node {
       incarnation: hexId() as Incarnation,
       genesis,
     });
-    return new FormingDriver(forming, {
+    return new BootstrapDriver(machine, {
       time: this.#ports.time,
       ask: (peer, request, timeoutMs) => this.#transport.ask(peer, request, timeoutMs),
       store: (record) => {
@@ -239,7 +239,7 @@ export class Node {
         this.#end({ type: 'refused', message });
       },
       failed: (error) => {
-        this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(textOf(error)) });
+        this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(messageOf(error)) });
       },
       log: (message) => {
         this.#waitingFor = [message];
@@ -262,7 +262,7 @@ export class Node {
       this.#monitor.meter,
     );
     store.releaseLoaded();
-    this.#monitor.runs(replica.context);
+    this.#monitor.attach(replica.context);
     const executor = createExecutor(replica, {
       store,
       peers: this.#transport,
@@ -282,7 +282,7 @@ export class Node {
           this.#server.setServing(serving && !this.#stopping);
         },
         configured: (members) => {
-          this.#forming?.configured(members);
+          this.#bootstrap?.configured(members);
           this.#compareMembers(members);
         },
         stopped: () => {
@@ -313,7 +313,7 @@ export class Node {
     };
     this.#transport.activate(hello);
     this.#calls.attach(dispatch);
-    this.#ports.runs(replica, dispatch);
+    this.#ports.onReplicaStarted(replica, dispatch);
     this.#watches.attach(dispatch);
     this.#timers.push(
       startTicker(tickMs, () => performance.now(), dispatch),
@@ -337,7 +337,7 @@ export class Node {
   }
 
   #watchDisk(dispatch: (event: Event) => void): () => void {
-    const look = (): void => {
+    const poll = (): void => {
       this.#ports.diskFree(this.#config.dataDir).then(
         (bytes) => {
           dispatch({ type: 'diskFree', bytes });
@@ -349,12 +349,12 @@ export class Node {
             this.#end({ type: 'disk', error: new Error(`${this.#config.dataDir} no longer exists; ${next}`) });
             return;
           }
-          this.#log.warn('the free space of the data directory cannot be read', { error: textOf(error) });
+          this.#log.warn('the free space of the data directory cannot be read', { error: messageOf(error) });
         },
       );
     };
-    look();
-    const timer = setInterval(look, DISK_LOOK_MS);
+    poll();
+    const timer = setInterval(poll, DISK_POLL_MS);
     return () => {
       clearInterval(timer);
     };
@@ -363,7 +363,7 @@ export class Node {
   #close(): void {
     const closing = async (): Promise<void> => {
       await Promise.allSettled([this.#opening]);
-      this.#forming?.stop();
+      this.#bootstrap?.stop();
       await this.#server.close(CLOSE_GRACE_MS);
       await this.#transport.close();
       for (const stop of this.#timers) stop();
@@ -373,7 +373,7 @@ export class Node {
       this.#end({ type: 'stopped' });
     };
     closing().catch((error: unknown) => {
-      this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(textOf(error)) });
+      this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(messageOf(error)) });
     });
   }
 }
@@ -386,6 +386,6 @@ function hexId(): string {
   return randomBytes(16).toString('hex');
 }
 
-function textOf(error: unknown): string {
+function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

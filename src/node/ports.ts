@@ -18,7 +18,7 @@ export interface NodePorts {
   readonly openStore: typeof openStore;
   readonly diskFree: typeof diskFree;
   /** Called once when the replica starts, with the function that dispatches events to it. */
-  readonly runs: (replica: Replica, dispatch: (event: Event) => void) => void;
+  readonly onReplicaStarted: (replica: Replica, dispatch: (event: Event) => void) => void;
 }
 
 /** The real disk, network and clocks, which `fencepost start` uses. */
@@ -30,5 +30,5 @@ export const systemPorts: NodePorts = {
   storeGenesis,
   openStore,
   diskFree,
-  runs: () => undefined,
+  onReplicaStarted: () => undefined,
 };

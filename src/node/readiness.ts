@@ -9,14 +9,14 @@ const MAX_READY_LAG = 1_000;
  * Returns the number of committed entries that this node has not applied. `leaderCommit` is the highest commit index
  * that a leader has sent. The node's own commit index would hide the lag, because it never exceeds the end of its log.
  */
-export function applyLag({ applied }: Readonly<Context>, announced: number): number {
-  return Math.max(announced, applied) - applied;
+export function applyLag({ applied }: Readonly<Context>, leaderCommit: number): number {
+  return Math.max(leaderCommit, applied) - applied;
 }
 
 /** Returns the reasons why the member is not ready, each prefixed with the name of its check. Empty if it is ready. */
-export function unreadiness(context: Readonly<Context>, announced: number): string[] {
+export function notReadyReasons(context: Readonly<Context>, leaderCommit: number): string[] {
   const { raft, appliedTerm, watchdog } = context;
-  const lag = applyLag(context, announced);
+  const lag = applyLag(context, leaderCommit);
   const reasons: string[] = [];
   // A leader without a quorum steps down and its followers forget it, so a known leader implies a quorum.
   if (leaderOf(raft) === undefined)
@@ -24,7 +24,7 @@ export function unreadiness(context: Readonly<Context>, announced: number): stri
   else if (appliedTerm !== raft.hard.term)
     reasons.push(`applied: no entry of the leader's term ${raft.hard.term} has been applied yet`);
   // A heartbeat's commit index is capped at this member's match index. An append follows every broken connection.
-  else if (announced === 0 && roleName(raft) !== 'leader')
+  else if (leaderCommit === 0 && roleName(raft) !== 'leader')
     reasons.push('applied: the leader has not sent its commit index yet');
   if (lag > MAX_READY_LAG)
     reasons.push(`applied: ${lag} committed entries have not been applied yet, more than ${MAX_READY_LAG}`);

@@ -1,12 +1,12 @@
 /** An invalid configuration or command line (exit code 2). The message lists every problem. */
-export class UsageFaults extends Error {
-  override readonly name = 'UsageFaults';
-  readonly faults: readonly string[];
+export class UsageError extends Error {
+  override readonly name = 'UsageError';
+  readonly problems: readonly string[];
 
-  constructor(what: string, faults: readonly string[]) {
+  constructor(what: string, problems: readonly string[]) {
     super(
-      `${what}, ${faults.length} ${faults.length === 1 ? 'problem' : 'problems'}:\n${faults.map((fault) => `  - ${fault}`).join('\n')}`,
+      `${what}, ${problems.length} ${problems.length === 1 ? 'problem' : 'problems'}:\n${problems.map((problem) => `  - ${problem}`).join('\n')}`,
     );
-    this.faults = faults;
+    this.problems = problems;
   }
 }

@@ -1,8 +1,8 @@
 import { assert } from '../base/assert.js';
-import { inForce } from './configuration.js';
+import { currentConfiguration } from './configuration.js';
 import { entriesIn, lastIndexOf, payloadBytes, termAt } from './log.js';
 import { quorumValue } from './quorum.js';
-import { emit, type Leading, type Raft } from './state.js';
+import { emit, type LeaderState, type Raft } from './state.js';
 
 /** Raises the commit index, and never lowers it. A leader also releases the committed bytes from its quota. */
 export function raiseCommit(raft: Raft, index: number): void {
@@ -26,9 +26,9 @@ export function raiseCommit(raft: Raft, index: number): void {
  * completed write. Only an entry of the current term commits by counting replicas; earlier entries commit with it
  * (Raft paper §5.4.2).
  */
-export function advanceCommit(raft: Raft, leading: Leading): void {
-  const index = quorumValue(inForce(raft.configurations).halves, (voter) =>
-    voter === raft.key ? raft.persistence.stable : (leading.peers.get(voter)?.match ?? 0),
+export function advanceCommit(raft: Raft, leader: LeaderState): void {
+  const index = quorumValue(currentConfiguration(raft.configurations).voterSets, (voter) =>
+    voter === raft.key ? raft.persistence.stable : (leader.peers.get(voter)?.match ?? 0),
   );
   if (index > raft.commit && termAt(raft.log, index) === raft.hard.term) raiseCommit(raft, index);
 }

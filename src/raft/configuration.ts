@@ -1,19 +1,19 @@
 import { assert } from '../base/assert.js';
-import { type Listed, listMembers } from './member.js';
-import { type Halves, halvesOf } from './quorum.js';
+import { type ConfiguredMember, listMembers } from './member.js';
+import { type VoterSets, voterSetsOf } from './quorum.js';
 import type { Configuration, Entry, MemberKey, SnapshotMeta } from './types.js';
 
 /** A configuration with its log index and derived data, computed once when the configuration takes effect. */
-export interface InForce {
+export interface ConfigurationRecord {
   /** The index of the configuration entry. The initial configuration has the incarnation's start index. */
   readonly index: number;
   readonly configuration: Configuration;
-  readonly halves: Halves;
-  readonly members: readonly Listed[];
+  readonly voterSets: VoterSets;
+  readonly members: readonly ConfiguredMember[];
 }
 
 /** The snapshot's configuration, then one for each later configuration entry. The last is the current one. */
-export type Configurations = InForce[];
+export type Configurations = ConfigurationRecord[];
 
 /** Starts the list from a snapshot. Earlier records are dropped, so a replaced log cannot override the snapshot. */
 export function startConfigurations(meta: SnapshotMeta): Configurations {
@@ -21,11 +21,11 @@ export function startConfigurations(meta: SnapshotMeta): Configurations {
     meta.configurationIndex <= meta.index,
     () => `the snapshot at ${meta.index} has a configuration from the later index ${meta.configurationIndex}`,
   );
-  return [inForceFrom(meta.configurationIndex, meta.configuration)];
+  return [createRecord(meta.configurationIndex, meta.configuration)];
 }
 
 /** Returns the current configuration. A configuration takes effect when it is appended, not when it is committed. */
-export function inForce(configurations: Configurations): InForce {
+export function currentConfiguration(configurations: Configurations): ConfigurationRecord {
   const last = configurations.at(-1);
   assert(last !== undefined, 'there is no current configuration');
   return last;
@@ -38,25 +38,28 @@ export function adopt(configurations: Configurations, entry: Entry): void {
     () => `the kind ${entry.kind} of entry ${entry.index} does not match its configuration field`,
   );
   if (entry.configuration === undefined) return;
-  assert(entry.index > inForce(configurations).index, () => `configuration entry ${entry.index} is out of order`);
-  configurations.push(inForceFrom(entry.index, entry.configuration));
+  assert(
+    entry.index > currentConfiguration(configurations).index,
+    () => `configuration entry ${entry.index} is out of order`,
+  );
+  configurations.push(createRecord(entry.index, entry.configuration));
 }
 
 /** Drops the configurations at and after `from`, when the log is truncated there. */
 export function revertConfigurations(configurations: Configurations, from: number): void {
-  while (configurations.length > 1 && inForce(configurations).index >= from) configurations.pop();
-  assert(inForce(configurations).index < from, () => `no configuration is left before ${from}`);
+  while (configurations.length > 1 && currentConfiguration(configurations).index >= from) configurations.pop();
+  assert(currentConfiguration(configurations).index < from, () => `no configuration is left before ${from}`);
 }
 
 /** Returns the configuration that applied at `index`, which must not be before the oldest known configuration. */
-export function configurationFor(configurations: Configurations, index: number): InForce {
+export function configurationFor(configurations: Configurations, index: number): ConfigurationRecord {
   const found = configurations.findLast((candidate) => candidate.index <= index);
   assert(found !== undefined, () => `the configuration at ${index} is no longer known`);
   return found;
 }
 
 /** Returns the newest committed configuration and all later ones. A truncation may make any of them current again. */
-export function openConfigurations(configurations: Configurations, commit: number): readonly InForce[] {
+export function openConfigurations(configurations: Configurations, commit: number): readonly ConfigurationRecord[] {
   return configurations.slice(configurations.indexOf(configurationFor(configurations, commit)));
 }
 
@@ -66,15 +69,15 @@ export function trimConfigurations(configurations: Configurations, index: number
 }
 
 /** Whether `key` is an incoming or an outgoing voter. A demoted voter counts until the joint configuration ends. */
-export function isVoter(configuration: InForce, key: MemberKey): boolean {
-  return configuration.halves.some((half) => half.includes(key));
+export function isVoter(configuration: ConfigurationRecord, key: MemberKey): boolean {
+  return configuration.voterSets.some((voterSet) => voterSet.includes(key));
 }
 
 /** Whether the configuration lists `key`, as a voter or as a learner. */
-export function isListed(configuration: InForce, key: MemberKey): boolean {
+export function isListed(configuration: ConfigurationRecord, key: MemberKey): boolean {
   return configuration.members.some((listed) => listed.key === key);
 }
 
-function inForceFrom(index: number, configuration: Configuration): InForce {
-  return { index, configuration, halves: halvesOf(configuration), members: listMembers(configuration) };
+function createRecord(index: number, configuration: Configuration): ConfigurationRecord {
+  return { index, configuration, voterSets: voterSetsOf(configuration), members: listMembers(configuration) };
 }

@@ -1,9 +1,9 @@
 import { assert } from '../base/assert.js';
 import { nextInt } from '../base/random.js';
-import { configurationFor, inForce, isListed, isVoter, openConfigurations } from './configuration.js';
+import { configurationFor, currentConfiguration, isListed, isVoter, openConfigurations } from './configuration.js';
 import { becomeLeader } from './leader.js';
 import { isUpToDate, lastPosition } from './log.js';
-import { keyOf, type Listed, sameMember } from './member.js';
+import { keyOf, type ConfiguredMember, sameMember } from './member.js';
 import { isInstalling, sendWhenDurable, sendWhenTermDurable, setHard } from './persist.js';
 import { countVotes } from './quorum.js';
 import { becomeFollower, isSticky, restartTimer } from './role.js';
@@ -11,7 +11,7 @@ import { emit, type Raft, send } from './state.js';
 import type { Member, NotMember, PreVote, PreVoteReply, TimeoutNow, Vote, VoteReply } from './types.js';
 
 /** The minimum gap between early campaigns, in maximum election timeouts. It limits the harm of false alarms. */
-const EARLY_EVERY = 10;
+const EARLY_CAMPAIGN_GAP = 10;
 
 /** Advances the timers of a follower or candidate. Campaigns when the election timeout or an early campaign is due. */
 export function tickElection(raft: Raft): void {
@@ -19,18 +19,18 @@ export function tickElection(raft: Raft): void {
   assert(raft.role.type !== 'leader', 'a leader ticked its election timer');
   timer.elapsed++;
   if (timer.elapsed >= timer.timeout) {
-    if (mayCampaign(raft)) askPreVotes(raft, false);
+    if (mayCampaign(raft)) startPreVote(raft, false);
     else {
       // The leader has timed out even though this node cannot campaign. A voter tries again on the next tick.
       becomeFollower(raft, raft.hard.term, undefined);
-      if (!raft.expelled && !mayBeNeeded(raft)) askWhetherListed(raft);
+      if (!raft.removed && !mayBeNeeded(raft)) askWhetherListed(raft);
     }
   } else if (early.dueAt !== undefined && raft.ticks >= early.dueAt) {
     early.dueAt = undefined;
     if (raft.role.type !== 'follower' || !mayCampaign(raft)) return;
     early.term = raft.hard.term;
     early.lastAt = raft.ticks;
-    askPreVotes(raft, true);
+    startPreVote(raft, true);
   }
 }
 
@@ -40,7 +40,7 @@ export function tickElection(raft: Raft): void {
  * its disk is stalled, while a committed configuration is unapplied, or while it installs a snapshot.
  */
 export function mayCampaign(raft: Raft): boolean {
-  if (raft.role.type === 'leader' || raft.expelled || raft.stalled || isInstalling(raft)) return false;
+  if (raft.role.type === 'leader' || raft.removed || raft.stalled || isInstalling(raft)) return false;
   if (!mayBeNeeded(raft)) return false;
   return raft.applied >= configurationFor(raft.configurations, raft.commit).index;
 }
@@ -54,12 +54,12 @@ function mayBeNeeded(raft: Raft): boolean {
 }
 
 /** Starts a pre-vote. An early campaign leaves the election timer running, so losing it delays no regular election. */
-function askPreVotes(raft: Raft, early: boolean): void {
+function startPreVote(raft: Raft, early: boolean): void {
   if (!early) restartTimer(raft);
   const { term, attempt } = sendPreVotes(raft);
   raft.role = { type: 'candidate', stage: 'pre', term, attempt, votes: new Map([[raft.key, true]]) };
   raft.leader = undefined;
-  decide(raft);
+  tallyVotes(raft);
 }
 
 /**
@@ -85,7 +85,7 @@ function sendPreVotes(raft: Raft): { readonly term: number; readonly attempt: nu
  * Starts an election in the next term. The requests are sent, and this node's own vote is counted, only once that vote
  * is durable. Otherwise the node could crash and vote a second time in the same term.
  */
-function askVotes(raft: Raft, transfer: boolean): void {
+function startElection(raft: Raft, transfer: boolean): void {
   assert(mayCampaign(raft), 'a member that may not campaign requested votes');
   const { self } = raft.options;
   const term = raft.hard.term + 1;
@@ -102,18 +102,18 @@ function askVotes(raft: Raft, transfer: boolean): void {
 }
 
 /** Tallies the votes. A won campaign moves to its next stage, and a lost one returns to follower. */
-function decide(raft: Raft): void {
+function tallyVotes(raft: Raft): void {
   const { role } = raft;
   assert(role.type === 'candidate', 'only a candidate counts votes');
-  const result = countVotes(inForce(raft.configurations).halves, role.votes);
+  const result = countVotes(currentConfiguration(raft.configurations).voterSets, role.votes);
   if (result === 'lost') becomeFollower(raft, raft.hard.term, undefined);
   if (result !== 'won') return;
   if (role.stage === 'real') becomeLeader(raft);
-  else if (mayCampaign(raft)) askVotes(raft, false);
+  else if (mayCampaign(raft)) startElection(raft, false);
 }
 
-function otherVoters(raft: Raft): readonly Listed[] {
-  return inForce(raft.configurations).members.filter((listed) => listed.voter && listed.key !== raft.key);
+function otherVoters(raft: Raft): readonly ConfiguredMember[] {
+  return currentConfiguration(raft.configurations).members.filter((listed) => listed.voter && listed.key !== raft.key);
 }
 
 /**
@@ -121,7 +121,7 @@ function otherVoters(raft: Raft): readonly Listed[] {
  * configuration is known to be the newest. A follower with an outdated configuration could turn away the only electable
  * candidate. For the same reason the leader waits until the removal is committed.
  */
-function refuseUnlisted(raft: Raft, from: Member): boolean {
+function rejectUnlisted(raft: Raft, from: Member): boolean {
   if (raft.role.type !== 'leader') return false;
   if (openConfigurations(raft.configurations, raft.commit).some((each) => isListed(each, keyOf(from)))) return false;
   send(raft, { type: 'notMember', from: raft.options.self, to: from, term: raft.hard.term });
@@ -130,7 +130,7 @@ function refuseUnlisted(raft: Raft, from: Member): boolean {
 
 /** Replies whether this member would grant its vote, without changing any state (Raft thesis §9.6). */
 export function onPreVote(raft: Raft, message: PreVote): void {
-  if (refuseUnlisted(raft, message.from)) return;
+  if (rejectUnlisted(raft, message.from)) return;
   const { term } = raft.hard;
   const granted = message.term > term && !isSticky(raft) && isUpToDate(message.last, lastPosition(raft.log));
   const { from: to, attempt } = message;
@@ -160,7 +160,7 @@ export function onPreVoteReply(raft: Raft, message: PreVoteReply): void {
  * §5.4.1). A node that has recently heard from a leader ignores a higher term, except in a leadership transfer.
  */
 export function onVote(raft: Raft, message: Vote): void {
-  if (refuseUnlisted(raft, message.from)) return;
+  if (rejectUnlisted(raft, message.from)) return;
   if (message.term > raft.hard.term) {
     if (!message.transfer && isSticky(raft)) return;
     becomeFollower(raft, message.term, undefined);
@@ -196,21 +196,21 @@ function count(raft: Raft, votes: Map<string, boolean>, { from, granted }: PreVo
   const key = keyOf(from);
   if (votes.has(key)) return;
   votes.set(key, granted);
-  decide(raft);
+  tallyVotes(raft);
 }
 
 /** Campaigns at once, without a pre-vote, for a leadership transfer. A late message from an older term is ignored. */
 export function onTimeoutNow(raft: Raft, message: TimeoutNow): void {
   if (message.term !== raft.hard.term || raft.role.type !== 'follower') return;
   if (!sameMember(raft.leader, message.from) || !mayCampaign(raft)) return;
-  askVotes(raft, true);
+  startElection(raft, true);
 }
 
 /** Handles a leader's report that this member is unlisted. The member stops campaigning until a leader contacts it. */
 export function onNotMember(raft: Raft, message: NotMember): void {
   // A leader of an older term may have an outdated configuration. A node that follows a leader is a member again.
   if (message.term < raft.hard.term || raft.leader !== undefined) return;
-  raft.expelled = true;
+  raft.removed = true;
   if (raft.role.type === 'candidate') becomeFollower(raft, raft.hard.term, undefined);
   emit(raft, { type: 'notMember', leader: message.from });
 }
@@ -225,7 +225,8 @@ export function onPeerDown(raft: Raft, leader: Member, term: number): void {
   if (!sameMember(raft.leader, leader)) return;
   const { early, options } = raft;
   raft.timer.heardAt = undefined;
-  const rested = early.lastAt === undefined || raft.ticks - early.lastAt >= EARLY_EVERY * options.electionMaxTicks;
+  const rested =
+    early.lastAt === undefined || raft.ticks - early.lastAt >= EARLY_CAMPAIGN_GAP * options.electionMaxTicks;
   if (early.term === term || early.dueAt !== undefined || !rested) return;
   early.dueAt = raft.ticks + nextInt(raft.random, 0, Math.floor(options.electionMinTicks / 4));
 }

@@ -1,10 +1,10 @@
 import { assert } from '../base/assert.js';
-import { settleMembership } from './membership.js';
-import { settleWrite } from './persist.js';
-import { settleRounds } from './read-index.js';
-import { settleAppends } from './replication.js';
+import { advanceMembership } from './membership.js';
+import { flushWrite } from './persist.js';
+import { flushRounds } from './read-index.js';
+import { flushAppends } from './replication.js';
 import type { Raft } from './state.js';
-import { settleHandover } from './transfer.js';
+import { flushTransfer } from './transfer.js';
 import type { Effect } from './types.js';
 
 /**
@@ -12,14 +12,14 @@ import type { Effect } from './types.js';
  * each follower. The caller invokes it once after each batch of inputs. The write comes first, so that the disk works
  * while messages are encoded. The leader replicates without waiting for its own write (Raft thesis §10.2.1).
  */
-export function settle(raft: Raft): Effect[] {
+export function flush(raft: Raft): Effect[] {
   assert(raft.effects.length === 0, 'effects of an earlier step were not collected');
-  if (raft.role.type === 'leader') settleMembership(raft, raft.role);
-  settleWrite(raft);
+  if (raft.role.type === 'leader') advanceMembership(raft, raft.role);
+  flushWrite(raft);
   if (raft.role.type === 'leader') {
-    settleRounds(raft, raft.role);
-    settleAppends(raft, raft.role);
-    settleHandover(raft, raft.role);
+    flushRounds(raft, raft.role);
+    flushAppends(raft, raft.role);
+    flushTransfer(raft, raft.role);
   }
   const { effects } = raft;
   raft.effects = [];

@@ -2,7 +2,7 @@ import { assert } from '../base/assert.js';
 import { raiseCommit } from './commit.js';
 import { adopt } from './configuration.js';
 import { appendEntry, areConsecutive, firstUnknown, lastAtOrBelow, lastIndexOf, termAt } from './log.js';
-import { cutLog, installSnapshot, isInstalling, sendWhenDurable, sendWhenTermDurable } from './persist.js';
+import { truncateLog, installSnapshot, isInstalling, sendWhenDurable, sendWhenTermDurable } from './persist.js';
 import { hearLeader } from './role.js';
 import { emit, type Raft } from './state.js';
 import type { Append, AppendReply, Heartbeat, HeartbeatReply, InstallSnapshot, Position } from './types.js';
@@ -22,16 +22,16 @@ export function onAppend(raft: Raft, message: Append): void {
     return;
   }
   const first = firstUnknown(raft.log, prev, entries);
-  const news = entries.slice(first - prev.index - 1);
+  const newEntries = entries.slice(first - prev.index - 1);
   // Only a real conflict truncates the log. A late duplicate must not remove entries that were acknowledged since.
-  if (news.length > 0 && first <= lastIndexOf(raft.log)) cutLog(raft, first);
-  for (const entry of news) {
+  if (newEntries.length > 0 && first <= lastIndexOf(raft.log)) truncateLog(raft, first);
+  for (const entry of newEntries) {
     appendEntry(raft.log, entry);
     adopt(raft.configurations, entry);
   }
-  const proved = prev.index + entries.length;
-  raiseCommit(raft, Math.min(message.commit, proved));
-  sendWhenDurable(raft, appendReply(raft, message, { type: 'proved', index: proved }));
+  const matched = prev.index + entries.length;
+  raiseCommit(raft, Math.min(message.commit, matched));
+  sendWhenDurable(raft, appendReply(raft, message, { type: 'matched', index: matched }));
 }
 
 /**
@@ -40,7 +40,7 @@ export function onAppend(raft: Raft, message: Append): void {
  */
 function conflictHint(raft: Raft, prev: Position): Position | undefined {
   const { log, commit } = raft;
-  if (prev.index < log.anchor.index || termAt(log, prev.index) === prev.term) return undefined;
+  if (prev.index < log.compactionPoint.index || termAt(log, prev.index) === prev.term) return undefined;
   assert(
     prev.index > commit,
     () => `the leader has a different entry at ${prev.index}, at or below the commit index ${commit}`,
@@ -68,33 +68,33 @@ export function onInstallSnapshot(raft: Raft, message: InstallSnapshot): void {
   hearLeader(raft, message.from);
   const { meta } = message;
   if (meta.index > raft.commit && isInstalling(raft)) {
-    emit(raft, { type: 'snapshotRefused', meta });
+    emit(raft, { type: 'snapshotRejected', meta });
     return;
   }
   if (meta.index <= raft.commit || termAt(raft.log, meta.index) === meta.term) {
     raiseCommit(raft, meta.index);
-    emit(raft, { type: 'snapshotRefused', meta });
-    sendWhenDurable(raft, appendReply(raft, message, { type: 'proved', index: raft.commit }));
+    emit(raft, { type: 'snapshotRejected', meta });
+    sendWhenDurable(raft, appendReply(raft, message, { type: 'matched', index: raft.commit }));
     return;
   }
   installSnapshot(raft, meta);
   raft.commit = meta.index;
   raft.applied = meta.index;
   emit(raft, { type: 'restored', meta });
-  sendWhenDurable(raft, appendReply(raft, message, { type: 'proved', index: meta.index }));
+  sendWhenDurable(raft, appendReply(raft, message, { type: 'matched', index: meta.index }));
 }
 
 /**
  * Replies to a leader of an older term with the current term, which makes it step down. Without this reply, a member
  * with a higher term could never rejoin, because leader stickiness rejects its pre-votes.
  */
-export function answerPast(raft: Raft, message: Append | Heartbeat | InstallSnapshot): void {
+export function replyToStaleLeader(raft: Raft, message: Append | Heartbeat | InstallSnapshot): void {
   assert(message.term < raft.hard.term, () => `a message of term ${message.term} is not from an older term`);
   if (message.type === 'heartbeat') {
     sendWhenTermDurable(raft, heartbeatReply(raft, message, 0));
     return;
   }
-  if (message.type === 'installSnapshot') emit(raft, { type: 'snapshotRefused', meta: message.meta });
+  if (message.type === 'installSnapshot') emit(raft, { type: 'snapshotRejected', meta: message.meta });
   const hint = { index: raft.commit, term: termAt(raft.log, raft.commit) ?? 0 };
   sendWhenTermDurable(raft, appendReply(raft, message, { type: 'conflict', hint }));
 }

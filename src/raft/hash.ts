@@ -1,4 +1,4 @@
-import { digestBytes, digestText } from '../base/digest.js';
+import { digestBytes, digestHex } from '../base/digest.js';
 import { encodeUtf8 } from '../base/utf8.js';
 import type { Raft } from './state.js';
 
@@ -7,12 +7,12 @@ import type { Raft } from './state.js';
  * same sequence of digests. A difference reveals nondeterminism from randomness, time or iteration order.
  */
 export function hashState(raft: Raft): string {
-  return digestText(digestBytes(encodeUtf8(canonical(raft))));
+  return digestHex(digestBytes(encodeUtf8(canonical(raft))));
 }
 
 /** Serialises a value canonically: object fields and map entries sorted by key, and bytes as their digest. */
 function canonical(value: unknown): string {
-  if (value instanceof Uint8Array) return `#${value.length}:${digestText(digestBytes(value))}`;
+  if (value instanceof Uint8Array) return `#${value.length}:${digestHex(digestBytes(value))}`;
   if (value instanceof Map) return canonical([...value].sort(([left], [right]) => (left < right ? -1 : 1)));
   if (Array.isArray(value)) return `[${value.map(canonical).join()}]`;
   if (typeof value !== 'object' || value === null) return value === undefined ? '-' : JSON.stringify(value);

@@ -1,13 +1,13 @@
 import { assert } from '../base/assert.js';
-import { adopt, inForce } from './configuration.js';
+import { adopt, currentConfiguration } from './configuration.js';
 import { appendEntry, entriesIn, lastIndexOf, payloadBytes } from './log.js';
 import { sameMember } from './member.js';
 import { createPeer } from './progress.js';
 import { quorumValue } from './quorum.js';
 import { sendHeartbeats } from './read-index.js';
 import { becomeFollower } from './role.js';
-import { emit, type Leading, type Raft } from './state.js';
-import { tickHandover } from './transfer.js';
+import { emit, type LeaderState, type Raft } from './state.js';
+import { tickTransfer } from './transfer.js';
 import type { Entry, Input } from './types.js';
 
 const EMPTY = new Uint8Array(0);
@@ -21,38 +21,38 @@ export function becomeLeader(raft: Raft): void {
     () => `the leader of term ${raft.hard.term} has not voted for itself`,
   );
   const next = lastIndexOf(log) + 1;
-  const others = inForce(raft.configurations).members.filter((listed) => listed.key !== raft.key);
-  const leading: Leading = {
+  const others = currentConfiguration(raft.configurations).members.filter((listed) => listed.key !== raft.key);
+  const leader: LeaderState = {
     type: 'leader',
     peers: new Map(others.map((listed) => [listed.key, createPeer(listed, next, raft.ticks)])),
     termStart: next,
     uncommittedBytes: payloadBytes(entriesIn(log, raft.commit, next - 1)),
     heartbeatElapsed: 0,
     rounds: { issued: 0, confirmed: 0, wanted: false },
-    handover: undefined,
+    transfer: undefined,
   };
-  raft.role = leading;
+  raft.role = leader;
   raft.leader = options.self;
-  appendOwn(raft, leading, { kind: 'noop', payload: EMPTY });
+  appendOwn(raft, leader, { kind: 'noop', payload: EMPTY });
 }
 
 /**
  * Advances the leader's timers and sends heartbeats. Check-quorum: the leader steps down if it has not heard from a
  * quorum within the minimum election timeout. A leader that can send but not receive would otherwise block elections.
  */
-export function tickLeader(raft: Raft, leading: Leading): void {
+export function tickLeader(raft: Raft, leader: LeaderState): void {
   const { electionMinTicks, heartbeatTicks } = raft.options;
-  const heard = quorumValue(inForce(raft.configurations).halves, (voter) =>
-    voter === raft.key ? raft.ticks : (leading.peers.get(voter)?.heardAt ?? 0),
+  const heard = quorumValue(currentConfiguration(raft.configurations).voterSets, (voter) =>
+    voter === raft.key ? raft.ticks : (leader.peers.get(voter)?.heardAt ?? 0),
   );
   assert(heard <= raft.ticks, () => `a quorum was heard at tick ${heard}, after the current tick ${raft.ticks}`);
   if (raft.ticks - heard >= electionMinTicks) {
     becomeFollower(raft, raft.hard.term, undefined);
     return;
   }
-  tickHandover(raft, leading);
-  leading.heartbeatElapsed++;
-  if (leading.heartbeatElapsed >= heartbeatTicks) sendHeartbeats(raft, leading);
+  tickTransfer(raft, leader);
+  leader.heartbeatElapsed++;
+  if (leader.heartbeatElapsed >= heartbeatTicks) sendHeartbeats(raft, leader);
 }
 
 /** Appends a command if this member is the leader and is within its limits. Emits `proposed` or `rejected`. */
@@ -63,7 +63,7 @@ export function propose(raft: Raft, input: Extract<Input, { type: 'propose' }>):
     emit(raft, { type: 'rejected', reason: 'notLeader' });
   } else if (input.onlyInTerm !== undefined && input.onlyInTerm !== raft.hard.term) {
     emit(raft, { type: 'rejected', reason: 'termChanged' });
-  } else if (role.handover !== undefined) {
+  } else if (role.transfer !== undefined) {
     emit(raft, { type: 'rejected', reason: 'transferring' });
   } else if (
     input.exempt !== true &&
@@ -80,10 +80,10 @@ export function propose(raft: Raft, input: Extract<Input, { type: 'propose' }>):
 }
 
 /** Appends an entry of the current term and returns its index. The limits of {@link propose} do not apply. */
-export function appendOwn(raft: Raft, leading: Leading, body: Omit<Entry, 'index' | 'term'>): number {
+export function appendOwn(raft: Raft, leader: LeaderState, body: Omit<Entry, 'index' | 'term'>): number {
   const entry = { index: lastIndexOf(raft.log) + 1, term: raft.hard.term, ...body };
   appendEntry(raft.log, entry);
   adopt(raft.configurations, entry);
-  leading.uncommittedBytes += entry.payload.length;
+  leader.uncommittedBytes += entry.payload.length;
   return entry.index;
 }

@@ -11,7 +11,7 @@ export function sameMember(left: Member | undefined, right: Member | undefined):
 }
 
 /** A member as a configuration lists it. */
-export interface Listed {
+export interface ConfiguredMember {
   readonly member: Member;
   readonly key: MemberKey;
   /** Whether the member is an incoming or an outgoing voter. */
@@ -19,8 +19,8 @@ export interface Listed {
 }
 
 /** Lists each member of `configuration` once, sorted by key so that the order is the same on every node. */
-export function listMembers(configuration: Configuration): readonly Listed[] {
-  const found = new Map<MemberKey, Listed>();
+export function listMembers(configuration: Configuration): readonly ConfiguredMember[] {
+  const found = new Map<MemberKey, ConfiguredMember>();
   for (const member of [...configuration.voters, ...configuration.outgoing]) {
     const key = keyOf(member);
     found.set(key, { member, key, voter: true });

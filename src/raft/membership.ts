@@ -3,14 +3,14 @@
  * appended. The leader leaves it automatically once it is committed. A leader that is no longer a voter then transfers
  * its leadership.
  */
-import { inForce, type InForce, isVoter } from './configuration.js';
+import { currentConfiguration, type ConfigurationRecord, isVoter } from './configuration.js';
 import { appendOwn } from './leader.js';
 import { lastIndexOf } from './log.js';
 import { keyOf } from './member.js';
 import { createPeer } from './progress.js';
 import { confirmRounds } from './read-index.js';
-import { emit, type Leading, type Raft } from './state.js';
-import { startHandover } from './transfer.js';
+import { emit, type LeaderState, type Raft } from './state.js';
+import { startTransfer } from './transfer.js';
 import type { Configuration, Member, Rejection, Roster } from './types.js';
 
 /** Appends the first entry of a membership change, if a change may start. Emits `proposed` or `rejected`. */
@@ -20,12 +20,12 @@ export function reconfigure(raft: Raft, to: Roster): void {
     emit(raft, { type: 'rejected', reason: 'notLeader' });
     return;
   }
-  const reason = reasonAgainst(raft, role);
+  const reason = rejectionReason(raft, role);
   if (reason !== undefined) {
     emit(raft, { type: 'rejected', reason });
     return;
   }
-  const { voters } = inForce(raft.configurations).configuration;
+  const { voters } = currentConfiguration(raft.configurations).configuration;
   const index = append(raft, role, { ...to, outgoing: sameVoters(voters, to.voters) ? [] : voters });
   emit(raft, { type: 'proposed', index, term: raft.hard.term });
 }
@@ -35,32 +35,32 @@ export function reconfigure(raft: Raft, to: Roster): void {
  * configuration earlier would let the old and the new voters elect separate leaders. A leader that is no longer a voter
  * transfers leadership only after the final configuration has committed, so that the change is not left unfinished.
  */
-export function settleMembership(raft: Raft, leading: Leading): void {
-  const current = inForce(raft.configurations);
-  if (current.index > raft.commit || raft.commit < leading.termStart || leading.handover !== undefined) return;
+export function advanceMembership(raft: Raft, leader: LeaderState): void {
+  const current = currentConfiguration(raft.configurations);
+  if (current.index > raft.commit || raft.commit < leader.termStart || leader.transfer !== undefined) return;
   if (isJoint(current)) {
-    append(raft, leading, { ...current.configuration, outgoing: [] });
+    append(raft, leader, { ...current.configuration, outgoing: [] });
     // A pending ReadIndex round may have been waiting only for a voter that has just been removed.
-    confirmRounds(raft, leading);
-  } else if (!isVoter(current, raft.key)) startHandover(raft, undefined);
+    confirmRounds(raft, leader);
+  } else if (!isVoter(current, raft.key)) startTransfer(raft, undefined);
 }
 
-function reasonAgainst(raft: Raft, leading: Leading): Rejection | undefined {
-  const current = inForce(raft.configurations);
-  if (leading.handover !== undefined) return 'transferring';
+function rejectionReason(raft: Raft, leader: LeaderState): Rejection | undefined {
+  const current = currentConfiguration(raft.configurations);
+  if (leader.transfer !== undefined) return 'transferring';
   // Otherwise two leaders could each start a change, and the quorums of the two changes might not overlap.
-  if (raft.commit < leading.termStart) return 'ownTermNotCommitted';
+  if (raft.commit < leader.termStart) return 'ownTermNotCommitted';
   return current.index > raft.commit || isJoint(current) ? 'reconfiguring' : undefined;
 }
 
-function append(raft: Raft, leading: Leading, configuration: Configuration): number {
+function append(raft: Raft, leader: LeaderState, configuration: Configuration): number {
   const payload = raft.options.encodeConfiguration(configuration);
-  const index = appendOwn(raft, leading, { kind: 'configuration', payload, configuration });
+  const index = appendOwn(raft, leader, { kind: 'configuration', payload, configuration });
   const next = lastIndexOf(raft.log);
-  const others = inForce(raft.configurations).members.filter((listed) => listed.key !== raft.key);
-  leading.peers = new Map(
+  const others = currentConfiguration(raft.configurations).members.filter((listed) => listed.key !== raft.key);
+  leader.peers = new Map(
     others.map((listed) => {
-      const known = leading.peers.get(listed.key);
+      const known = leader.peers.get(listed.key);
       if (known === undefined) return [listed.key, createPeer(listed, next, raft.ticks)];
       known.voter = listed.voter;
       return [listed.key, known];
@@ -69,7 +69,7 @@ function append(raft: Raft, leading: Leading, configuration: Configuration): num
   return index;
 }
 
-function isJoint({ configuration }: InForce): boolean {
+function isJoint({ configuration }: ConfigurationRecord): boolean {
   return configuration.outgoing.length > 0;
 }
 

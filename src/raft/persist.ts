@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.js';
 import { revertConfigurations, startConfigurations } from './configuration.js';
-import { cutEntries, entriesIn, lastIndexOf, resetLog } from './log.js';
+import { truncateEntries, entriesIn, lastIndexOf, resetLog } from './log.js';
 import { emit, type Persistence, type Raft, send } from './state.js';
 import type { HardState, Message, SnapshotMeta } from './types.js';
 
@@ -8,12 +8,12 @@ import type { HardState, Message, SnapshotMeta } from './types.js';
 export function createPersistence(lastIndex: number, term: number): Persistence {
   return {
     seq: 0,
-    underWay: undefined,
-    handedTo: lastIndex,
+    inFlight: undefined,
+    submittedTo: lastIndex,
     stable: lastIndex,
     durableTerm: term,
     hardChanged: false,
-    cutFrom: undefined,
+    truncateFrom: undefined,
     install: undefined,
     held: [],
   };
@@ -32,16 +32,16 @@ export function setHard(raft: Raft, hard: HardState): void {
  * Truncates the log at `from`. The removed entries stop counting as durable, and so do their copies in the write in
  * flight. Otherwise that write's completion would vouch for replacement entries that are not on disk yet.
  */
-export function cutLog(raft: Raft, from: number): void {
+export function truncateLog(raft: Raft, from: number): void {
   const { persistence } = raft;
-  cutEntries(raft.log, from, raft.commit);
+  truncateEntries(raft.log, from, raft.commit);
   revertConfigurations(raft.configurations, from);
   persistence.stable = Math.min(persistence.stable, from - 1);
-  if (persistence.underWay !== undefined) persistence.underWay.end = Math.min(persistence.underWay.end, from - 1);
-  if (from > persistence.handedTo) return;
+  if (persistence.inFlight !== undefined) persistence.inFlight.end = Math.min(persistence.inFlight.end, from - 1);
+  if (from > persistence.submittedTo) return;
   // The disk has, or will have, entries at and after `from`. The next write removes them first.
-  persistence.handedTo = from - 1;
-  persistence.cutFrom = Math.min(persistence.cutFrom ?? from, from);
+  persistence.submittedTo = from - 1;
+  persistence.truncateFrom = Math.min(persistence.truncateFrom ?? from, from);
 }
 
 /** Switches to a staged snapshot. It replaces the log, the configurations and any pending truncation. */
@@ -54,58 +54,58 @@ export function installSnapshot(raft: Raft, meta: SnapshotMeta): void {
   raft.snapshot = meta;
   const before = meta.index - 1;
   persistence.stable = Math.min(persistence.stable, before);
-  if (persistence.underWay !== undefined) persistence.underWay.end = Math.min(persistence.underWay.end, before);
-  persistence.handedTo = meta.index;
-  persistence.cutFrom = undefined;
+  if (persistence.inFlight !== undefined) persistence.inFlight.end = Math.min(persistence.inFlight.end, before);
+  persistence.submittedTo = meta.index;
+  persistence.truncateFrom = undefined;
   persistence.install = meta;
 }
 
 /** True from the acceptance of a snapshot until the switch to it is durable. */
 export function isInstalling(raft: Raft): boolean {
-  return raft.persistence.install !== undefined || raft.persistence.underWay?.install === true;
+  return raft.persistence.install !== undefined || raft.persistence.inFlight?.install === true;
 }
 
 /** Whether any change is waiting for the next write. */
-function isGathered(raft: Raft): boolean {
-  const { hardChanged, cutFrom, install, handedTo } = raft.persistence;
-  return hardChanged || cutFrom !== undefined || install !== undefined || lastIndexOf(raft.log) > handedTo;
+function hasPendingChanges(raft: Raft): boolean {
+  const { hardChanged, truncateFrom, install, submittedTo } = raft.persistence;
+  return hardChanged || truncateFrom !== undefined || install !== undefined || lastIndexOf(raft.log) > submittedTo;
 }
 
 /** Emits the next write if changes are pending and no write is in flight. */
-export function settleWrite(raft: Raft): void {
+export function flushWrite(raft: Raft): void {
   const { persistence, log } = raft;
-  if (persistence.underWay !== undefined || !isGathered(raft)) return;
+  if (persistence.inFlight !== undefined || !hasPendingChanges(raft)) return;
   const end = lastIndexOf(log);
-  const { cutFrom, install, handedTo } = persistence;
+  const { truncateFrom, install, submittedTo } = persistence;
   assert(
-    cutFrom === undefined || cutFrom === handedTo + 1,
-    () => `the truncation at ${cutFrom ?? 0} does not follow the last submitted entry ${handedTo}`,
+    truncateFrom === undefined || truncateFrom === submittedTo + 1,
+    () => `the truncation at ${truncateFrom ?? 0} does not follow the last submitted entry ${submittedTo}`,
   );
   persistence.seq++;
-  persistence.underWay = { seq: persistence.seq, term: raft.hard.term, install: install !== undefined, end };
-  const entries = entriesIn(log, handedTo, end);
-  emit(raft, { type: 'persist', write: { seq: persistence.seq, hard: raft.hard, cutFrom, entries, install } });
-  persistence.handedTo = end;
+  persistence.inFlight = { seq: persistence.seq, term: raft.hard.term, install: install !== undefined, end };
+  const entries = entriesIn(log, submittedTo, end);
+  emit(raft, { type: 'persist', write: { seq: persistence.seq, hard: raft.hard, truncateFrom, entries, install } });
+  persistence.submittedTo = end;
   persistence.hardChanged = false;
-  persistence.cutFrom = undefined;
+  persistence.truncateFrom = undefined;
   persistence.install = undefined;
 }
 
 /** Records that write `seq` is durable. Returns the messages that were waiting for it, in their original order. */
 export function completeWrite(raft: Raft, seq: number): readonly Message[] {
   const { persistence } = raft;
-  const { underWay, held } = persistence;
+  const { inFlight, held } = persistence;
   assert(
-    underWay?.seq === seq,
-    () => `write ${seq} is reported durable, but the write in flight is ${underWay?.seq ?? 'none'}`,
+    inFlight?.seq === seq,
+    () => `write ${seq} is reported durable, but the write in flight is ${inFlight?.seq ?? 'none'}`,
   );
-  persistence.underWay = undefined;
+  persistence.inFlight = undefined;
   assert(
-    underWay.end <= lastIndexOf(raft.log),
-    () => `entries up to ${underWay.end} are durable beyond the end of the log`,
+    inFlight.end <= lastIndexOf(raft.log),
+    () => `entries up to ${inFlight.end} are durable beyond the end of the log`,
   );
-  persistence.stable = underWay.end;
-  persistence.durableTerm = underWay.term;
+  persistence.stable = inFlight.end;
+  persistence.durableTerm = inFlight.term;
   const due = held.findIndex((message) => message.needs > seq);
   const released = held.splice(0, due < 0 ? held.length : due);
   return released.filter((each) => each.term === raft.hard.term).map((each) => refreshed(raft, each.message));
@@ -117,7 +117,7 @@ export function completeWrite(raft: Raft, seq: number): readonly Message[] {
  */
 export function sendWhenDurable(raft: Raft, message: Message): void {
   const { persistence } = raft;
-  const needs = isGathered(raft) ? persistence.seq + 1 : persistence.underWay?.seq;
+  const needs = hasPendingChanges(raft) ? persistence.seq + 1 : persistence.inFlight?.seq;
   if (needs === undefined) send(raft, refreshed(raft, message));
   else persistence.held.push({ needs, term: raft.hard.term, message });
 }
@@ -135,7 +135,7 @@ function refreshed(raft: Raft, message: Message): Message {
   const { type, from, to, term, request, result } = message;
   assert(
     result.type === 'conflict' || result.index <= stable,
-    () => `cannot acknowledge entry ${result.type === 'proved' ? result.index : 0}: the durable log ends at ${stable}`,
+    () => `cannot acknowledge entry ${result.type === 'matched' ? result.index : 0}: the durable log ends at ${stable}`,
   );
   return { type, from, to, term, request, result, durable: stable, diskLow: raft.diskLow };
 }

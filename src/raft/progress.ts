@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.js';
-import type { Listed } from './member.js';
+import type { ConfiguredMember } from './member.js';
 import type { Member, MemberKey } from './types.js';
 
 /** An append that is in flight in the `replicate` state. */
@@ -50,12 +50,12 @@ export interface Peer {
   round: number;
   diskLow: boolean;
   /** A reply to any request after `request` must report a log that reaches `match`, or the member was rolled back. */
-  proof: { match: number; request: number };
+  acknowledged: { match: number; request: number };
   shrunk: boolean;
 }
 
 /** Creates the record of a member whose log is unknown. Probing starts at `next`. */
-export function createPeer(listed: Listed, next: number, tick: number): Peer {
+export function createPeer(listed: ConfiguredMember, next: number, tick: number): Peer {
   return {
     ...listed,
     flow: { type: 'probe', request: 0, waiting: false, sentAt: tick },
@@ -68,7 +68,7 @@ export function createPeer(listed: Listed, next: number, tick: number): Peer {
     heardAt: tick,
     round: 0,
     diskLow: false,
-    proof: { match: 0, request: 0 },
+    acknowledged: { match: 0, request: 0 },
     shrunk: false,
   };
 }

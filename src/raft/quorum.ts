@@ -3,15 +3,15 @@ import { keyOf } from './member.js';
 import type { Configuration, MemberKey } from './types.js';
 
 /** The voter sets that each need a majority: one set, or the incoming and outgoing sets of a joint configuration. */
-export type Halves = readonly (readonly MemberKey[])[];
+export type VoterSets = readonly (readonly MemberKey[])[];
 
 /** Returns the voter sets of `configuration`. Learners belong to none. */
-export function halvesOf(configuration: Configuration): Halves {
+export function voterSetsOf(configuration: Configuration): VoterSets {
   assert(configuration.voters.length > 0, 'a configuration must have at least one voter');
-  const halves = [configuration.voters, configuration.outgoing].filter((half) => half.length > 0);
-  const keys = halves.map((half) => half.map(keyOf));
-  for (const half of keys)
-    assert(new Set(half).size === half.length, () => `voters must be distinct: ${half.join(', ')}`);
+  const voterSets = [configuration.voters, configuration.outgoing].filter((voterSet) => voterSet.length > 0);
+  const keys = voterSets.map((voterSet) => voterSet.map(keyOf));
+  for (const voterSet of keys)
+    assert(new Set(voterSet).size === voterSet.length, () => `voters must be distinct: ${voterSet.join(', ')}`);
   return keys;
 }
 
@@ -21,11 +21,11 @@ export function halvesOf(configuration: Configuration): Halves {
  * Elections, commits, ReadIndex rounds and check-quorum all use this function. None of them can therefore count a
  * learner, count an unlisted directory, or take a majority of the union of the sets.
  */
-export function quorumValue(halves: Halves, valueOf: (voter: MemberKey) => number): number {
-  assert(halves.length > 0, 'a quorum needs at least one voter set');
+export function quorumValue(voterSets: VoterSets, valueOf: (voter: MemberKey) => number): number {
+  assert(voterSets.length > 0, 'a quorum needs at least one voter set');
   let reached = Infinity;
-  for (const half of halves) {
-    const values = half.map(valueOf).sort((left, right) => right - left);
+  for (const voterSet of voterSets) {
+    const values = voterSet.map(valueOf).sort((left, right) => right - left);
     const ofMajority = values[Math.floor(values.length / 2)];
     assert(ofMajority !== undefined, 'a voter set is empty');
     reached = Math.min(reached, ofMajority);
@@ -34,7 +34,7 @@ export function quorumValue(halves: Halves, valueOf: (voter: MemberKey) => numbe
 }
 
 /** Returns the state of an election. It is `lost` when the outstanding votes can no longer win it. */
-export function countVotes(halves: Halves, votes: ReadonlyMap<MemberKey, boolean>): 'won' | 'lost' | 'open' {
-  if (quorumValue(halves, (voter) => (votes.get(voter) === true ? 1 : 0)) === 1) return 'won';
-  return quorumValue(halves, (voter) => (votes.get(voter) === false ? 0 : 1)) === 0 ? 'lost' : 'open';
+export function countVotes(voterSets: VoterSets, votes: ReadonlyMap<MemberKey, boolean>): 'won' | 'lost' | 'open' {
+  if (quorumValue(voterSets, (voter) => (votes.get(voter) === true ? 1 : 0)) === 1) return 'won';
+  return quorumValue(voterSets, (voter) => (votes.get(voter) === false ? 0 : 1)) === 0 ? 'lost' : 'open';
 }

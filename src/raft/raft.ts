@@ -15,7 +15,7 @@ import type { Raft } from './state.js';
 import type { Entry, RaftOptions, Restored } from './types.js';
 
 export { hashState } from './hash.js';
-export { settle } from './flush.js';
+export { flush } from './flush.js';
 export type { Raft } from './state.js';
 export { step } from './step.js';
 
@@ -27,7 +27,7 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
   checkOptions(options);
   const { hard, snapshot } = restored;
   const configurations = startConfigurations(snapshot);
-  const log: Log = { anchor: restored.anchor, entries: [] };
+  const log: Log = { compactionPoint: restored.compactionPoint, entries: [] };
   for (const entry of restored.entries) {
     appendEntry(log, entry);
     if (entry.index > snapshot.index) adopt(configurations, entry);
@@ -37,7 +37,7 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
   assert(
     termAt(log, snapshot.index) === snapshot.term,
     () =>
-      `the snapshot at ${snapshot.index}, term ${snapshot.term}, is not in the restored log from ${log.anchor.index} to ${last.index}`,
+      `the snapshot at ${snapshot.index}, term ${snapshot.term}, is not in the restored log from ${log.compactionPoint.index} to ${last.index}`,
   );
   const key = keyOf(options.self);
   // Members with the same seed must still draw different timeouts, or they would split the vote forever.
@@ -60,7 +60,7 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
     timer: { elapsed: 0, timeout: drawTimeout(random, options), heardAt: undefined },
     early: { dueAt: undefined, term: undefined, lastAt: undefined },
     attempt: 0,
-    expelled: false,
+    removed: false,
     stalled: false,
     diskLow: false,
   };

@@ -1,8 +1,8 @@
 import { assert } from '../base/assert.js';
-import { inForce } from './configuration.js';
+import { currentConfiguration } from './configuration.js';
 import type { Peer } from './progress.js';
 import { quorumValue } from './quorum.js';
-import { emit, type Leading, type Raft, send } from './state.js';
+import { emit, type LeaderState, type Raft, send } from './state.js';
 import type { HeartbeatReply } from './types.js';
 
 /**
@@ -23,47 +23,50 @@ export function requestRound(raft: Raft): void {
 }
 
 /** Starts the next round if a request is waiting for it and no round is in flight. */
-export function settleRounds(raft: Raft, leading: Leading): void {
-  const { rounds } = leading;
+export function flushRounds(raft: Raft, leader: LeaderState): void {
+  const { rounds } = leader;
   if (!rounds.wanted || rounds.confirmed < rounds.issued) return;
   rounds.wanted = false;
   rounds.issued++;
-  sendHeartbeats(raft, leading);
-  confirmRounds(raft, leading);
+  sendHeartbeats(raft, leader);
+  confirmRounds(raft, leader);
 }
 
 /** Counts one member's heartbeat reply. The caller has checked that the reply belongs to the current term. */
-export function countRound(raft: Raft, leading: Leading, peer: Peer, message: HeartbeatReply): void {
+export function countRound(raft: Raft, leader: LeaderState, peer: Peer, message: HeartbeatReply): void {
   assert(
     message.term === raft.hard.term,
     () => `a reply of term ${message.term} cannot confirm a round of term ${raft.hard.term}`,
   );
-  if (message.round > leading.rounds.issued) return;
+  if (message.round > leader.rounds.issued) return;
   peer.round = Math.max(peer.round, message.round);
-  confirmRounds(raft, leading);
+  confirmRounds(raft, leader);
 }
 
 /**
  * Confirms the rounds that a quorum has acknowledged. It runs after each reply and when the voters change. A leader
  * that is a voter counts itself at once, because it knows that it has not voted in a higher term.
  */
-export function confirmRounds(raft: Raft, leading: Leading): void {
-  const { rounds } = leading;
-  const answered = quorumValue(inForce(raft.configurations).halves, (voter) =>
-    voter === raft.key ? rounds.issued : (leading.peers.get(voter)?.round ?? 0),
+export function confirmRounds(raft: Raft, leader: LeaderState): void {
+  const { rounds } = leader;
+  const acknowledged = quorumValue(currentConfiguration(raft.configurations).voterSets, (voter) =>
+    voter === raft.key ? rounds.issued : (leader.peers.get(voter)?.round ?? 0),
   );
-  assert(answered <= rounds.issued, () => `round ${answered} was acknowledged, but the latest is ${rounds.issued}`);
-  if (answered <= rounds.confirmed) return;
-  rounds.confirmed = answered;
-  emit(raft, { type: 'confirmed', round: answered });
+  assert(
+    acknowledged <= rounds.issued,
+    () => `round ${acknowledged} was acknowledged, but the latest is ${rounds.issued}`,
+  );
+  if (acknowledged <= rounds.confirmed) return;
+  rounds.confirmed = acknowledged;
+  emit(raft, { type: 'confirmed', round: acknowledged });
 }
 
 /** Sends a heartbeat to every member. Each carries the latest round, so a round whose messages were lost is retried. */
-export function sendHeartbeats(raft: Raft, leading: Leading): void {
-  leading.heartbeatElapsed = 0;
+export function sendHeartbeats(raft: Raft, leader: LeaderState): void {
+  leader.heartbeatElapsed = 0;
   const { self: from } = raft.options;
-  for (const { member: to, match } of leading.peers.values()) {
+  for (const { member: to, match } of leader.peers.values()) {
     const commit = Math.min(match, raft.commit);
-    send(raft, { type: 'heartbeat', from, to, term: raft.hard.term, commit, round: leading.rounds.issued });
+    send(raft, { type: 'heartbeat', from, to, term: raft.hard.term, commit, round: leader.rounds.issued });
   }
 }

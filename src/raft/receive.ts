@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.js';
 import { onNotMember, onPreVote, onPreVoteReply, onTimeoutNow, onVote, onVoteReply } from './election.js';
-import { answerPast, onAppend, onHeartbeat, onInstallSnapshot } from './follower.js';
+import { replyToStaleLeader, onAppend, onHeartbeat, onInstallSnapshot } from './follower.js';
 import { sameMember } from './member.js';
 import { onAppendReply, onHeartbeatReply } from './replication.js';
 import { becomeFollower } from './role.js';
@@ -33,7 +33,7 @@ export function receive(raft: Raft, message: Message): void {
     case 'heartbeat':
     case 'installSnapshot':
       if (message.term < raft.hard.term) {
-        answerPast(raft, message);
+        replyToStaleLeader(raft, message);
         return;
       }
       if (message.term > raft.hard.term) becomeFollower(raft, message.term, message.from);

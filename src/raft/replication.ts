@@ -4,15 +4,15 @@ import { entriesWithin, entryAt, lastAtOrBelow, lastIndexOf, payloadBytes, termA
 import { keyOf } from './member.js';
 import { becomeProbe, becomeReplicate, becomeSnapshot, type Peer, raiseMatch, windowLeft } from './progress.js';
 import { countRound } from './read-index.js';
-import { emit, type Leading, type Raft, send } from './state.js';
+import { emit, type LeaderState, type Raft, send } from './state.js';
 import type { AppendReply, HeartbeatReply, Member, Position } from './types.js';
 
 /** Sends each follower the appends that its replication state allows. */
-export function settleAppends(raft: Raft, leading: Leading): void {
-  for (const peer of leading.peers.values()) feed(raft, peer);
+export function flushAppends(raft: Raft, leader: LeaderState): void {
+  for (const peer of leader.peers.values()) replicateTo(raft, peer);
 }
 
-function feed(raft: Raft, peer: Peer): void {
+function replicateTo(raft: Raft, peer: Peer): void {
   const { flow } = peer;
   const last = lastIndexOf(raft.log);
   switch (flow.type) {
@@ -72,40 +72,40 @@ function sendAppend(raft: Raft, peer: Peer, maxBytes: number): void {
 function sendSnapshot(raft: Raft, peer: Peer): void {
   const { snapshot: meta, log } = raft;
   assert(
-    meta.index >= log.anchor.index,
-    () => `the latest snapshot ${meta.index} is before the compaction point ${log.anchor.index}`,
+    meta.index >= log.compactionPoint.index,
+    () => `the latest snapshot ${meta.index} is before the compaction point ${log.compactionPoint.index}`,
   );
   becomeSnapshot(peer, meta.index);
   emit(raft, { type: 'sendSnapshot', to: peer.member, meta, request: peer.request });
 }
 
 /** Handles an append reply of the current term. Replies from unlisted members are ignored. */
-export function onAppendReply(raft: Raft, leading: Leading, message: AppendReply): void {
-  const peer = leading.peers.get(keyOf(message.from));
+export function onAppendReply(raft: Raft, leader: LeaderState, message: AppendReply): void {
+  const peer = leader.peers.get(keyOf(message.from));
   if (peer === undefined || message.request > peer.request) return;
   peer.heardAt = raft.ticks;
   peer.diskLow = message.diskLow;
-  watchLength(raft, peer, message);
+  detectRollback(raft, peer, message);
   if (message.result.type === 'conflict') onConflict(raft, peer, message.request, message.result.hint);
-  else onProved(raft, leading, peer, message.request, message.result.index);
+  else onMatched(raft, leader, peer, message.request, message.result.index);
 }
 
 /**
  * Emits `logShrank` if a member reports a shorter log than it had acknowledged before this request was sent. Such a
  * member was rolled back to a copy of its directory. Replies to earlier requests may be reordered, so they are skipped.
  */
-function watchLength(raft: Raft, peer: Peer, message: AppendReply): void {
-  if (message.request <= peer.proof.request) return;
-  const { match: acknowledged } = peer.proof;
+function detectRollback(raft: Raft, peer: Peer, message: AppendReply): void {
+  if (message.request <= peer.acknowledged.request) return;
+  const { match: acknowledged } = peer.acknowledged;
   const { durable } = message;
   if (durable < acknowledged && !peer.shrunk) {
     peer.shrunk = true;
     emit(raft, { type: 'logShrank', member: peer.member, acknowledged, durable });
   }
-  peer.proof = { match: peer.match, request: peer.request };
+  peer.acknowledged = { match: peer.match, request: peer.request };
 }
 
-function onProved(raft: Raft, leading: Leading, peer: Peer, request: number, index: number): void {
+function onMatched(raft: Raft, leader: LeaderState, peer: Peer, request: number, index: number): void {
   assert(
     index <= lastIndexOf(raft.log),
     () => `${peer.key} acknowledged entry ${index}, but the leader's log ends at ${lastIndexOf(raft.log)}`,
@@ -117,7 +117,7 @@ function onProved(raft: Raft, leading: Leading, peer: Peer, request: number, ind
   if (found || restored) becomeReplicate(peer);
   // This acknowledgement makes conflict replies to earlier requests stale.
   else if (flow.type === 'replicate') peer.since = Math.max(peer.since, request + 1);
-  advanceCommit(raft, leading);
+  advanceCommit(raft, leader);
 }
 
 /** Probes from the last index at which the logs may agree. A hint never raises `match`. Stale replies are ignored. */
@@ -132,12 +132,12 @@ function onConflict(raft: Raft, peer: Peer, request: number, hint: Position): vo
 }
 
 /** Counts a heartbeat reply for check-quorum and ReadIndex, and restarts replication if messages may have been lost. */
-export function onHeartbeatReply(raft: Raft, leading: Leading, message: HeartbeatReply): void {
-  const peer = leading.peers.get(keyOf(message.from));
+export function onHeartbeatReply(raft: Raft, leader: LeaderState, message: HeartbeatReply): void {
+  const peer = leader.peers.get(keyOf(message.from));
   if (peer === undefined) return;
   peer.heardAt = raft.ticks;
   peer.diskLow = message.diskLow;
-  countRound(raft, leading, peer, message);
+  countRound(raft, leader, peer, message);
   const { flow } = peer;
   const { heartbeatTicks, electionMinTicks } = raft.options;
   if (flow.type === 'probe') {

@@ -47,7 +47,7 @@ export function hearLeader(raft: Raft, leader: Member): void {
   raft.timer.elapsed = 0;
   raft.timer.heardAt = raft.ticks;
   raft.early.dueAt = undefined;
-  raft.expelled = false;
+  raft.removed = false;
 }
 
 /** Leader stickiness: true if this node is the leader, or has heard from one within the minimum election timeout. */

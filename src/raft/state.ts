@@ -5,12 +5,12 @@ import type { Peer } from './progress.js';
 import type { Effect, HardState, Member, MemberKey, Message, RaftOptions, SnapshotMeta } from './types.js';
 
 /** A follower, whether or not it knows a leader. */
-export interface Following {
+export interface FollowerState {
   readonly type: 'follower';
 }
 
 /** A candidate. The `pre` stage changes no durable state. In the `real` stage it has voted for itself in `term`. */
-export interface Campaigning {
+export interface CandidateState {
   readonly type: 'candidate';
   readonly stage: 'pre' | 'real';
   /** The term that the candidate wants to lead. */
@@ -29,7 +29,7 @@ export interface Rounds {
 }
 
 /** A leadership transfer in progress. */
-export interface Handover {
+export interface LeadershipTransfer {
   readonly to: Member;
   readonly key: MemberKey;
   /** The tick at which the transfer is aborted. */
@@ -39,7 +39,7 @@ export interface Handover {
 }
 
 /** The leader of the current term. */
-export interface Leading {
+export interface LeaderState {
   readonly type: 'leader';
   /** All other listed members, in key order. */
   peers: ReadonlyMap<MemberKey, Peer>;
@@ -49,14 +49,14 @@ export interface Leading {
   uncommittedBytes: number;
   heartbeatElapsed: number;
   readonly rounds: Rounds;
-  handover: Handover | undefined;
+  transfer: LeadershipTransfer | undefined;
 }
 
 /** A member's current role, with the state of that role. */
-export type Role = Following | Campaigning | Leading;
+export type Role = FollowerState | CandidateState | LeaderState;
 
 /** A message that waits until a write is durable. */
-export interface Held {
+export interface HeldMessage {
   /** The sequence number of that write. */
   readonly needs: number;
   /** The term in which the message was created. A term change drops it, because the log may have been truncated. */
@@ -68,18 +68,18 @@ export interface Held {
 export interface Persistence {
   /** The sequence number of the latest write. */
   seq: number;
-  underWay: { readonly seq: number; readonly term: number; readonly install: boolean; end: number } | undefined;
+  inFlight: { readonly seq: number; readonly term: number; readonly install: boolean; end: number } | undefined;
   /** Entries up to this index are durable or in the write in flight. Later entries wait for the next write. */
-  handedTo: number;
+  submittedTo: number;
   /** Entries up to this index are durable. */
   stable: number;
   /** The term in the latest completed write. */
   durableTerm: number;
   /** This field and the next two describe changes that wait for the next write. */
   hardChanged: boolean;
-  cutFrom: number | undefined;
+  truncateFrom: number | undefined;
   install: SnapshotMeta | undefined;
-  readonly held: Held[];
+  readonly held: HeldMessage[];
 }
 
 /** The election timer, in ticks. */
@@ -91,7 +91,7 @@ export interface Timer {
 }
 
 /** Schedules and rate-limits the early campaigns that follow `peerDown`. */
-export interface Early {
+export interface EarlyCampaign {
   /** The tick at which the next early campaign is due. */
   dueAt: number | undefined;
   /** The dead leader's term at the last early campaign. Each term allows only one. */
@@ -120,11 +120,11 @@ export interface Raft {
   snapshot: SnapshotMeta;
   readonly persistence: Persistence;
   readonly timer: Timer;
-  readonly early: Early;
+  readonly early: EarlyCampaign;
   /** The number of the latest campaign. */
   attempt: number;
   /** A leader has reported that this member is unlisted. The member does not campaign until a leader contacts it. */
-  expelled: boolean;
+  removed: boolean;
   stalled: boolean;
   diskLow: boolean;
 }

@@ -11,7 +11,7 @@ import { requestRound } from './read-index.js';
 import { receive } from './receive.js';
 import { onSnapshotSent, onUnreachable } from './replication.js';
 import { type Raft, send } from './state.js';
-import { startHandover } from './transfer.js';
+import { startTransfer } from './transfer.js';
 import type { Effect, Input, SnapshotMeta } from './types.js';
 
 /**
@@ -49,7 +49,7 @@ function dispatch(raft: Raft, input: Input): void {
       requestRound(raft);
       return;
     case 'transfer':
-      startHandover(raft, input.to);
+      startTransfer(raft, input.to);
       return;
     case 'written':
       onWritten(raft, input.seq);

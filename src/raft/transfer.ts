@@ -1,22 +1,22 @@
 import { assert } from '../base/assert.js';
-import { inForce } from './configuration.js';
+import { currentConfiguration } from './configuration.js';
 import { lastIndexOf } from './log.js';
 import { keyOf } from './member.js';
 import type { Peer } from './progress.js';
-import { emit, type Leading, type Raft, send } from './state.js';
+import { emit, type LeaderState, type Raft, send } from './state.js';
 import type { Member } from './types.js';
 
 /**
  * Starts a leadership transfer to `to`, or to the most up-to-date voter (Raft thesis §3.10). Proposals are rejected
  * until the transfer ends, so that the target can catch up.
  */
-export function startHandover(raft: Raft, to: Member | undefined): void {
+export function startTransfer(raft: Raft, to: Member | undefined): void {
   const { role } = raft;
   if (role.type !== 'leader') {
     emit(raft, { type: 'rejected', reason: 'notLeader' });
     return;
   }
-  if (role.handover !== undefined) {
+  if (role.transfer !== undefined) {
     emit(raft, { type: 'rejected', reason: 'transferring' });
     return;
   }
@@ -31,35 +31,35 @@ export function startHandover(raft: Raft, to: Member | undefined): void {
     return;
   }
   const deadline = raft.ticks + raft.options.electionMinTicks;
-  role.handover = { to: target.member, key: target.key, deadline, sent: false };
+  role.transfer = { to: target.member, key: target.key, deadline, sent: false };
 }
 
 /** Sends `timeoutNow` once the target has acknowledged the whole log. */
-export function settleHandover(raft: Raft, leading: Leading): void {
-  const { handover } = leading;
-  if (handover === undefined || handover.sent) return;
-  const target = leading.peers.get(handover.key);
-  assert(target !== undefined, () => `the target ${handover.key} of a leadership transfer is not listed`);
+export function flushTransfer(raft: Raft, leader: LeaderState): void {
+  const { transfer } = leader;
+  if (transfer === undefined || transfer.sent) return;
+  const target = leader.peers.get(transfer.key);
+  assert(target !== undefined, () => `the target ${transfer.key} of a leadership transfer is not listed`);
   if (target.match < lastIndexOf(raft.log)) return;
-  handover.sent = true;
-  send(raft, { type: 'timeoutNow', from: raft.options.self, to: handover.to, term: raft.hard.term });
+  transfer.sent = true;
+  send(raft, { type: 'timeoutNow', from: raft.options.self, to: transfer.to, term: raft.hard.term });
 }
 
 /** Aborts a transfer after the minimum election timeout. The leader then accepts proposals again. */
-export function tickHandover(raft: Raft, leading: Leading): void {
-  if (leading.handover === undefined || raft.ticks < leading.handover.deadline) return;
-  leading.handover = undefined;
+export function tickTransfer(raft: Raft, leader: LeaderState): void {
+  if (leader.transfer === undefined || raft.ticks < leader.transfer.deadline) return;
+  leader.transfer = undefined;
   emit(raft, { type: 'transferAborted' });
 }
 
 function mayLead(raft: Raft, peer: Peer): boolean {
-  return inForce(raft.configurations).configuration.voters.some((voter) => keyOf(voter) === peer.key);
+  return currentConfiguration(raft.configurations).configuration.voters.some((voter) => keyOf(voter) === peer.key);
 }
 
 /** Returns the voter with the highest match index. Ties go to the voter heard last, then to the first by key. */
-function furthestVoter(raft: Raft, leading: Leading): Peer | undefined {
+function furthestVoter(raft: Raft, leader: LeaderState): Peer | undefined {
   let best: Peer | undefined;
-  for (const peer of leading.peers.values()) {
+  for (const peer of leader.peers.values()) {
     if (!mayLead(raft, peer)) continue;
     if (best === undefined || peer.match > best.match || (peer.match === best.match && peer.heardAt > best.heardAt)) {
       best = peer;

@@ -121,7 +121,7 @@ export interface AppendReply extends Envelope {
   readonly request: number;
   readonly result:
     | {
-        readonly type: 'proved';
+        readonly type: 'matched';
         /** The last index that the request matched. The follower's log may be longer. */
         readonly index: number;
       }
@@ -214,7 +214,7 @@ export interface Restored {
   /** The latest durable snapshot. `snapshot.index ≥ compactionPoint.index`. */
   readonly snapshot: SnapshotMeta;
   /** The position just before the first retained entry. */
-  readonly anchor: Position;
+  readonly compactionPoint: Position;
   /** Consecutive durable entries, from `compactionPoint.index + 1`. */
   readonly entries: readonly Entry[];
 }
@@ -301,7 +301,7 @@ export type Effect =
   /** The staged snapshot was accepted, so the state machine is now at `meta`. The next `persist` has the switch. */
   | { readonly type: 'restored'; readonly meta: SnapshotMeta }
   /** The staged snapshot will not be installed. */
-  | { readonly type: 'snapshotRefused'; readonly meta: SnapshotMeta }
+  | { readonly type: 'snapshotRejected'; readonly meta: SnapshotMeta }
   /** A leadership transfer ended without a new leader. This leader accepts proposals again. */
   | { readonly type: 'transferAborted' }
   /** The leader has reported that this (node, directory) pair is not a member. */
@@ -316,7 +316,7 @@ export interface LogWrite {
   /** Every write includes the hard state. */
   readonly hard: HardState;
   /** Entries at and after this index are removed first. Undefined if the write only appends. */
-  readonly cutFrom: number | undefined;
+  readonly truncateFrom: number | undefined;
   /** Consecutive entries that start at `truncateFrom`, or at the end of the log. */
   readonly entries: readonly Entry[];
   /** The staged snapshot to switch to before `entries` are appended. The switch discards the whole previous log. */

@@ -1,5 +1,5 @@
 /** Read-only views of the core. */
-import { configurationFor, inForce, isListed } from './configuration.js';
+import { configurationFor, currentConfiguration, isListed } from './configuration.js';
 import { lastIndexOf, termAt } from './log.js';
 import * as persist from './persist.js';
 import type { Raft } from './state.js';
@@ -20,8 +20,8 @@ export function stableIndex(raft: Raft): number {
  * the write in flight still contains the removed entries. A snapshot must not be queued above this index; otherwise a
  * crash could leave the snapshot ahead of the log.
  */
-export function handedIndex(raft: Raft): number {
-  return raft.persistence.handedTo;
+export function submittedIndex(raft: Raft): number {
+  return raft.persistence.submittedTo;
 }
 
 /** Returns the index up to which entries are known to be committed. */
@@ -73,13 +73,13 @@ export function membershipOf(raft: Raft): {
   /** True if the configuration is committed and not joint, so the next change may start. */
   readonly settled: boolean;
 } {
-  const { configuration, index } = inForce(raft.configurations);
+  const { configuration, index } = currentConfiguration(raft.configurations);
   return { configuration, index, settled: index <= raft.commit && configuration.outgoing.length === 0 };
 }
 
 /** False if the current configuration does not list this member, or if a leader has reported its removal. */
 export function isMember(raft: Raft): boolean {
-  return isListed(inForce(raft.configurations), raft.key) && !raft.expelled;
+  return isListed(currentConfiguration(raft.configurations), raft.key) && !raft.removed;
 }
 
 /** A leader's view of another member. */

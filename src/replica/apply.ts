@@ -7,14 +7,14 @@ import type { Applied } from '../lease/types.js';
 import { entriesBetween, step } from '../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../raft/types.js';
 import { audit } from './audit.js';
-import { deadlineOf, leaderTtl, startTiming, stopTiming } from './expiry/clock.js';
+import { deadlineOf, leaderTtl, startTimer, stopTimer } from './expiry/clock.js';
 import { settleCoolDowns } from './expiry/cool-down.js';
 import { alarmRevisionAhead } from './health/alarms.js';
 import { becomeReady } from './leadership.js';
-import { tellOfLimits } from './limits.js';
+import { warnIfLimitsDiffer } from './limits.js';
 import { newLeaderApplied } from './membership/leader-transfer.js';
-import { answerEntry } from './requests/dispatch.js';
-import { entryApplied, resetCuts } from './snapshot/save.js';
+import { respondToEntry } from './requests/dispatch.js';
+import { entryApplied, resetSnapshotState } from './snapshot/save.js';
 import { type Context, type Leadership, log, type PendingEntry } from './state.js';
 import { settleWaits } from './waiters/queue.js';
 import { countFreeing } from './waiters/skip.js';
@@ -39,10 +39,10 @@ export function restore(context: Context, meta: SnapshotMeta): void {
   const revision = revisionAt(genesis.history, meta.index);
   const before = context.lease.limits;
   context.lease = incoming.state;
-  tellOfLimits(context, before);
+  warnIfLimitsDiffer(context, before);
   context.applied = meta.index;
   context.appliedTerm = meta.term;
-  resetCuts(context, meta);
+  resetSnapshotState(context, meta);
   changesLost(context, revision);
   step(context.raft, { type: 'applied', index: meta.index });
   log(context, 'info', 'installed a snapshot', { index: meta.index, records: incoming.records.length });
@@ -59,10 +59,10 @@ function applyEntry(context: Context, entry: Entry): void {
   context.appliedTerm = entry.term;
   entryApplied(context, entry);
   noteChanges(context, revision, applied);
-  if (applied.result.type === 'limitsChanged') tellOfLimits(context, applied.result.before);
+  if (applied.result.type === 'limitsChanged') warnIfLimitsDiffer(context, applied.result.before);
   newLeaderApplied(context, entry.term);
   if (leadership === undefined) return;
-  if (leadership.ready !== undefined) settle(context, leadership, applied, pending, entry.index);
+  if (leadership.ready !== undefined) afterApply(context, leadership, applied, pending, entry.index);
   else if (entry.term === leadership.term) {
     assert(entry.kind === 'noop', () => `the first entry of term ${entry.term} is a ${entry.kind}`);
     becomeReady(context, leadership);
@@ -86,7 +86,7 @@ function takePending(leadership: Leadership | undefined, entry: Entry): PendingE
  * Updates the leader after an entry. The timers come first, so that responses see them. The entry's own request is
  * next, followed by the requests that waited for the outcome of an ended lease.
  */
-function settle(
+function afterApply(
   context: Context,
   leadership: Leadership,
   applied: Applied,
@@ -95,20 +95,20 @@ function settle(
 ): void {
   if (pending !== undefined) measure(context, leadership, applied, pending);
   countFreeing(leadership, pending?.frees ?? [], -1);
-  const released = applied.ended.flatMap(({ lease }) => stopTiming(leadership.clock, lease.domain, lease.token));
+  const released = applied.ended.flatMap(({ lease }) => stopTimer(leadership.clock, lease.domain, lease.token));
   // A waiter's TTL starts at the grant, because its call may have arrived long before.
   const { nowMs } = context.time;
-  const from = applied.left.length > 0 ? nowMs : (pending?.served?.arrivedAt ?? nowMs);
-  for (const lease of applied.granted) startTiming(leadership.clock, lease, from, leaderTtl(lease.ttlMs));
+  const from = applied.left.length > 0 ? nowMs : (pending?.request?.arrivedAt ?? nowMs);
+  for (const lease of applied.granted) startTimer(leadership.clock, lease, from, leaderTtl(lease.ttlMs));
   settleCoolDowns(context, leadership, applied);
   settleWaits(context, leadership, applied, index);
   if (pending !== undefined) {
     const { command } = pending;
-    if (command.type === 'expire' || command.type === 'checkpoint') leadership.timedOnTheWay -= command.leases.length;
-    assert(leadership.timedOnTheWay >= 0, () => `the count of leases in flight is ${leadership.timedOnTheWay}`);
-    answerEntry(context, leadership, pending, applied);
+    if (command.type === 'expire' || command.type === 'checkpoint') leadership.leasesInFlight -= command.leases.length;
+    assert(leadership.leasesInFlight >= 0, () => `the count of leases in flight is ${leadership.leasesInFlight}`);
+    respondToEntry(context, leadership, pending, applied);
     pending.resume?.();
-    watchSeen(context, pending);
+    checkSeenRevision(context, pending);
   }
   for (const resume of released) resume();
 }
@@ -123,7 +123,7 @@ function measure({ meter, time }: Context, { clock }: Leadership, applied: Appli
   }
 }
 
-function watchSeen(context: Context, { command }: PendingEntry): void {
+function checkSeenRevision(context: Context, { command }: PendingEntry): void {
   if (command.type !== 'acquire' || command.seenRevision <= context.lease.revision) return;
   alarmRevisionAhead(context, command.seenRevision);
 }

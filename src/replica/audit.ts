@@ -3,11 +3,11 @@
  * leader that applies the entry writes the line. A request id is a bearer secret, so lines contain only its digest.
  */
 import { assert } from '../base/assert.js';
-import { digestString, digestText } from '../base/digest.js';
+import { digestString, digestHex } from '../base/digest.js';
 import type { Revision } from '../base/revision.js';
 import type { Command, CommandOf } from '../lease/commands.js';
 import type { Applied, Lease, Result } from '../lease/types.js';
-import { limitTexts } from './limits.js';
+import { formatLimits } from './limits.js';
 import type { Context } from './state.js';
 import type { LogFields } from './types.js';
 
@@ -17,33 +17,33 @@ export function audit(context: Context, command: Command | undefined, applied: A
   for (const { lease, reason } of applied.ended) {
     switch (reason) {
       case 'expired':
-        tell(context, 'lease expired', lease, { reason, revision });
+        auditLease(context, 'lease expired', lease, { reason, revision });
         break;
       case 'force_released': {
         const { by, note } = command?.type === 'forceRelease' ? command : { by: '', note: '' };
-        tell(context, 'lease force-released', lease, { reason, by, note, revision });
+        auditLease(context, 'lease force-released', lease, { reason, by, note, revision });
         break;
       }
       // `left_queue` means that an EndWait revoked a grant before any client learned of it.
       case 'released':
       case 'withdrawn':
       case 'left_queue':
-        if (auditReleases) tell(context, 'lease released', lease, { reason, revision }, true);
+        if (auditReleases) auditLease(context, 'lease released', lease, { reason, revision }, true);
         break;
       case 'earlier_history':
         // No entry ends a lease with this reason.
         break;
     }
   }
-  if (command?.type === 'limits') tellOfChange(context, command, applied.result, revision);
+  if (command?.type === 'limits') auditLimitsChange(context, command, applied.result, revision);
   if (!auditGrants) return;
-  for (const lease of applied.granted) tell(context, 'lease granted', lease, { ttlMs: lease.ttlMs }, true);
+  for (const lease of applied.granted) auditLease(context, 'lease granted', lease, { ttlMs: lease.ttlMs }, true);
 }
 
 /** Logs each limit, with its previous value if it changed. */
-function tellOfChange(context: Context, { by }: CommandOf<'limits'>, result: Result, revision: Revision): void {
+function auditLimitsChange(context: Context, { by }: CommandOf<'limits'>, result: Result, revision: Revision): void {
   assert(result.type === 'limitsChanged', () => `a limits command had the result ${result.type}`);
-  const [before, after] = [limitTexts(result.before), limitTexts(result.after)];
+  const [before, after] = [formatLimits(result.before), formatLimits(result.after)];
   const changes = Object.entries(after).map(([name, now]) => {
     const was = before[name] ?? '';
     return [name, was === now ? now : `${was} -> ${now}`] as const;
@@ -52,9 +52,9 @@ function tellOfChange(context: Context, { by }: CommandOf<'limits'>, result: Res
   context.out.push({ type: 'log', level: 'audit', message: 'limits changed', fields, detail: false });
 }
 
-function tell(context: Context, message: string, lease: Lease, more: LogFields, detail = false): void {
+function auditLease(context: Context, message: string, lease: Lease, more: LogFields, detail = false): void {
   const { domain, token, holder, principal } = lease;
-  const request = digestText(digestString(lease.requestId));
+  const request = digestHex(digestString(lease.requestId));
   context.out.push({
     type: 'log',
     level: 'audit',

@@ -9,16 +9,24 @@ import { revisionAt } from '../base/revision.js';
 import { leaseOf, liveLeases } from '../lease/lookup.js';
 import { isLeader, lastIndex } from '../raft/view.js';
 import { batches } from './batches.js';
-import { createClock, enqueue, expireIgnored, takeDue, takeOver, type Timed, timeFound } from './expiry/clock.js';
-import { scanCoolDowns, takeOverCoolDowns } from './expiry/cool-down.js';
-import { isFlagged } from './expiry/renewal.js';
-import { foundChange } from './membership/change.js';
-import { handBack, serveWaiting } from './requests/dispatch.js';
+import {
+  createClock,
+  enqueue,
+  expireIgnored,
+  takeDue,
+  inheritLeases,
+  type LeaseTimer,
+  startInheritedTimers,
+} from './expiry/clock.js';
+import { scanCoolDowns, inheritCoolDowns } from './expiry/cool-down.js';
+import { isCheckpointed } from './expiry/renewal.js';
+import { inheritedChange } from './membership/change.js';
+import { returnRequests, serveWaiting } from './requests/dispatch.js';
 import { createPacedQueue, waitingSince } from './requests/pacing.js';
 import { proposeInternal } from './requests/propose.js';
 import { type Context, type Leadership, log } from './state.js';
-import { createDueList, MAX_DUE_A_TICK } from './timer-wheel.js';
-import { createWaits, holdEnded, takeOverWaits } from './waiters/queue.js';
+import { createTimerWheel, MAX_DUE_PER_TICK } from './timer-wheel.js';
+import { createWaits, grantFreezeEnded, inheritWaiters } from './waiters/queue.js';
 import { freeingBatches } from './waiters/skip.js';
 import { scanWaits } from './waiters/timeouts.js';
 
@@ -28,10 +36,10 @@ const RETRY_MS = 50;
  * The leases that one tick may put into Expire and Checkpoint entries: half of the {@link MAX_DUE_PER_TICK} that may be
  * in flight. One half is then replicated while the other is applied, so the leader and followers work in parallel.
  */
-const TIMED_A_TICK = MAX_DUE_A_TICK / 2;
+const LEASES_PER_TICK = MAX_DUE_PER_TICK / 2;
 
 /** Creates or discards the leader's state after the Raft role, term or leader changed. */
-export function followRole(context: Context): void {
+export function syncLeadership(context: Context): void {
   const { raft } = context;
   const { term } = raft.hard;
   const leads = isLeader(raft);
@@ -44,32 +52,32 @@ export function followRole(context: Context): void {
       if (keepUntil === undefined) context.out.push({ type: 'abortSnapshot', to });
     }
     context.outgoing.clear();
-    handBack(context, leadership);
+    returnRequests(context, leadership);
     log(context, 'info', 'stopped leading', { term: leadership.term });
   }
   if (leads && context.leadership === undefined) {
     context.leadership = {
       term,
       ready: undefined,
-      served: new Map(),
+      request: new Map(),
       pending: new Map(),
       rounds: [],
       clock: createClock(),
-      timedOnTheWay: 0,
-      voidsWanted: [],
+      leasesInFlight: 0,
+      clearsWanted: [],
       waiting: [],
       holderCalls: createPacedQueue(context.options.stepBudget),
       largeRenewals: createPacedQueue(context.options.stepBudget),
       otherCalls: createPacedQueue(context.options.stepBudget),
       proposedFootprint: 0,
       waits: createWaits(),
-      cooling: new BigMap(),
-      coolingDue: createDueList(),
-      coolingFound: undefined,
+      coolDownTimers: new BigMap(),
+      coolDownsDue: createTimerWheel(),
+      inheritedCoolDowns: undefined,
       endHoldProposed: false,
       sentSnapshot: new Set(),
       memberWork: [],
-      memberChange: foundChange(context),
+      memberChange: inheritedChange(context),
     };
     log(context, 'info', 'elected leader', { term });
   }
@@ -83,9 +91,9 @@ export function becomeReady(context: Context, leadership: Leadership): void {
   assert(leadership.ready === undefined, () => `the leader of term ${leadership.term} is already ready`);
   const { nowMs } = context.time;
   leadership.ready = { since: nowMs };
-  takeOver(leadership.clock, liveLeases(context.lease), nowMs);
-  takeOverWaits(context, leadership);
-  takeOverCoolDowns(context, leadership);
+  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
+  inheritWaiters(context, leadership);
+  inheritCoolDowns(context, leadership);
   serveWaiting(context, leadership);
 }
 
@@ -96,27 +104,27 @@ export function leaderTick(context: Context, leadership: Leadership): void {
   const { ready, clock } = leadership;
   if (ready === undefined) return;
   const { nowMs } = context.time;
-  timeFound(clock, context.options.timedPerTick);
+  startInheritedTimers(clock, context.options.timersPerTick);
   // Limits the leases in flight, so that client calls do not queue behind a mass expiry.
-  const limit = Math.min(TIMED_A_TICK, Math.max(0, MAX_DUE_A_TICK - leadership.timedOnTheWay));
+  const limit = Math.min(LEASES_PER_TICK, Math.max(0, MAX_DUE_PER_TICK - leadership.leasesInFlight));
   // A renewal that arrived in time may still wait for its step, and its lease must not expire meanwhile.
   const dueAt = Math.min(nowMs, waitingSince(leadership.holderCalls), waitingSince(leadership.largeRenewals));
-  const due = takeDue(clock, dueAt, limit, (timed) => isFlagged(context, timed));
+  const due = takeDue(clock, dueAt, limit, (timer) => isCheckpointed(context, timer));
   proposeExpire(context, leadership, due.expire);
   proposeCheckpoints(context, leadership, due.checkpoint);
   if (context.lease.holding && !leadership.endHoldProposed && nowMs - ready.since >= context.genesis.holdMs) {
     const resume = (): void => {
-      if (!context.lease.holding) holdEnded(context, leadership);
+      if (!context.lease.holding) grantFreezeEnded(context, leadership);
     };
     const command = { type: 'endHold', term: leadership.term } as const;
     leadership.endHoldProposed = proposeInternal(context, leadership, command, { resume }) !== undefined;
   }
   scanWaits(context, leadership);
   scanCoolDowns(context, leadership);
-  watchHeadroom(context);
+  checkHeadroom(context);
 }
 
-function proposeExpire(context: Context, leadership: Leadership, due: readonly Timed[]): void {
+function proposeExpire(context: Context, leadership: Leadership, due: readonly LeaseTimer[]): void {
   const { clock } = leadership;
   const parts = freeingBatches(
     context,
@@ -136,23 +144,23 @@ function proposeExpire(context: Context, leadership: Leadership, due: readonly T
     const command = { type: 'expire', term: leadership.term, leases, atUnixMs } as const;
     const resume = (): void => {
       // Applying the entry removed the timers of the expired leases. For the others, the Expire had no effect.
-      for (const timed of batch) {
-        if (timed.live && timed.expiring !== undefined) {
-          for (const each of expireIgnored(clock, timed, context.time.nowMs)) each();
+      for (const timer of batch) {
+        if (timer.live && timer.expiring !== undefined) {
+          for (const each of expireIgnored(clock, timer, context.time.nowMs)) each();
         }
       }
     };
     const frees = part.map(({ name }) => name);
     const index = proposeInternal(context, leadership, command, { resume, frees });
-    if (index !== undefined) leadership.timedOnTheWay += batch.length;
-    for (const timed of batch) {
-      if (index === undefined) enqueue(clock, timed, context.time.nowMs + RETRY_MS);
-      else timed.expiring = [];
+    if (index !== undefined) leadership.leasesInFlight += batch.length;
+    for (const timer of batch) {
+      if (index === undefined) enqueue(clock, timer, context.time.nowMs + RETRY_MS);
+      else timer.expiring = [];
     }
   }
 }
 
-function proposeCheckpoints(context: Context, leadership: Leadership, due: readonly Timed[]): void {
+function proposeCheckpoints(context: Context, leadership: Leadership, due: readonly LeaseTimer[]): void {
   const { nowMs } = context.time;
   for (const batch of batches(due, ({ domain }) => 24 + domain.length)) {
     const leases = batch.map(({ domain, token, deadline }) => ({
@@ -161,10 +169,10 @@ function proposeCheckpoints(context: Context, leadership: Leadership, due: reado
       leftMs: Math.max(0, Math.ceil(deadline - nowMs)),
     }));
     const index = proposeInternal(context, leadership, { type: 'checkpoint', leases }, { exempt: false });
-    if (index !== undefined) leadership.timedOnTheWay += batch.length;
-    for (const timed of batch) {
-      if (index !== undefined) timed.checkpointIndex = index;
-      enqueue(leadership.clock, timed, index === undefined ? nowMs + RETRY_MS : timed.deadline);
+    if (index !== undefined) leadership.leasesInFlight += batch.length;
+    for (const timer of batch) {
+      if (index !== undefined) timer.checkpointIndex = index;
+      enqueue(leadership.clock, timer, index === undefined ? nowMs + RETRY_MS : timer.deadline);
     }
   }
 }
@@ -179,7 +187,7 @@ export function revisionHeadroomUs({ genesis, raft, time }: Readonly<Context>): 
  * close to the clock. The alarm therefore needs less than an hour of headroom, and also revisions that have used more
  * than half of the time since the base. A base that is ahead of the clock meets both conditions.
  */
-function watchHeadroom(context: Context): void {
+function checkHeadroom(context: Context): void {
   const { history } = context.genesis;
   const nowUs = context.time.unixMs * 1_000;
   const headroomUs = revisionHeadroomUs(context);

@@ -26,8 +26,8 @@ export function stateChange({ queueLimit, prefixQuotas, ...same }: LimitsChange)
 }
 
 /** Returns an alarm that lists each configured limit which differs from the cluster's, or undefined if none does. */
-export function limitsAlarm(configured: ChangeableLimits, inForce: ChangeableLimits): string | undefined {
-  const [own, shared] = [limitTexts(configured), limitTexts(inForce)];
+export function limitsAlarm(configured: ChangeableLimits, effective: ChangeableLimits): string | undefined {
+  const [own, shared] = [formatLimits(configured), formatLimits(effective)];
   const differences = Object.keys(own)
     .filter((name) => own[name] !== shared[name])
     .map((name) => `${name} ${own[name] ?? ''}, not ${shared[name] ?? ''}`);
@@ -36,21 +36,21 @@ export function limitsAlarm(configured: ChangeableLimits, inForce: ChangeableLim
 }
 
 /** Warns if the cluster's limits have changed from `before` and differ from this node's configuration. */
-export function tellOfLimits(context: Context, before: ChangeableLimits): void {
+export function warnIfLimitsDiffer(context: Context, before: ChangeableLimits): void {
   const { options, lease } = context;
   const alarm = limitsAlarm(options.limits, lease.limits);
   if (alarm !== undefined && alarm !== limitsAlarm(options.limits, before)) log(context, 'warn', alarm);
 }
 
 /** Formats each limit in the configuration's syntax, by name. */
-export function limitTexts(limits: ChangeableLimits): Readonly<Record<string, string>> {
+export function formatLimits(limits: ChangeableLimits): Readonly<Record<string, string>> {
   const shared = sharedLimits(limits);
   const numbers = LIMIT_NAMES.map((name) => [name, String(shared[name])] as const);
-  return { ...Object.fromEntries(numbers), prefixQuotas: quotasText(shared.prefixQuotas) };
+  return { ...Object.fromEntries(numbers), prefixQuotas: formatQuotas(shared.prefixQuotas) };
 }
 
 /** Sorts the quotas, so that equal sets give equal strings. */
-function quotasText(quotas: readonly PrefixQuota[]): string {
+function formatQuotas(quotas: readonly PrefixQuota[]): string {
   const texts = quotas.map(({ prefix, leases, waiters }) => `${prefix}=${leases}/${waiters}`);
   return texts.length === 0 ? 'none' : texts.sort().join(',');
 }

@@ -8,7 +8,7 @@ export interface Meter {
   /** This leader appended a command. */
   proposed(): void;
   /** This leader rejected a client's command because of overload. */
-  refused(): void;
+  rejected(): void;
   /** This leader applied a command `ms` after it appended it. */
   committed(ms: number, applied: Applied): void;
   /** This leader expired a lease `lateMs` after its deadline. */

@@ -6,7 +6,7 @@
 import type { Header } from '../base/api.js';
 import type { Command } from '../lease/commands.js';
 import type { Configuration, LogWrite } from '../raft/types.js';
-import type { CallId, CallResult, Cut, Effect, Loaded, SnapshotChunk } from './types.js';
+import type { CallId, CallResult, SnapshotWrite, Effect, Loaded, SnapshotChunk } from './types.js';
 
 /** Encodes and decodes entry payloads. All methods are pure. `decode` throws on bytes that no release has encoded. */
 export interface EntryCodec {
@@ -30,7 +30,7 @@ export type PeerEffect = Extract<
       | 'identify'
       | 'sendSnapshot'
       | 'abortSnapshot'
-      | 'refuseChunks'
+      | 'rejectChunks'
       | 'chunksDone';
   }
 >;
@@ -50,7 +50,7 @@ export interface ClientPort {
 }
 
 /** The effects that go to the watchers of this node. */
-export type WatchEffect = Extract<Effect, { readonly type: 'watchNews' | 'watchFailed' }>;
+export type WatchEffect = Extract<Effect, { readonly type: 'watchUpdate' | 'watchFailed' }>;
 
 /** Sends to this node's watchers. Reports `watchReady` and `watchClosed` to the executor. */
 export interface WatchPort {
@@ -60,7 +60,7 @@ export interface WatchPort {
 /** Receives the completions of a store's writes. A failed write is reported once, and nothing is reported after it. */
 export interface StoreListener {
   written(seq: number): void;
-  cutWritten(index: number): void;
+  snapshotWritten(index: number): void;
   staged(request: number, sequence: number): void;
   /** A write or sync failed. The process must exit with code 74 and must not retry. */
   failed(error: Error): void;
@@ -76,7 +76,7 @@ export interface LogStore {
 
 /** Saves snapshots to the state table, and stages a received snapshot under a separate key prefix. */
 export interface StateStore {
-  cut(cut: Cut): void;
+  saveSnapshot(snapshot: SnapshotWrite): void;
   stage(chunk: SnapshotChunk): void;
   /** Opens a consistent iterator over the newest durable snapshot. Later snapshots do not affect it. */
   openSnapshot(): SnapshotReader;

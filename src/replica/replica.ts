@@ -6,19 +6,19 @@ import { assert } from '../base/assert.js';
 import { createRandom, nextUint32 } from '../base/random.js';
 import { revisionAt } from '../base/revision.js';
 import { createState } from '../lease/load.js';
-import { createRaft, settle, step } from '../raft/raft.js';
+import { createRaft, flush, step } from '../raft/raft.js';
 import type { Effect as RaftEffect, RaftOptions } from '../raft/types.js';
 import { lastIndex, leaderOf } from '../raft/view.js';
 import { applyUpTo, restore } from './apply.js';
-import { proposeVoids, roundConfirmed } from './expiry/renewal.js';
+import { proposeClearCheckpoints, roundConfirmed } from './expiry/renewal.js';
 import { alarmRolledBack } from './health/alarms.js';
-import { takeDiskFree } from './health/disk-space.js';
-import { heardFrom, probeAgain, probed, streamEnded, takeHello } from './health/failure-detector.js';
+import { recordDiskFree } from './health/disk-space.js';
+import { heardFrom, probeAgain, probed, streamEnded, handleHello } from './health/failure-detector.js';
 import { checkMemory, updateMemoryLimits } from './health/memory.js';
-import { createWatchdog, watchDisk, watchLoop, writeAge, writeBegun, writeEnded } from './health/watchdog.js';
-import { followRole, leaderTick } from './leadership.js';
-import { advanceMemberWork, takeIdentified } from './membership/change.js';
-import { configurationInForce, listedMembers, showMembers } from './membership/current.js';
+import { createWatchdog, watchDisk, watchLoop, writeAge, writeStarted, writeEnded } from './health/watchdog.js';
+import { syncLeadership, leaderTick } from './leadership.js';
+import { advanceMemberWork, handleIdentified } from './membership/change.js';
+import { currentConfiguration, listedMembers, reportMembers } from './membership/current.js';
 import { scanTransfers, transferAborted, transferBeforeStop } from './membership/leader-transfer.js';
 import type { Meter } from './metrics.js';
 import type { EntryCodec } from './ports.js';
@@ -32,24 +32,24 @@ import {
   returnResults,
   routeAll,
   scanCalls,
-  takeCall,
-  takeForwardResult,
+  acceptCall,
+  handleForwardResult,
 } from './requests/route.js';
-import { createCuts, cutIfDue, cutWritten, entryApplied } from './snapshot/save.js';
+import { createSnapshotState, saveSnapshotIfDue, snapshotWritten, entryApplied } from './snapshot/save.js';
 import {
   chunkStaged,
   chunksEnded,
   loadSnapshot,
   sendSnapshot,
-  snapshotRefused,
+  snapshotRejected,
   snapshotSent,
-  takeChunk,
+  handleChunk,
 } from './snapshot/transfer.js';
-import { type Context, log, originKey, type Served } from './state.js';
-import { createDueList } from './timer-wheel.js';
+import { type Context, log, originKey, type LeaderRequest } from './state.js';
+import { createTimerWheel } from './timer-wheel.js';
 import type { Effect, Event, Loaded, ReplicaOptions, Time } from './types.js';
 import { deliverChanges } from './watch/delivery.js';
-import { createWatching } from './watch/state.js';
+import { createWatchState } from './watch/state.js';
 import { endWatchers, openWatch, scanWatchers, stoppingWatch, watchClosed, watchReady } from './watch/subscriptions.js';
 
 /**
@@ -81,7 +81,7 @@ export function createReplica(options: ReplicaOptions, codec: EntryCodec, loaded
       handle(context, watchLoop(context));
       resumeDeferred(context);
       const ticks = events.filter((event) => event.type === 'tick');
-      for (const event of events) if (event.type !== 'tick') take(context, event);
+      for (const event of events) if (event.type !== 'tick') handleEvent(context, event);
       if (ticks.length > 0) tick(context);
       finishStep(context);
       const { out } = context;
@@ -92,16 +92,16 @@ export function createReplica(options: ReplicaOptions, codec: EntryCodec, loaded
 }
 
 function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loaded, meter: Meter | undefined): Context {
-  const { genesis, snapshot, anchor, entries, hard } = loaded;
-  const last = entries.at(-1)?.index ?? anchor.index;
+  const { genesis, snapshot, compactionPoint, entries, hard } = loaded;
+  const last = entries.at(-1)?.index ?? compactionPoint.index;
   assert(
-    snapshot.index >= anchor.index && snapshot.index <= last,
-    () => `snapshot at ${snapshot.index} is outside the log ${anchor.index}–${last}`,
+    snapshot.index >= compactionPoint.index && snapshot.index <= last,
+    () => `snapshot at ${snapshot.index} is outside the log ${compactionPoint.index}–${last}`,
   );
   const raft = createRaft(raftOptions(options, codec, nextUint32(createRandom(options.seed))), {
     hard,
     snapshot,
-    anchor,
+    compactionPoint,
     entries,
   });
   const context: Context = {
@@ -116,8 +116,8 @@ function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loade
     time: { nowMs: 0, unixMs: 0 },
     out: [],
     calls: new Map(),
-    callsDue: createDueList(),
-    held: 0,
+    callsDue: createTimerWheel(),
+    parked: 0,
     callFootprint: 0,
     bulkElements: { renew: 0, acquire: 0 },
     callLimitBytes: options.memoryQuotaBytes,
@@ -130,20 +130,20 @@ function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loade
     peers: new Map(),
     incoming: undefined,
     outgoing: new Map(),
-    cuts: createCuts(snapshot.index, anchor.index),
+    snapshots: createSnapshotState(snapshot.index, compactionPoint.index),
     watchdog: createWatchdog(),
-    watching: createWatching(revisionAt(genesis.history, snapshot.index), options.watch),
+    watching: createWatchState(revisionAt(genesis.history, snapshot.index), options.watch),
     diskFree: undefined,
     alarms: new Map(),
     rolledBack: new Map(),
     revisionAhead: undefined,
-    shownMembers: undefined,
+    reportedMembers: undefined,
     serving: undefined,
     stopping: undefined,
     lastTickAt: undefined,
   };
   for (const entry of entries) if (entry.index <= snapshot.index) entryApplied(context, entry);
-  context.cuts.dirtySince = undefined;
+  context.snapshots.dirtySince = undefined;
   return context;
 }
 
@@ -166,14 +166,14 @@ function raftOptions(options: ReplicaOptions, codec: EntryCodec, seed: number): 
   };
 }
 
-function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
+function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
   switch (event.type) {
     case 'message':
       heardFrom(context, event.message.from.node);
       handle(context, step(context.raft, { type: 'message', message: event.message }));
       return;
     case 'call':
-      takeCall(context, event);
+      acceptCall(context, event);
       return;
     case 'cancel':
       cancelCall(context, event.id);
@@ -188,18 +188,18 @@ function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
       watchClosed(context, event.id);
       return;
     case 'forwarded':
-      takeForwarded(context, event);
+      handleForwarded(context, event);
       return;
     case 'forwardCancelled':
       dropForwarded(context, originKey({ type: 'peer', node: event.from, id: event.id }));
       return;
     case 'forwarderLost':
-      for (const [key, { origin }] of context.leadership?.served ?? []) {
+      for (const [key, { origin }] of context.leadership?.request ?? []) {
         if (origin.type === 'peer' && origin.node === event.node) dropForwarded(context, key);
       }
       return;
     case 'forwardResult':
-      takeForwardResult(context, event.from, event.id, event.result);
+      handleForwardResult(context, event.from, event.id, event.result);
       return;
     case 'forwardLost':
       forwardLost(context, event.node);
@@ -216,10 +216,10 @@ function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
       handle(context, probed(context, event.node, event.outcome));
       return;
     case 'identified':
-      takeIdentified(context, event);
+      handleIdentified(context, event);
       return;
     case 'hello':
-      handle(context, takeHello(context, event));
+      handle(context, handleHello(context, event));
       updateMemoryLimits(context);
       return;
     case 'written':
@@ -227,12 +227,12 @@ function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
       writeEnded(context, `log ${event.seq}`);
       handle(context, step(context.raft, { type: 'written', seq: event.seq }));
       return;
-    case 'cutWritten':
-      writeEnded(context, 'cut');
-      cutWritten(context, event.index);
+    case 'snapshotWritten':
+      writeEnded(context, 'saveSnapshot');
+      snapshotWritten(context, event.index);
       return;
     case 'chunk':
-      takeChunk(context, event.from, event.chunk);
+      handleChunk(context, event.from, event.chunk);
       return;
     case 'chunksEnded':
       chunksEnded(context, event.from);
@@ -244,13 +244,13 @@ function take(context: Context, event: Exclude<Event, { type: 'tick' }>): void {
       handle(context, snapshotSent(context, event.to, event.index, event.ok));
       return;
     case 'diskFree':
-      takeDiskFree(context, event.bytes);
+      recordDiskFree(context, event.bytes);
       return;
     case 'stop':
       if (context.stopping !== undefined) return;
       context.stopping = {
         since: context.time.nowMs,
-        handingOver: context.leadership !== undefined && transferBeforeStop(context),
+        transferring: context.leadership !== undefined && transferBeforeStop(context),
         done: false,
       };
       endWatchers(context, stoppingWatch(context));
@@ -292,26 +292,27 @@ function tick(context: Context): void {
 function finishStep(context: Context): void {
   for (;;) {
     if (context.leadership !== undefined) {
-      proposeVoids(context, context.leadership);
+      proposeClearCheckpoints(context, context.leadership);
       advanceMemberWork(context, context.leadership);
     }
-    const effects = settle(context.raft);
+    const effects = flush(context.raft);
     handle(context, effects);
     returnResults(context);
     if (effects.length === 0 && context.completed.length === 0) break;
   }
   deliverChanges(context);
-  cutIfDue(context);
-  if (context.cuts.underWay !== undefined && !context.watchdog.writes.has('cut')) writeBegun(context, 'cut');
-  if (context.shownMembers !== configurationInForce(context)) updateMemoryLimits(context);
-  showMembers(context);
-  showServing(context);
+  saveSnapshotIfDue(context);
+  if (context.snapshots.inFlight !== undefined && !context.watchdog.writes.has('saveSnapshot'))
+    writeStarted(context, 'saveSnapshot');
+  if (context.reportedMembers !== currentConfiguration(context)) updateMemoryLimits(context);
+  reportMembers(context);
+  reportServing(context);
   stopWhenIdle(context);
 }
 
 function handle(context: Context, effects: readonly RaftEffect[]): void {
   // The Raft core has already finished its step. If it stepped down, none of these effects may be handled as leader.
-  if (effects.some(({ type }) => type === 'roleChanged')) followRole(context);
+  if (effects.some(({ type }) => type === 'roleChanged')) syncLeadership(context);
   for (const effect of effects) handleOne(context, effect);
   returnResults(context);
 }
@@ -322,7 +323,7 @@ function handleOne(context: Context, effect: RaftEffect): void {
       context.out.push({ type: 'send', message: effect.message });
       return;
     case 'persist':
-      writeBegun(context, `log ${effect.write.seq}`);
+      writeStarted(context, `log ${effect.write.seq}`);
       context.out.push({ type: 'persist', write: effect.write });
       return;
     case 'committed':
@@ -342,8 +343,8 @@ function handleOne(context: Context, effect: RaftEffect): void {
     case 'restored':
       restore(context, effect.meta);
       return;
-    case 'snapshotRefused':
-      snapshotRefused(context);
+    case 'snapshotRejected':
+      snapshotRejected(context);
       return;
     case 'transferAborted':
       transferAborted(context);
@@ -366,15 +367,15 @@ function handleOne(context: Context, effect: RaftEffect): void {
   }
 }
 
-function takeForwarded(context: Context, event: Extract<Event, { type: 'forwarded' }>): void {
+function handleForwarded(context: Context, event: Extract<Event, { type: 'forwarded' }>): void {
   const { from, id, term, principal, holdMs, call } = event;
   const { nowMs } = context.time;
-  const served: Served = {
+  const request: LeaderRequest = {
     origin: { type: 'peer', node: from, id },
     principal,
     call,
     arrivedAt: nowMs,
-    arrivedBehind: lastIndex(context.raft),
+    lastIndexAtArrival: lastIndex(context.raft),
     holdUntil: nowMs + holdMs,
     proposed: false,
     done: false,
@@ -383,19 +384,19 @@ function takeForwarded(context: Context, event: Extract<Event, { type: 'forwarde
   // A copy addressed to an earlier term of this node is also rejected. The peer may since have sent the call to another
   // leader and returned that response. Entries of earlier terms are decided before a leader responds to anything, but
   // this copy would take effect after the response.
-  if (context.leadership?.term !== term) complete(context, served, { type: 'notLeader', outcome: 'not-done' });
-  else serve(context, context.leadership, served);
+  if (context.leadership?.term !== term) complete(context, request, { type: 'notLeader', outcome: 'not-done' });
+  else serve(context, context.leadership, request);
 }
 
 function dropForwarded(context: Context, key: string): void {
-  const served = context.leadership?.served.get(key);
-  if (served !== undefined) abandon(context, served);
+  const request = context.leadership?.request.get(key);
+  if (request !== undefined) abandon(context, request);
 }
 
 /**
  * Reports changes of this node's health. It can serve if it is a ready leader or knows the leader, and is not stopping.
  */
-function showServing(context: Context): void {
+function reportServing(context: Context): void {
   const leader = leaderOf(context.raft)?.node;
   const leads = leader === context.options.self.node;
   const serving =
@@ -409,8 +410,8 @@ function stopWhenIdle(context: Context): void {
   const { stopping, options, time } = context;
   if (stopping === undefined || stopping.done) return;
   // The transfer is complete only when the next leader is known. At step-down this node's vote may still be needed.
-  if (context.leadership === undefined && leaderOf(context.raft) !== undefined) stopping.handingOver = false;
-  const idle = !stopping.handingOver && context.calls.size === 0;
+  if (context.leadership === undefined && leaderOf(context.raft) !== undefined) stopping.transferring = false;
+  const idle = !stopping.transferring && context.calls.size === 0;
   if (!idle && time.nowMs - stopping.since < STOP_WAITS * options.electionMaxMs) return;
   stopping.done = true;
   context.out.push({ type: 'stopped' });

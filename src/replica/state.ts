@@ -13,11 +13,11 @@ import type { State } from '../lease/state.js';
 import type { CoolDown, StateRecord, StateSummary, Waiter } from '../lease/types.js';
 import type { Raft } from '../raft/raft.js';
 import type { Configuration, Member, SnapshotMeta } from '../raft/types.js';
-import type { ExpiryClock, Timed } from './expiry/clock.js';
+import type { ExpiryClock, LeaseTimer } from './expiry/clock.js';
 import type { Meter } from './metrics.js';
 import type { EntryCodec } from './ports.js';
 import type { PacedQueue } from './requests/pacing.js';
-import type { Due, DueList } from './timer-wheel.js';
+import type { Scheduled, TimerWheel } from './timer-wheel.js';
 import type {
   CallId,
   CallResult,
@@ -29,15 +29,15 @@ import type {
   ReplicaOptions,
   Time,
 } from './types.js';
-import type { Watching } from './watch/state.js';
+import type { WatchState } from './watch/state.js';
 
 /** A call that this node accepted from a client and has not responded to yet. This node need not be the leader. */
-export interface EntryCall extends Due {
+export interface ClientRequest extends Scheduled {
   readonly id: CallId;
   readonly principal: Principal;
   readonly call: ForwardableCall;
   /** The timeout of a parked call. It is earlier than `deadline`, so that the response still reaches the client. */
-  readonly answerBy: number;
+  readonly respondBy: number;
   /** The timeout while a leader has the call. For a long poll, it is slightly later than `respondBy`. */
   readonly giveUpAt: number;
   readonly deadline: number;
@@ -55,11 +55,11 @@ export interface EntryCall extends Due {
         readonly notBefore: number;
       }
     | { readonly type: 'forwarded'; readonly to: NodeId }
-    | { readonly type: 'served'; readonly served: Served };
+    | { readonly type: 'served'; readonly request: LeaderRequest };
 }
 
 /** A call that this node handles as leader. It exists until the call is completed or the node steps down. */
-export interface Served {
+export interface LeaderRequest {
   readonly origin:
     | { readonly type: 'own'; readonly id: CallId }
     | { readonly type: 'peer'; readonly node: NodeId; readonly id: CallId };
@@ -68,7 +68,7 @@ export interface Served {
   /** The time at which it reached this leader. A renewal counts from it. */
   readonly arrivedAt: number;
   /** The last log index at its arrival. An entry with a higher index was appended after the call arrived. */
-  readonly arrivedBehind: number;
+  readonly lastIndexAtArrival: number;
   /** The end of the long poll, when a waiting acquire gets `queued`. */
   readonly holdUntil: number;
   /** True once an entry was appended for it. */
@@ -90,7 +90,7 @@ export interface PendingEntry {
   /** The time at which it was appended. */
   readonly at: number;
   /** The request that gets its result; undefined for an internal command. */
-  readonly served: Served | undefined;
+  readonly request: LeaderRequest | undefined;
   /** Runs after an internal command is applied. */
   readonly resume: (() => void) | undefined;
   /** One name for each domain or slot that the entry may free; see `waiters/skip.ts`. */
@@ -103,18 +103,18 @@ export interface Leadership {
   /** Set when the leader's no-op is applied. No request starts before that. */
   ready: { readonly since: number } | undefined;
   /** The open requests, by {@link originKey}. */
-  readonly served: Map<string, Served>;
+  readonly request: Map<string, LeaderRequest>;
   /** By index. */
   readonly pending: Map<number, PendingEntry>;
   /** In the order of their rounds. */
   readonly rounds: RoundWaiter[];
   readonly clock: ExpiryClock;
   /** The number of leases in this leader's Expire and Checkpoint entries that are not applied yet. */
-  timedOnTheWay: number;
+  leasesInFlight: number;
   /** The leases whose renewals wait for a ClearCheckpoint that is not appended yet. */
-  readonly voidsWanted: Timed[];
+  readonly clearsWanted: LeaseTimer[];
   /** The requests that arrived before `ready`, or that a leadership transfer blocked. */
-  readonly waiting: Served[];
+  readonly waiting: LeaderRequest[];
   /** Calls deferred to a later step. Renewals and releases have their own queues, so other calls cannot delay them. */
   readonly holderCalls: PacedQueue;
   readonly largeRenewals: PacedQueue;
@@ -123,10 +123,10 @@ export interface Leadership {
   proposedFootprint: number;
   readonly waits: Waits;
   /** The cool-down timers, by domain or slot. */
-  readonly cooling: BigMap<Domain, Cooling>;
-  readonly coolingDue: DueList<Cooling>;
+  readonly coolDownTimers: BigMap<Domain, CoolDownTimer>;
+  readonly coolDownsDue: TimerWheel<CoolDownTimer>;
   /** The inherited cool-downs that have no timer yet; undefined once all have one. */
-  coolingFound: FoundCoolDowns | undefined;
+  inheritedCoolDowns: InheritedCoolDowns | undefined;
   /** True once this leader has proposed its EndHold. */
   endHoldProposed: boolean;
   /** Keys of the members that were sent a snapshot. */
@@ -139,7 +139,7 @@ export interface Leadership {
 
 /** An open membership call. */
 export interface MemberWork {
-  readonly served: Served;
+  readonly request: LeaderRequest;
   readonly call: ChangeMembersCall;
   /** The peer address that the leader asked for its identity. `found` is the result. */
   asked: string | undefined;
@@ -147,10 +147,10 @@ export interface MemberWork {
 }
 
 /** The leader's record of one waiter. `dueAt` is the next end of a long poll, of its wait or of its grace period. */
-export interface Attachment extends Due {
+export interface TrackedWaiter extends Scheduled {
   readonly waiter: Waiter;
   /** Its open long polls. Retries through different nodes can overlap, so there may be several. */
-  readonly calls: Set<Served>;
+  readonly calls: Set<LeaderRequest>;
   /** The start of its grace period. It is meaningful only while `calls` is empty. */
   silentSince: number;
   /** False for an inherited waiter until one of its calls ends at this leader. */
@@ -158,13 +158,13 @@ export interface Attachment extends Due {
   /** The time at which its `waitMs` runs out. */
   readonly waitUntil: number;
   /** The long poll that was proposed as an Acquire because the domain is free. */
-  offered: Served | undefined;
+  offered: LeaderRequest | undefined;
   /** Set while its EndWait is in flight. `timedOut` says that `waitMs` ran out; `waiting` holds the deferred calls. */
-  ending: { readonly over: boolean; readonly waiting: (() => void)[] } | undefined;
+  ending: { readonly timedOut: boolean; readonly waiting: (() => void)[] } | undefined;
 }
 
 /** The queues that a new leader inherited. */
-export interface FoundWaiters {
+export interface InheritedWaiters {
   /** A live iterator, so it may also return queues created since. */
   readonly queues: Iterator<readonly [Domain, Readonly<Queue>]>;
   /** The time at which the leader became ready. Inherited waits and grace periods count from it. */
@@ -172,7 +172,7 @@ export interface FoundWaiters {
 }
 
 /** The cool-downs that a new leader inherited. */
-export interface FoundCoolDowns {
+export interface InheritedCoolDowns {
   /** A live iterator, so it may also return cool-downs started since. Those already have timers. */
   readonly coolDowns: Iterator<CoolDown>;
   /** The time at which the leader became ready. Each inherited cool-down counts in full from it. */
@@ -181,10 +181,10 @@ export interface FoundCoolDowns {
 
 /** The leader's state for all waiters. */
 export interface Waits {
-  readonly attachments: BigMap<RequestId, Attachment>;
+  readonly tracked: BigMap<RequestId, TrackedWaiter>;
   /** The inherited waiters that are not tracked yet; undefined once all are. */
-  found: FoundWaiters | undefined;
-  readonly due: DueList<Attachment>;
+  found: InheritedWaiters | undefined;
+  readonly due: TimerWheel<TrackedWaiter>;
   /** By name, the maximum number of domains or slots that the entries in flight may free. */
   readonly freeing: Map<Domain, number>;
   /** The names for which `offer` has to run again. */
@@ -193,20 +193,20 @@ export interface Waits {
 }
 
 /** The leader's timer for one cool-down. It leaves the timer wheel when its EndCoolDown is proposed. */
-export interface Cooling extends Due {
+export interface CoolDownTimer extends Scheduled {
   readonly coolDown: CoolDown;
   readonly until: number;
 }
 
 /** A leadership transfer request. It outlives the leadership in which it started. */
 export interface TransferWaiter {
-  readonly served: Served;
+  readonly request: LeaderRequest;
   readonly term: number;
   readonly until: number;
 }
 
 /** A snapshot that is being received. */
-export interface Incoming {
+export interface IncomingSnapshot {
   readonly from: Member;
   readonly term: number;
   readonly request: number;
@@ -224,7 +224,7 @@ export interface Incoming {
 }
 
 /** A snapshot that is being sent, or was just sent. */
-export interface Outgoing {
+export interface OutgoingSnapshot {
   readonly to: Member;
   /** The snapshot is at this index or a later one. */
   readonly index: number;
@@ -278,10 +278,10 @@ export interface Context {
   time: Time;
   /** The effects of the current step. */
   out: Effect[];
-  readonly calls: Map<CallId, EntryCall>;
-  readonly callsDue: DueList<EntryCall>;
+  readonly calls: Map<CallId, ClientRequest>;
+  readonly callsDue: TimerWheel<ClientRequest>;
   /** The number of `calls` that are parked until a leader is known. */
-  held: number;
+  parked: number;
   /** The heap that `calls` take, and the most that they may take, in bytes. */
   callFootprint: number;
   callLimitBytes: number;
@@ -294,15 +294,15 @@ export interface Context {
   readonly localReads: LocalReads;
   leadership: Leadership | undefined;
   /** The results of leader requests that have not been returned to their origins yet. */
-  readonly completed: { readonly served: Served; readonly result: CallResult }[];
+  readonly completed: { readonly request: LeaderRequest; readonly result: CallResult }[];
   transfers: TransferWaiter[];
   readonly peers: Map<NodeId, PeerView>;
-  incoming: Incoming | undefined;
+  incoming: IncomingSnapshot | undefined;
   /** The snapshots that are being sent or were just sent, by member key. The log after them is kept. */
-  readonly outgoing: Map<string, Outgoing>;
-  readonly cuts: CutState;
+  readonly outgoing: Map<string, OutgoingSnapshot>;
+  readonly snapshots: SnapshotState;
   readonly watchdog: WatchdogState;
-  readonly watching: Watching;
+  readonly watching: WatchState;
   /** Free bytes; undefined until first reported. */
   diskFree: number | undefined;
   /** Alarms by name, one line each. */
@@ -312,20 +312,20 @@ export interface Context {
   /** The alarm about the last client that had seen a higher revision than this node. */
   revisionAhead: { readonly text: string; readonly untilMs: number } | undefined;
   /** The configuration that the last `peers` and `configured` effects described. */
-  shownMembers: Configuration | undefined;
+  reportedMembers: Configuration | undefined;
   serving: { readonly serving: boolean; readonly leader: NodeId | undefined } | undefined;
   stopping:
-    | { readonly since: number; /** True until the leadership transfer ends. */ handingOver: boolean; done: boolean }
+    | { readonly since: number; /** True until the leadership transfer ends. */ transferring: boolean; done: boolean }
     | undefined;
   lastTickAt: number | undefined;
 }
 
 /** The state of snapshot saving and log retention. */
-export interface CutState {
+export interface SnapshotState {
   /** The index of the newest durable snapshot. */
   durable: number;
   /** The snapshot that is being written. */
-  underWay: { readonly meta: SnapshotMeta; readonly keepFrom: number } | undefined;
+  inFlight: { readonly meta: SnapshotMeta; readonly keepFrom: number } | undefined;
   /** The time at which the first entry after the last snapshot was applied. */
   dirtySince: number | undefined;
   /** The first log index to keep, and the size of the entries from there to `applied`, in bytes. */
@@ -341,7 +341,7 @@ export interface WatchdogState {
 }
 
 /** Returns the key of an open request at the leader. */
-export function originKey(origin: Served['origin']): string {
+export function originKey(origin: LeaderRequest['origin']): string {
   return origin.type === 'own' ? `own/${origin.id}` : `${origin.node}/${origin.id}`;
 }
 

@@ -4,61 +4,61 @@
  */
 
 /** An item of a timer wheel. Only the functions of this file modify `dueAt`. */
-export interface Due {
+export interface Scheduled {
   /** Monotonic milliseconds; Infinity while the item is not scheduled. */
   dueAt: number;
 }
 
 /** Items grouped by due time. An item is in at most one wheel. */
-export interface DueList<T extends Due> {
+export interface TimerWheel<T extends Scheduled> {
   /** The non-empty buckets, by number. */
-  readonly steps: Map<number, Set<T>>;
+  readonly buckets: Map<number, Set<T>>;
   /** All buckets below this number are empty. */
   first: number;
 }
 
 /** The width of a bucket in milliseconds, which is also the most that an item is delayed by rounding. */
-const STEP_MS = 20;
+const BUCKET_MS = 20;
 /** The items that one tick takes. Tens of thousands that are due together finish in a second, with calls in between. */
-export const MAX_DUE_A_TICK = 2_000;
+export const MAX_DUE_PER_TICK = 2_000;
 
 /** Returns an empty wheel. */
-export function createDueList<T extends Due>(): DueList<T> {
-  return { steps: new Map(), first: 0 };
+export function createTimerWheel<T extends Scheduled>(): TimerWheel<T> {
+  return { buckets: new Map(), first: 0 };
 }
 
 /** Schedules or reschedules `item`. Infinity removes it. */
-export function setDue<T extends Due>(list: DueList<T>, item: T, at: number): void {
-  const step = stepOf(at);
-  if (stepOf(item.dueAt) === step) {
+export function setDue<T extends Scheduled>(wheel: TimerWheel<T>, item: T, at: number): void {
+  const bucket = bucketOf(at);
+  if (bucketOf(item.dueAt) === bucket) {
     item.dueAt = at;
     return;
   }
-  dropDue(list, item);
+  dropDue(wheel, item);
   item.dueAt = at;
-  if (step === Infinity) return;
-  list.first = list.steps.size === 0 ? step : Math.min(list.first, step);
-  const items = list.steps.get(step);
-  if (items === undefined) list.steps.set(step, new Set([item]));
+  if (bucket === Infinity) return;
+  wheel.first = wheel.buckets.size === 0 ? bucket : Math.min(wheel.first, bucket);
+  const items = wheel.buckets.get(bucket);
+  if (items === undefined) wheel.buckets.set(bucket, new Set([item]));
   else items.add(item);
 }
 
 /** Removes `item` if it is scheduled. */
-export function dropDue<T extends Due>(list: DueList<T>, item: T): void {
-  const step = stepOf(item.dueAt);
-  const items = list.steps.get(step);
-  if (items?.delete(item) === true && items.size === 0) list.steps.delete(step);
+export function dropDue<T extends Scheduled>(wheel: TimerWheel<T>, item: T): void {
+  const bucket = bucketOf(item.dueAt);
+  const items = wheel.buckets.get(bucket);
+  if (items?.delete(item) === true && items.size === 0) wheel.buckets.delete(bucket);
   item.dueAt = Infinity;
 }
 
 /** Removes and returns at most `limit` items that are due at `now`, oldest bucket first. */
-export function takeDue<T extends Due>(list: DueList<T>, now: number, limit = MAX_DUE_A_TICK): T[] {
+export function takeDue<T extends Scheduled>(wheel: TimerWheel<T>, now: number, limit = MAX_DUE_PER_TICK): T[] {
   const taken: T[] = [];
-  const last = Math.floor(now / STEP_MS);
-  for (; list.steps.size > 0 && list.first <= last; list.first++) {
-    for (const item of list.steps.get(list.first) ?? []) {
+  const last = Math.floor(now / BUCKET_MS);
+  for (; wheel.buckets.size > 0 && wheel.first <= last; wheel.first++) {
+    for (const item of wheel.buckets.get(wheel.first) ?? []) {
       if (taken.length === limit) return taken;
-      dropDue(list, item);
+      dropDue(wheel, item);
       taken.push(item);
     }
   }
@@ -66,6 +66,6 @@ export function takeDue<T extends Due>(list: DueList<T>, now: number, limit = MA
 }
 
 /** Returns the first bucket that starts at or after `at`, so an item is never taken early. */
-function stepOf(at: number): number {
-  return Math.ceil(at / STEP_MS);
+function bucketOf(at: number): number {
+  return Math.ceil(at / BUCKET_MS);
 }

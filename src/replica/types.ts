@@ -6,7 +6,7 @@ import type { Answer, Call, ForwardableCall, Header } from '../base/api.js';
 import type { Failure } from '../base/errors.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../base/ids.js';
 import type { History } from '../base/revision.js';
-import type { WatchCall, WatchNews } from '../base/watch.js';
+import type { WatchCall, WatchUpdate } from '../base/watch.js';
 import type { StateChanges, StateLimits, StateRecord, StateSummary } from '../lease/types.js';
 import type {
   Entry,
@@ -82,7 +82,7 @@ export interface FormRequest {
 /** The recipient's state, in response to a bootstrap message. */
 export interface FormResponse extends FormRequest {
   /** True if the node was started with `--form`, has no Genesis and knows of no existing incarnation. */
-  readonly forming: boolean;
+  readonly bootstrapping: boolean;
 }
 
 /** A member of the current configuration, with its peer address. */
@@ -186,7 +186,7 @@ export type Event =
   /** The log write with this number is durable. */
   | { readonly type: 'written'; readonly seq: number }
   /** The snapshot at this applied index is durable. */
-  | { readonly type: 'cutWritten'; readonly index: number }
+  | { readonly type: 'snapshotWritten'; readonly index: number }
   /** A chunk arrived over the snapshot connection. */
   | { readonly type: 'chunk'; readonly from: Member; readonly chunk: SnapshotChunk }
   /** The snapshot connection from `from` ended before its last chunk. */
@@ -215,10 +215,10 @@ export type LogFields = Readonly<Record<string, string | number>>;
 export type Effect =
   | { readonly type: 'send'; readonly message: Message }
   | { readonly type: 'persist'; readonly write: LogWrite }
-  | { readonly type: 'cut'; readonly cut: Cut }
+  | { readonly type: 'saveSnapshot'; readonly snapshot: SnapshotWrite }
   | { readonly type: 'answer'; readonly id: CallId; readonly header: Header; readonly result: CallResult }
   /** The next message of a watch. No other follows before `watchReady`, and none follows `compacted`. */
-  | { readonly type: 'watchNews'; readonly id: WatchId; readonly header: Header; readonly news: WatchNews }
+  | { readonly type: 'watchUpdate'; readonly id: WatchId; readonly header: Header; readonly update: WatchUpdate }
   /** A watch ends with an error. */
   | { readonly type: 'watchFailed'; readonly id: WatchId; readonly failure: Failure }
   | {
@@ -261,7 +261,7 @@ export type Effect =
   /** Write and sync this chunk under the staging prefix, and report `staged`. Sequence 0 clears the prefix first. */
   | { readonly type: 'stage'; readonly chunk: SnapshotChunk }
   /** Close the stream on which an unwanted chunk arrived, such as one with a wrong sequence number or an old term. */
-  | { readonly type: 'refuseChunks'; readonly from: Member; readonly reason: string }
+  | { readonly type: 'rejectChunks'; readonly from: Member; readonly reason: string }
   /** Tell the sender, over its snapshot connection, that all chunks are staged and loaded. */
   | { readonly type: 'chunksDone'; readonly from: Member; readonly request: number }
   /** Whether this node can serve calls, for health checks. */
@@ -281,7 +281,7 @@ export type Effect =
   | { readonly type: 'stopped' };
 
 /** A snapshot to save: the changes that bring the state table to exactly `meta.index`. */
-export interface Cut {
+export interface SnapshotWrite {
   readonly meta: SnapshotMeta;
   readonly changes: StateChanges;
   /** The first log index to keep. Whole blocks below it may be deleted in the same batch. */
@@ -292,7 +292,7 @@ export interface Cut {
 export interface Loaded {
   readonly genesis: Genesis;
   readonly hard: HardState;
-  readonly anchor: Position;
+  readonly compactionPoint: Position;
   readonly entries: readonly Entry[];
   readonly snapshot: SnapshotMeta;
   readonly summary: StateSummary;
@@ -319,9 +319,9 @@ export interface ReplicaOptions {
   readonly maxUnappliedEntries: number;
   readonly maxPageBytes: number;
   readonly stepBudget: number;
-  readonly timedPerTick: number;
-  readonly cutBytes: number;
-  readonly cutMs: number;
+  readonly timersPerTick: number;
+  readonly snapshotAfterBytes: number;
+  readonly snapshotAfterMs: number;
   readonly logKeepBytes: number;
   readonly logKeepTransferBytes: number;
   readonly maxHeldCalls: number;

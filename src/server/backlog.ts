@@ -39,7 +39,7 @@ export const BACKLOG_LIMITS: BacklogLimits = {
 };
 
 /** The bytes and calls that one connection holds. Only {@link Backlog} changes them. */
-export interface Holding {
+export interface ConnectionAccount {
   requests: number;
   responses: number;
   calls: number;
@@ -53,7 +53,7 @@ export class Backlog implements BacklogBytes {
   requests = 0;
   responses = 0;
   readonly #limits: BacklogLimits;
-  readonly #holdings = new Set<Holding>();
+  readonly #holdings = new Set<ConnectionAccount>();
   #calls = 0;
   #clock = 0;
 
@@ -62,14 +62,14 @@ export class Backlog implements BacklogBytes {
   }
 
   /** Opens the account of a connection. `close` is called if the connection must be closed to enforce a limit. */
-  open(close: () => void): Holding {
+  open(close: () => void): ConnectionAccount {
     const holding = { requests: 0, responses: 0, calls: 0, progress: 0, close };
     this.#holdings.add(holding);
     return holding;
   }
 
   /** Removes the account of a closed connection. Later changes to the account are ignored. */
-  forget(holding: Holding): void {
+  forget(holding: ConnectionAccount): void {
     if (!this.#holdings.delete(holding)) return;
     this.requests -= holding.requests;
     this.responses -= holding.responses;
@@ -77,14 +77,14 @@ export class Backlog implements BacklogBytes {
   }
 
   /** Whether the connection may take on another large message. */
-  hasRoom(holding: Holding, direction: Direction): boolean {
+  hasRoom(holding: ConnectionAccount, direction: Direction): boolean {
     const { connectionSoft, nodeSoft, guaranteed } = this.#limits;
     if (!this.#holdings.has(holding) || holding[direction] >= connectionSoft[direction]) return false;
     return holding[direction] < guaranteed || bytesOf(this) < nodeSoft;
   }
 
   /** Adds bytes, or frees them when `bytes` is negative. May close this connection or another. */
-  addBytes(holding: Holding, direction: Direction, bytes: number): void {
+  addBytes(holding: ConnectionAccount, direction: Direction, bytes: number): void {
     if (bytes === 0 || !this.#holdings.has(holding)) return;
     if (bytes < 0 || bytesOf(holding) === 0) holding.progress = ++this.#clock;
     holding[direction] += bytes;
@@ -94,7 +94,7 @@ export class Backlog implements BacklogBytes {
   }
 
   /** Counts a call that opens (1) or closes (-1). May close the connection with the most calls. */
-  addCall(holding: Holding, change: 1 | -1): void {
+  addCall(holding: ConnectionAccount, change: 1 | -1): void {
     if (!this.#holdings.has(holding)) return;
     holding.calls += change;
     this.#calls += change;
@@ -106,17 +106,17 @@ export class Backlog implements BacklogBytes {
    * Picks the connection with the oldest progress among those that hold at least half the average. Size alone could
    * pick a client that has just been sent a page, and age alone a client with a single paused watch.
    */
-  #longestStalled(): Holding | undefined {
+  #longestStalled(): ConnectionAccount | undefined {
     const holders = [...this.#holdings].filter((each) => bytesOf(each) > 0);
     const halfAverage = bytesOf(this) / holders.length / 2;
-    let found: Holding | undefined;
+    let found: ConnectionAccount | undefined;
     for (const each of holders) {
       if (bytesOf(each) >= halfAverage && each.progress < (found?.progress ?? Infinity)) found = each;
     }
     return found;
   }
 
-  #close(holding: Holding): void {
+  #close(holding: ConnectionAccount): void {
     this.forget(holding);
     holding.close();
   }

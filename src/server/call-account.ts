@@ -1,8 +1,8 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { failure, type Failure, type Outcome } from '../base/errors.js';
-import type { Backlog, Direction, Holding } from './backlog.js';
+import type { Backlog, Direction, ConnectionAccount } from './backlog.js';
 import { MessageFrames } from './message-frames.js';
-import { endOf } from './status.js';
+import { callStatusOf } from './status.js';
 
 /** The size limit of one request. The largest valid request, a Renew of 1 000 leases, is about 300 KiB. */
 export const MAX_REQUEST_BYTES = 1024 * 1024;
@@ -17,7 +17,7 @@ type WriteCallback = (error?: Error | null) => void;
 export class CallAccount {
   readonly #stream: ServerHttp2Stream;
   readonly #backlog: Backlog;
-  readonly #holding: Holding;
+  readonly #holding: ConnectionAccount;
   readonly #active: () => void;
   readonly #held: Record<Direction, number> = { requests: 0, responses: 0 };
   /** The sizes of the messages that a bidirectional handler has not taken yet; undefined for other calls. */
@@ -25,7 +25,7 @@ export class CallAccount {
   #closed = false;
 
   /** `active` is called whenever a whole message has been received or sent. */
-  constructor(stream: ServerHttp2Stream, backlog: Backlog, holding: Holding, active: () => void) {
+  constructor(stream: ServerHttp2Stream, backlog: Backlog, holding: ConnectionAccount, active: () => void) {
     this.#stream = stream;
     this.#backlog = backlog;
     this.#holding = holding;
@@ -98,11 +98,11 @@ export class CallAccount {
   }
 
   /** gRPC has not called a handler yet, and treats the closed stream as cancelled. */
-  #reject(fault: Failure): void {
+  #reject(error: Failure): void {
     const stream = this.#stream;
     if (stream.destroyed) return;
     if (!stream.headersSent) {
-      const { code, details, metadata } = endOf(fault);
+      const { code, details, metadata } = callStatusOf(error);
       const status = { 'grpc-status': code, 'grpc-message': encodeURI(details), ...metadata.toHttp2Headers() };
       stream.respond({ ':status': 200, 'content-type': 'application/grpc+proto', ...status }, { endStream: true });
     }

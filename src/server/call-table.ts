@@ -5,11 +5,11 @@ import type { ClientPort } from '../replica/ports.js';
 import type { CallId, CallResult, Event, Principal } from '../replica/types.js';
 
 /** Receives the result of a call. */
-export type Answered = (header: Header, result: CallResult) => void;
+export type ResultCallback = (header: Header, result: CallResult) => void;
 
 /** Assigns call ids, dispatches calls to the replica, and routes the responses back. */
 export class CallTable implements ClientPort {
-  readonly #open = new Map<CallId, Answered>();
+  readonly #open = new Map<CallId, ResultCallback>();
   #dispatch: ((event: Event) => void) | undefined;
   #last = 0;
 
@@ -30,11 +30,11 @@ export class CallTable implements ClientPort {
   }
 
   /** Opens a call. `onResult` is called at most once, and never after {@link cancel} or if this method throws. */
-  open(principal: Principal, timeoutMs: number, call: Call, answered: Answered): CallId {
+  open(principal: Principal, timeoutMs: number, call: Call, onResult: ResultCallback): CallId {
     assert(this.#dispatch !== undefined, 'a call was opened before the replica started');
     this.#last++;
     const id = this.#last;
-    this.#open.set(id, answered);
+    this.#open.set(id, onResult);
     try {
       this.#dispatch({ type: 'call', id, principal, timeoutMs, call });
     } catch (error) {
@@ -51,18 +51,18 @@ export class CallTable implements ClientPort {
 
   /** Ends every open call with `result`. The replica sees each call as cancelled. */
   endAll(header: Header, result: CallResult): void {
-    for (const [id, answered] of [...this.#open]) {
+    for (const [id, onResult] of [...this.#open]) {
       // A callback may cause its pipeline stream to cancel other calls.
       if (!this.#open.has(id)) continue;
       this.cancel(id);
-      answered(header, result);
+      onResult(header, result);
     }
   }
 
   answer(id: CallId, header: Header, result: CallResult): void {
-    const answered = this.#open.get(id);
-    if (answered === undefined) return;
+    const onResult = this.#open.get(id);
+    if (onResult === undefined) return;
     this.#open.delete(id);
-    answered(header, result);
+    onResult(header, result);
   }
 }

@@ -16,7 +16,7 @@ import type { CallAccount } from './call-account.js';
 import type { CallAccounts } from './call-accounts.js';
 import type { CallTable } from './call-table.js';
 import { callerOf } from './principal.js';
-import { endOf } from './status.js';
+import { callStatusOf } from './status.js';
 import type { WatchTable } from './watch-table.js';
 
 /** The parts of the node that the handlers use. */
@@ -64,13 +64,13 @@ function handle(
   guarded: (work: () => void) => void,
 ): void {
   const parsed = parseRequest(incoming.request, context.limits);
-  if ('faults' in parsed) {
-    fail(respond, failure('INVALID_REQUEST', parsed.faults.join('; ')));
+  if ('problems' in parsed) {
+    fail(respond, failure('INVALID_REQUEST', parsed.problems.join('; ')));
     return;
   }
   const call = withRequestId(parsed.ok);
   if (!context.calls.attached) {
-    answerUnformed(context, call, respond);
+    respondBeforeBootstrap(context, call, respond);
     return;
   }
   const principal = callerOf(incoming);
@@ -129,12 +129,12 @@ export function notFormed({ node, waitingFor }: HandlerContext): Failure {
 }
 
 /** Responds without a replica. Only GetStatus succeeds. */
-function answerUnformed(context: HandlerContext, call: Call, respond: Respond): void {
+function respondBeforeBootstrap(context: HandlerContext, call: Call, respond: Respond): void {
   if (call.type !== 'getStatus') {
     fail(respond, notFormed(context));
     return;
   }
-  const header = unformedHeader(context);
+  const header = defaultHeader(context);
   const answer: GetStatusAnswer = {
     type: 'getStatus',
     node: context.node,
@@ -154,10 +154,10 @@ function answerUnformed(context: HandlerContext, call: Call, respond: Respond): 
 }
 
 /** Returns the response header for use when the replica has not supplied one. */
-export function unformedHeader({ cluster, node }: HandlerContext): Header {
+export function defaultHeader({ cluster, node }: HandlerContext): Header {
   return { cluster, incarnation: '', revision: ZERO_REVISION, node, leader: undefined };
 }
 
-function fail(respond: Respond, fault: Failure): void {
-  respond(endOf(fault));
+function fail(respond: Respond, error: Failure): void {
+  respond(callStatusOf(error));
 }

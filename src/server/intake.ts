@@ -11,14 +11,14 @@ const SMALL_BYTES = 2_048;
 /** Decoding pauses after this many milliseconds of work. */
 const SLICE_MS = 10;
 /** The pause lasts this many times as long as the work. The node uses it to serve the decoded requests. */
-const REST_FACTOR = 2;
+const PAUSE_FACTOR = 2;
 /** Caps the pause, because the measured work includes any time for which the process was frozen. */
-const MAX_REST_MS = 1_000;
+const MAX_PAUSE_MS = 1_000;
 /** When the node has queued this much, a connection may queue only its guaranteed share. */
 const NODE_BYTES = 32 * MIB;
 const GUARANTEED_BYTES = MIB;
 
-interface Line {
+interface ConnectionQueue {
   readonly requests: { readonly bytes: number; readonly decode: () => void }[];
   bytes: number;
 }
@@ -26,11 +26,11 @@ interface Line {
 /** The large requests of one node that wait to be decoded. */
 export class Intake {
   /** The queues by connection, in round-robin order. */
-  readonly #lines = new Map<string, Line>();
+  readonly #queues = new Map<string, ConnectionQueue>();
   readonly #nowMs: () => number;
   #bytes = 0;
   /** The time at which the pause for all work so far ends. */
-  #restedAt = -Infinity;
+  #pauseEndsAt = -Infinity;
   #scheduled = false;
 
   constructor(nowMs: () => number = () => performance.now()) {
@@ -40,18 +40,18 @@ export class Intake {
   /** Whether `connection` may submit a request of this size. */
   hasRoom(connection: string, bytes: number): boolean {
     if (bytes <= SMALL_BYTES || this.#bytes < NODE_BYTES) return true;
-    return (this.#lines.get(connection)?.bytes ?? 0) < GUARANTEED_BYTES;
+    return (this.#queues.get(connection)?.bytes ?? 0) < GUARANTEED_BYTES;
   }
 
   /** Runs `decode` now or later, and returns whether it has run. `decode` must not throw. */
   submit(connection: string, bytes: number, decode: () => void): boolean {
     if (bytes <= SMALL_BYTES) decode();
-    else if (this.#lines.size === 0 && this.#hasTime()) this.#run(decode);
+    else if (this.#queues.size === 0 && this.#hasTime()) this.#run(decode);
     else {
-      const line = this.#lines.get(connection) ?? { requests: [], bytes: 0 };
-      this.#lines.set(connection, line);
-      line.requests.push({ bytes, decode });
-      line.bytes += bytes;
+      const queue = this.#queues.get(connection) ?? { requests: [], bytes: 0 };
+      this.#queues.set(connection, queue);
+      queue.requests.push({ bytes, decode });
+      queue.bytes += bytes;
       this.#bytes += bytes;
       this.#schedule();
       return false;
@@ -60,14 +60,14 @@ export class Intake {
   }
 
   #hasTime(): boolean {
-    return this.#restedAt - this.#nowMs() < SLICE_MS * REST_FACTOR;
+    return this.#pauseEndsAt - this.#nowMs() < SLICE_MS * PAUSE_FACTOR;
   }
 
   #run(decode: () => void): void {
     const began = this.#nowMs();
     decode();
     const workedMs = this.#nowMs() - began;
-    this.#restedAt = Math.max(this.#restedAt, began) + workedMs + Math.min(MAX_REST_MS, workedMs * REST_FACTOR);
+    this.#pauseEndsAt = Math.max(this.#pauseEndsAt, began) + workedMs + Math.min(MAX_PAUSE_MS, workedMs * PAUSE_FACTOR);
   }
 
   #schedule(): void {
@@ -78,22 +78,22 @@ export class Intake {
         this.#scheduled = false;
         this.#drain();
       },
-      Math.max(0, this.#restedAt - this.#nowMs()),
+      Math.max(0, this.#pauseEndsAt - this.#nowMs()),
     );
   }
 
   #drain(): void {
     // A queue that is reinserted at the end of the map is visited again by this loop.
-    for (const [connection, line] of this.#lines) {
+    for (const [connection, queue] of this.#queues) {
       if (!this.#hasTime()) break;
-      const request = line.requests.shift();
-      this.#lines.delete(connection);
+      const request = queue.requests.shift();
+      this.#queues.delete(connection);
       if (request === undefined) continue;
-      if (line.requests.length > 0) this.#lines.set(connection, line);
-      line.bytes -= request.bytes;
+      if (queue.requests.length > 0) this.#queues.set(connection, queue);
+      queue.bytes -= request.bytes;
       this.#bytes -= request.bytes;
       this.#run(request.decode);
     }
-    if (this.#lines.size > 0) this.#schedule();
+    if (this.#queues.size > 0) this.#schedule();
   }
 }

@@ -5,7 +5,7 @@ import { parseAddress } from '../base/address.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import type { CallAccounts } from './call-accounts.js';
 
-type Take = (socket: Socket) => void;
+type SocketHandler = (socket: Socket) => void;
 
 /** The client port. It accepts TCP connections itself and injects them into gRPC, so that TLS can sit in between. */
 export class Listener {
@@ -20,7 +20,7 @@ export class Listener {
     server: Server,
     pool: ConnectionPool,
     accounts: CallAccounts,
-    acceptor: ((secured: Take) => Take) | undefined,
+    acceptor: ((secured: SocketHandler) => SocketHandler) | undefined,
     report: (error: unknown) => void,
   ) {
     this.#pool = pool;
@@ -29,7 +29,7 @@ export class Listener {
     const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
     // TLS wraps the TCP socket in a new socket. Their addresses identify the TCP socket that the pool tracks.
     const accepted = new Map<string, Socket>();
-    const inject: Take = (socket) => {
+    const inject: SocketHandler = (socket) => {
       const tcp = accepted.get(addressesOf(socket));
       // A handshake may complete after the port was closed.
       if (!this.#listener.listening || tcp === undefined) {
@@ -55,9 +55,9 @@ export class Listener {
   /** Binds `host:port` and resolves with the port. Rejects with an error that names the address. */
   async listen(address: string): Promise<number> {
     try {
-      const place = parseAddress(address, 0);
-      if (place === undefined) throw new Error('it is not host:port');
-      this.#bound = once(this.#listener.listen(place), 'listening');
+      const hostPort = parseAddress(address, 0);
+      if (hostPort === undefined) throw new Error('it is not host:port');
+      this.#bound = once(this.#listener.listen(hostPort), 'listening');
       await this.#bound;
     } catch (cause) {
       const { code, message } = cause as NodeJS.ErrnoException;

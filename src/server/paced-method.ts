@@ -5,7 +5,7 @@ import type { PublicMethod } from '../wire/public/methods.js';
 import type { PublicResponse } from '../wire/public/response-encode.js';
 import type { WireRequest } from '../wire/public/types.js';
 import type { Intake } from './intake.js';
-import { endOf } from './status.js';
+import { callStatusOf } from './status.js';
 
 /** A method definition that leaves requests undecoded, and the handler that decodes them. */
 export interface PacedMethod {
@@ -28,7 +28,7 @@ export function pacedMethod(
       const connection = call.getPeer();
       if (!intake.hasRoom(connection, bytes.length)) {
         const text = 'too many large requests of this connection wait to be decoded; send fewer at a time';
-        respond(endOf(failure('OVERLOADED', text)));
+        respond(callStatusOf(failure('OVERLOADED', text)));
         return;
       }
       intake.submit(connection, bytes.length, () => {

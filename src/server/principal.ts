@@ -25,7 +25,7 @@ export function callerOf(call: Caller): Principal {
 }
 
 /** Returns the reason why a client certificate cannot identify a principal, or undefined if it can. */
-export function subjectFault(certificate: PeerCertificate): string | undefined {
+export function subjectProblem(certificate: PeerCertificate): string | undefined {
   const bytes = Buffer.byteLength(subjectOf(certificate));
   if (bytes > 0 && bytes <= MAX_SUBJECT_BYTES) return undefined;
   return `the subject of its certificate has ${bytes} bytes; it identifies the client and must have 1 to ${MAX_SUBJECT_BYTES}`;

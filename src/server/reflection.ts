@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Server, ServerDuplexStream } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
-import { elementsFault } from '../wire/public/elements.js';
+import { elementsProblem } from '../wire/public/elements.js';
 import { PROTO_DIRECTORY } from '../wire/public/proto-path.js';
 import type { CallAccounts } from './call-accounts.js';
 
@@ -50,7 +50,7 @@ root.resolveAll();
 const REQUEST = root.lookupType('Request');
 const RESPONSE = root.lookupType('Response');
 
-interface Question {
+interface ReflectionRequest {
   /** Which member of the oneof is set. */
   readonly messageRequest?: string;
   readonly fileByFilename?: string;
@@ -88,7 +88,7 @@ export function addReflection(server: Server, accounts: Pick<CallAccounts, 'of'>
           stream.on('error', () => undefined);
           stream.on('data', (bytes: Buffer) => {
             account?.requestTaken();
-            const response = answer(index, bytes);
+            const response = respond(index, bytes);
             account?.responseQueued(response.length);
             // A response can be a thousand times the size of its request, so reading pauses under backpressure.
             if (!stream.write(response, () => account?.responseSent(response.length))) stream.pause();
@@ -105,11 +105,11 @@ export function addReflection(server: Server, accounts: Pick<CallAccounts, 'of'>
   }
 }
 
-function answer(index: Index, bytes: Buffer): Buffer {
-  let question: Question;
+function respond(index: Index, bytes: Buffer): Buffer {
+  let request: ReflectionRequest;
   try {
-    if (elementsFault(REQUEST, bytes) !== undefined) throw new RangeError('too many elements');
-    question = REQUEST.decode(bytes) as unknown as Question;
+    if (elementsProblem(REQUEST, bytes) !== undefined) throw new RangeError('too many elements');
+    request = REQUEST.decode(bytes) as unknown as ReflectionRequest;
   } catch {
     return Buffer.from(
       RESPONSE.encode({
@@ -117,18 +117,18 @@ function answer(index: Index, bytes: Buffer): Buffer {
       }).finish(),
     );
   }
-  return Buffer.from(RESPONSE.encode({ originalRequest: question, ...responseTo(index, question) }).finish());
+  return Buffer.from(RESPONSE.encode({ originalRequest: request, ...responseTo(index, request) }).finish());
 }
 
-function responseTo(index: Index, question: Question): object {
-  const { messageRequest: kind, fileByFilename: file = '', fileContainingSymbol: symbol = '' } = question;
+function responseTo(index: Index, request: ReflectionRequest): object {
+  const { messageRequest: kind, fileByFilename: file = '', fileContainingSymbol: symbol = '' } = request;
   if (kind === 'listServices') return { listServicesResponse: { service: index.services.map((name) => ({ name })) } };
-  if (kind === 'fileByFilename') return filesOrFault(index, file, `file ${file}`);
-  if (kind === 'fileContainingSymbol') return filesOrFault(index, index.symbols.get(symbol), `symbol ${symbol}`);
+  if (kind === 'fileByFilename') return filesOrError(index, file, `file ${file}`);
+  if (kind === 'fileContainingSymbol') return filesOrError(index, index.symbols.get(symbol), `symbol ${symbol}`);
   return { errorResponse: { errorCode: UNIMPLEMENTED, errorMessage: 'extensions are not supported' } };
 }
 
-function filesOrFault(index: Index, file: string | undefined, what: string): object {
+function filesOrError(index: Index, file: string | undefined, what: string): object {
   const found = file === undefined ? undefined : index.files.get(file);
   if (found === undefined)
     return { errorResponse: { errorCode: NOT_FOUND, errorMessage: `${what} is not served here` } };

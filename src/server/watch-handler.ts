@@ -4,13 +4,13 @@
  */
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { failure, type Failure } from '../base/errors.js';
-import { parseWatch, type UnreadWatch, type WatchMessage } from '../wire/public/watch.js';
+import { parseWatch, type UnvalidatedWatchRequest, type WatchMessage } from '../wire/public/watch.js';
 import type { CallAccounts } from './call-accounts.js';
 import { type HandlerContext, notFormed } from './handler.js';
 import { callerOf } from './principal.js';
-import { endOf } from './status.js';
+import { callStatusOf } from './status.js';
 
-type Stream = ServerWritableStream<UnreadWatch, WatchMessage>;
+type Stream = ServerWritableStream<UnvalidatedWatchRequest, WatchMessage>;
 
 /** Creates the handler of `Watch`. It never throws: unexpected errors go to `report` and end the stream as INTERNAL. */
 export function createWatchHandler(
@@ -19,14 +19,14 @@ export function createWatchHandler(
   report: (error: unknown) => void,
 ): (stream: Stream) => void {
   return (stream) => {
-    const end = (fault: Failure | undefined): void => {
+    const end = (error: Failure | undefined): void => {
       // grpc-js sends the messages that were already written before this status.
-      if (fault === undefined) stream.end();
-      else stream.emit('error', endOf(fault));
+      if (error === undefined) stream.end();
+      else stream.emit('error', callStatusOf(error));
     };
     const parsed = parseWatch(stream.request);
-    if ('faults' in parsed) {
-      end(failure('INVALID_REQUEST', parsed.faults.join('; ')));
+    if ('problems' in parsed) {
+      end(failure('INVALID_REQUEST', parsed.problems.join('; ')));
       return;
     }
     if (!context.watches.attached) {
@@ -36,7 +36,7 @@ export function createWatchHandler(
     try {
       const id = context.watches.open(callerOf(stream), parsed.ok, {
         send: (message, sent) => {
-          const overload = message.news.type === 'events' ? accounts.of(stream)?.overload('not-done') : undefined;
+          const overload = message.update.type === 'events' ? accounts.of(stream)?.overload('not-done') : undefined;
           if (overload !== undefined) {
             end(overload);
             return;

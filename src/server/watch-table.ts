@@ -59,10 +59,10 @@ export class WatchTable implements WatchPort {
       sink.end(effect.failure);
       return;
     }
-    const { header, news } = effect;
-    sink.send({ header, news }, () => {
+    const { header, update } = effect;
+    sink.send({ header, update }, () => {
       if (this.#open.has(id)) this.#dispatch?.({ type: 'watchReady', id });
     });
-    if (news.type === 'compacted') sink.end(undefined);
+    if (update.type === 'compacted') sink.end(undefined);
   }
 }

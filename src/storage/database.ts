@@ -2,7 +2,7 @@
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import type { Files } from './files.js';
 import type { KeyRange } from './format/keys.js';
-import { DirectoryRefused, MAKE_ROOM, REPLACE_MEMBER } from './refused.js';
+import { DirectoryRefused, CHECK_DISK, REPLACE_MEMBER } from './refused.js';
 
 /** One operation of a batch. */
 export type Operation =
@@ -55,9 +55,9 @@ export function isLevelError(error: unknown): error is Error & { readonly code: 
 }
 
 /** Wraps a LevelDB error with advice. A full or unreadable disk is not damage, so the member need not be replaced. */
-export function refusedByLevel(location: string, error: unknown): DirectoryRefused {
+export function wrapLevelError(location: string, error: unknown): DirectoryRefused {
   const reason = error instanceof Error ? error.message : String(error);
-  const next = isLevelError(error) && error.code === 'LEVEL_IO_ERROR' ? MAKE_ROOM : REPLACE_MEMBER;
+  const next = isLevelError(error) && error.code === 'LEVEL_IO_ERROR' ? CHECK_DISK : REPLACE_MEMBER;
   return new DirectoryRefused(location, `LevelDB failed: ${reason}`, next, { cause: error });
 }
 
@@ -67,11 +67,11 @@ export function isDiskFull({ cause }: DirectoryRefused): boolean {
 }
 
 /** Runs `read`, and rethrows LevelDB errors and `CorruptBytes` as a {@link DirectoryRefused} that names `file`. */
-export async function refusing<T>(file: string, read: () => Promise<T>): Promise<T> {
+export async function withDirectoryErrors<T>(file: string, read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (error) {
-    if (isLevelError(error)) throw refusedByLevel(file, error);
+    if (isLevelError(error)) throw wrapLevelError(file, error);
     if (!(error instanceof CorruptBytes)) throw error;
     throw new DirectoryRefused(file, error.message, REPLACE_MEMBER, { cause: error });
   }

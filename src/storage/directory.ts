@@ -15,7 +15,7 @@ export const MARK_FILE = 'MARK';
 export const DATABASE = 'database';
 
 /** The cluster name and node id from the configuration. */
-export interface Expected {
+export interface ExpectedOwner {
   readonly cluster: string;
   readonly node: NodeId;
 }
@@ -33,7 +33,7 @@ export type DirectoryState =
   | { readonly type: 'member'; readonly identity: MemberIdentity };
 
 /** Names that an empty directory may contain: the file system's own, and an IDENTITY that a crash left half written. */
-const HARMLESS = new Set(['lost+found', `${IDENTITY_FILE}.tmp`]);
+const IGNORED_NAMES = new Set(['lost+found', `${IDENTITY_FILE}.tmp`]);
 
 /**
  * Returns the directory's state. Throws {@link DirectoryRefused} if it belongs to another node or cluster, if it is not
@@ -41,10 +41,10 @@ const HARMLESS = new Set(['lost+found', `${IDENTITY_FILE}.tmp`]);
  */
 export async function inspectDirectory(
   path: string,
-  expected: Expected,
+  expected: ExpectedOwner,
   files: Files = nodeFiles,
 ): Promise<DirectoryState> {
-  const names = ((await files.list(path)) ?? []).filter((name) => !HARMLESS.has(name));
+  const names = ((await files.list(path)) ?? []).filter((name) => !IGNORED_NAMES.has(name));
   if (names.length === 0) return { type: 'empty' };
   const identity = await readIdentity(path, names, files);
   checkOwner(path, identity, expected);
@@ -59,7 +59,7 @@ export async function inspectDirectory(
  */
 export async function prepareDirectory(
   path: string,
-  expected: Expected,
+  expected: ExpectedOwner,
   { files, newDirectoryId }: Pick<StoragePorts, 'files' | 'newDirectoryId'> = nodeStorage,
 ): Promise<DirectoryId> {
   const found = await inspectDirectory(path, expected, files);
@@ -104,7 +104,7 @@ async function readIdentity(path: string, names: readonly string[], files: Files
   }
 }
 
-function checkOwner(path: string, identity: Identity, expected: Expected): void {
+function checkOwner(path: string, identity: Identity, expected: ExpectedOwner): void {
   const file = join(path, IDENTITY_FILE);
   if (identity.cluster !== expected.cluster) {
     throw new DirectoryRefused(

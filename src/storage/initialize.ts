@@ -14,7 +14,7 @@ import { chainStart } from './disk-state.js';
 import { replaceFile, type Files } from './files.js';
 import { encodeIdentity } from './format/identity.js';
 import { GENESIS_KEY, HARD_KEY, metaKey, POINTER_KEY } from './format/keys.js';
-import { encodeCutMeta, encodeHardState, encodePointer, sealGenesis } from './format/records.js';
+import { encodeTableMeta, encodeHardState, encodePointer, sealGenesis } from './format/records.js';
 import { createMark } from './mark.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { DirectoryRefused } from './refused.js';
@@ -43,14 +43,14 @@ export async function storeGenesis(
   await writeFirstState(databases, database, genesis);
   await files.syncDirectory(database);
   await files.syncDirectory(path);
-  const anchor = anchorOf(genesis);
+  const compactionPoint = initialCompactionPoint(genesis);
   await createMark(files, path, {
     write: FIRST_WRITE,
     term: genesis.startTerm,
     vote: undefined,
-    index: anchor.index,
-    indexTerm: anchor.term,
-    chain: anchor.chain,
+    index: compactionPoint.index,
+    indexTerm: compactionPoint.term,
+    chain: compactionPoint.chain,
   });
   await replaceFile(
     files,
@@ -78,7 +78,7 @@ async function writeFirstState(databases: Databases, location: string, genesis: 
     snapshot: { index: history.start, term: startTerm, configuration, configurationIndex: history.start },
     incarnation,
     history,
-    anchor: anchorOf(genesis),
+    compactionPoint: initialCompactionPoint(genesis),
     count: 0,
     sum: ZERO_DIGEST,
     summary: { forgotten: ZERO_REVISION, holding: genesis.holdMs > 0, limits: genesis.limits },
@@ -87,7 +87,7 @@ async function writeFirstState(databases: Databases, location: string, genesis: 
     { type: 'put', key: GENESIS_KEY, value: sealGenesis(genesis) },
     { type: 'put', key: HARD_KEY, value: encodeHardState({ write: FIRST_WRITE, term: startTerm, vote: undefined }) },
     { type: 'put', key: POINTER_KEY, value: encodePointer(FIRST_PREFIX) },
-    { type: 'put', key: metaKey(FIRST_PREFIX), value: encodeCutMeta(meta) },
+    { type: 'put', key: metaKey(FIRST_PREFIX), value: encodeTableMeta(meta) },
   ];
   const database = await databases.create(location);
   try {
@@ -97,6 +97,6 @@ async function writeFirstState(databases: Databases, location: string, genesis: 
   }
 }
 
-function anchorOf(genesis: Genesis): ReturnType<typeof chainStart> {
+function initialCompactionPoint(genesis: Genesis): ReturnType<typeof chainStart> {
   return chainStart(genesis, genesis.history.start, genesis.startTerm);
 }

@@ -17,25 +17,25 @@ export interface LoadedLog {
  * Loads the entries after `compactionPoint`. A power loss can restore deleted blocks at or below that point, so they
  * are ignored. Throws `CorruptBytes`.
  */
-export async function loadLog(database: Database, anchor: ChainPosition): Promise<LoadedLog> {
-  const index = new LogIndex(anchor);
+export async function loadLog(database: Database, compactionPoint: ChainPosition): Promise<LoadedLog> {
+  const index = new LogIndex(compactionPoint);
   const entries: Entry[] = [];
   for await (const [key, value] of database.iterator(blockRange())) {
     const first = firstOfBlockKey(plainBytes(key));
     if (first === undefined) throw new CorruptBytes('the log', 'has a malformed block key');
-    if (first <= anchor.index) continue;
+    if (first <= compactionPoint.index) continue;
     const block = decodeBlock(plainBytes(value), `log block ${first}`);
-    checkPlace(block, first, index);
+    checkContinuity(block, first, index);
     // A truncated tail stays on disk in the previous block. This block replaces it, and no reader may see it.
-    index.cut(first);
-    entries.length = first - anchor.index - 1;
+    index.truncate(first);
+    entries.length = first - compactionPoint.index - 1;
     index.append({ first, terms: block.entries.map((entry) => entry.term), chains: block.chains });
     for (const entry of block.entries) entries.push(entry);
   }
   return { index, entries };
 }
 
-function checkPlace({ first, before, entries }: DecodedBlock, key: number, index: LogIndex): void {
+function checkContinuity({ first, before, entries }: DecodedBlock, key: number, index: LogIndex): void {
   const what = `log block ${key}`;
   if (first !== key) throw new CorruptBytes(what, `has first index ${first} in its header`);
   const previous = index.at(first - 1);

@@ -5,12 +5,12 @@ import { CorruptBytes } from '../wire/codec/corrupt.js';
 import { decodeStateRecord } from '../wire/record/state.js';
 import { plainBytes, type Database } from './database.js';
 import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
-import { decodeCutMeta, decodePointer, type CutMeta } from './format/records.js';
+import { decodeTableMeta, decodePointer, type TableMeta } from './format/records.js';
 import { TableSum } from './table-sum.js';
 
 /** The state table found on disk. */
 export interface LoadedTable {
-  readonly meta: CutMeta;
+  readonly meta: TableMeta;
   readonly records: readonly StateRecord[];
   readonly sum: TableSum;
 }
@@ -18,7 +18,7 @@ export interface LoadedTable {
 /** Loads the table that the table pointer names. Throws `CorruptBytes`. */
 export async function loadTable(database: Database): Promise<LoadedTable> {
   const prefix = decodePointer(await required(database, POINTER_KEY, 'the pointer to the state table'));
-  const meta = decodeCutMeta(await required(database, metaKey(prefix), 'the snapshot meta record'));
+  const meta = decodeTableMeta(await required(database, metaKey(prefix), 'the snapshot meta record'));
   if (meta.prefix !== prefix) throw new CorruptBytes('the snapshot meta record', 'belongs to another table');
   const sum = new TableSum();
   const records: StateRecord[] = [];

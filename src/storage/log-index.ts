@@ -21,17 +21,17 @@ export interface BlockContents {
 
 /** The log's blocks. Every change must be accompanied by a batch that makes the same change on disk. */
 export class LogIndex {
-  #anchor: ChainPosition;
+  #compactionPoint: ChainPosition;
   #blocks: Block[] = [];
 
   /** Creates an empty log that starts after `compactionPoint`. */
-  constructor(anchor: ChainPosition) {
-    this.#anchor = anchor;
+  constructor(compactionPoint: ChainPosition) {
+    this.#compactionPoint = compactionPoint;
   }
 
   /** The position just before the first retained entry. */
-  get anchor(): ChainPosition {
-    return this.#anchor;
+  get compactionPoint(): ChainPosition {
+    return this.#compactionPoint;
   }
 
   /** The position of the last entry, or the compaction point if the log is empty. */
@@ -40,18 +40,18 @@ export class LogIndex {
       const block = this.#blocks[i];
       if (block !== undefined && block.terms.length > 0) return positionIn(block, lastOf(block));
     }
-    return this.#anchor;
+    return this.#compactionPoint;
   }
 
   /** Returns the position of a retained entry or of the compaction point, and undefined for any other index. */
   at(index: number): ChainPosition | undefined {
-    if (index === this.#anchor.index) return this.#anchor;
+    if (index === this.#compactionPoint.index) return this.#compactionPoint;
     const block = this.#blocks.findLast((candidate) => candidate.first <= index);
     return block === undefined || index > lastOf(block) ? undefined : positionIn(block, index);
   }
 
   /** Drops the entries from `index` on. Returns the first index of each block to delete. */
-  cut(index: number): readonly number[] {
+  truncate(index: number): readonly number[] {
     const deleted: number[] = [];
     for (let block = this.#blocks.at(-1); block !== undefined && lastOf(block) >= index; block = this.#blocks.at(-1)) {
       if (block.first < index) {
@@ -76,7 +76,7 @@ export class LogIndex {
   compact(keepFrom: number): readonly number[] {
     const deleted: number[] = [];
     for (let block = this.#blocks[0]; block !== undefined && lastOf(block) < keepFrom; block = this.#blocks[0]) {
-      if (block.terms.length > 0) this.#anchor = positionIn(block, lastOf(block));
+      if (block.terms.length > 0) this.#compactionPoint = positionIn(block, lastOf(block));
       deleted.push(block.first);
       this.#blocks.shift();
     }
@@ -84,10 +84,10 @@ export class LogIndex {
   }
 
   /** Empties the log and restarts it after `compactionPoint`. Returns the first index of each dropped block. */
-  reset(anchor: ChainPosition): readonly number[] {
+  reset(compactionPoint: ChainPosition): readonly number[] {
     const deleted = this.#blocks.map((block) => block.first);
     this.#blocks = [];
-    this.#anchor = anchor;
+    this.#compactionPoint = compactionPoint;
     return deleted;
   }
 }

@@ -42,12 +42,12 @@ export class MarkFile {
   static async open(
     { files, after }: Pick<StoragePorts, 'files' | 'after'>,
     directory: string,
-    held: NumberedMark,
+    current: NumberedMark,
     failed: (error: unknown) => void,
   ): Promise<MarkFile> {
-    const mark = new MarkFile(await files.openInPlace(join(directory, MARK_FILE)), after, held.counter, failed);
+    const mark = new MarkFile(await files.openInPlace(join(directory, MARK_FILE)), after, current.counter, failed);
     try {
-      await mark.#put(held);
+      await mark.#put(current);
       await mark.#file.sync();
     } catch (error) {
       await mark.#file.close();

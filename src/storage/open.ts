@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import type { Store } from '../replica/ports.js';
 import type { Genesis } from '../replica/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
-import { plainBytes, refusing, type Database } from './database.js';
-import { DATABASE, inspectDirectory, MARK_FILE, type Expected, type MemberIdentity } from './directory.js';
+import { plainBytes, withDirectoryErrors, type Database } from './database.js';
+import { DATABASE, inspectDirectory, MARK_FILE, type ExpectedOwner, type MemberIdentity } from './directory.js';
 import type { DiskState } from './disk-state.js';
 import { allTables, blockRange, GENESIS_KEY, HARD_KEY, otherPrefixes, prefixOf } from './format/keys.js';
 import type { NumberedMark } from './format/mark.js';
@@ -16,7 +16,7 @@ import {
   decodeHardState,
   unsealGenesis,
   type ChainPosition,
-  type CutMeta,
+  type TableMeta,
   type NumberedHardState,
 } from './format/records.js';
 import { loadLog, type LoadedLog } from './load-log.js';
@@ -27,7 +27,7 @@ import { WriteQueue } from './queue.js';
 import { DirectoryRefused, REPLACE_MEMBER } from './refused.js';
 import { LevelStore } from './store.js';
 
-interface Found {
+interface DirectoryContents {
   readonly genesis: Genesis;
   readonly hard: NumberedHardState;
   readonly table: LoadedTable;
@@ -40,7 +40,7 @@ interface Found {
  */
 export async function openStore(
   path: string,
-  expected: Expected,
+  expected: ExpectedOwner,
   ports: Omit<StoragePorts, 'newDirectoryId'> = nodeStorage,
 ): Promise<Store> {
   const { files, databases } = ports;
@@ -52,13 +52,13 @@ export async function openStore(
   // back into a `new` one, and the member would lose its votes and log.
   await files.syncDirectory(path);
   const location = join(path, DATABASE);
-  const mark = await refusing(join(path, MARK_FILE), () => readMark(files, path));
+  const mark = await withDirectoryErrors(join(path, MARK_FILE), () => readMark(files, path));
   if (mark === undefined) throw new DirectoryRefused(join(path, MARK_FILE), 'is missing', REPLACE_MEMBER);
   const database = await databases.open(location, files);
   try {
-    const found = await refusing(location, () => load(database, mark, state.identity));
-    const nextPrefix = await refusing(location, () => unusedPrefix(database));
-    await refusing(location, () => removeRubbish(database, found));
+    const found = await withDirectoryErrors(location, () => load(database, mark, state.identity));
+    const nextPrefix = await withDirectoryErrors(location, () => unusedPrefix(database));
+    await withDirectoryErrors(location, () => removeObsoleteData(database, found));
     return await assemble(path, ports, database, { mark, nextPrefix, ...found });
   } catch (error) {
     await database.close();
@@ -66,7 +66,7 @@ export async function openStore(
   }
 }
 
-async function load(database: Database, mark: NumberedMark, identity: MemberIdentity): Promise<Found> {
+async function load(database: Database, mark: NumberedMark, identity: MemberIdentity): Promise<DirectoryContents> {
   const genesis = unsealGenesis(await required(database, GENESIS_KEY, 'the Genesis record'));
   if (genesis.incarnation !== identity.incarnation || genesis.cluster !== identity.cluster) {
     throw new CorruptBytes('the Genesis record', 'does not match IDENTITY');
@@ -74,8 +74,8 @@ async function load(database: Database, mark: NumberedMark, identity: MemberIden
   const hard = decodeHardState(await required(database, HARD_KEY, 'the hard-state record'));
   checkHardState(hard, mark);
   const table = await loadTable(database);
-  checkCut(table.meta, genesis);
-  const log = await loadLog(database, table.meta.anchor);
+  checkTableMeta(table.meta, genesis);
+  const log = await loadLog(database, table.meta.compactionPoint);
   checkApplied(table.meta, log);
   checkMark(mark, table.meta.snapshot.index, log);
   const { last } = log.index;
@@ -99,19 +99,23 @@ function checkHardState(hard: NumberedHardState, mark: NumberedMark): void {
   }
 }
 
-function checkCut({ incarnation, history, snapshot, anchor }: CutMeta, genesis: Genesis): void {
+function checkTableMeta({ incarnation, history, snapshot, compactionPoint }: TableMeta, genesis: Genesis): void {
   const what = 'the snapshot meta record';
   const { base, start } = genesis.history;
   if (incarnation !== genesis.incarnation || history.base !== base || history.start !== start) {
     throw new CorruptBytes(what, 'has a different incarnation, base or start index than Genesis');
   }
-  if (snapshot.index < start || anchor.index > snapshot.index || snapshot.configurationIndex > snapshot.index) {
+  if (
+    snapshot.index < start ||
+    compactionPoint.index > snapshot.index ||
+    snapshot.configurationIndex > snapshot.index
+  ) {
     throw new CorruptBytes(what, 'has inconsistent log positions');
   }
 }
 
 /** A snapshot is written after the entries that it covers, so a table that is ahead of the log means lost entries. */
-function checkApplied({ snapshot }: CutMeta, { index }: LoadedLog): void {
+function checkApplied({ snapshot }: TableMeta, { index }: LoadedLog): void {
   const applied = index.at(snapshot.index);
   if (applied === undefined) {
     throw new CorruptBytes(
@@ -148,16 +152,16 @@ async function unusedPrefix(database: Database): Promise<number> {
 }
 
 /** Deletes compacted blocks and unused tables. A crash can interrupt their deletion, and a power loss can undo it. */
-async function removeRubbish(database: Database, { table }: Found): Promise<void> {
-  const { prefix, anchor } = table.meta;
-  for (const range of [blockRange(anchor.index + 1), ...otherPrefixes(prefix)]) await database.clear(range);
+async function removeObsoleteData(database: Database, { table }: DirectoryContents): Promise<void> {
+  const { prefix, compactionPoint } = table.meta;
+  for (const range of [blockRange(compactionPoint.index + 1), ...otherPrefixes(prefix)]) await database.clear(range);
 }
 
 async function assemble(
   path: string,
   ports: Pick<StoragePorts, 'files' | 'after'>,
   database: Database,
-  found: Found & { readonly mark: NumberedMark; readonly nextPrefix: number },
+  found: DirectoryContents & { readonly mark: NumberedMark; readonly nextPrefix: number },
 ): Promise<Store> {
   const { mark, nextPrefix, genesis, hard, table, log } = found;
   const { prefix, snapshot, summary } = table.meta;
@@ -175,11 +179,11 @@ async function assemble(
     nextPrefix,
   };
   const queue = new WriteQueue(disk);
-  const { index, term } = log.index.anchor;
+  const { index, term } = log.index.compactionPoint;
   return new LevelStore(disk, queue, {
     genesis,
     hard: disk.hard,
-    anchor: { index, term },
+    compactionPoint: { index, term },
     entries: log.entries,
     snapshot,
     summary,

@@ -3,12 +3,12 @@ import type { LogWrite } from '../raft/types.js';
 import type { StoreListener } from '../replica/ports.js';
 import type { SnapshotChunk } from '../replica/types.js';
 import type { DiskState } from './disk-state.js';
-import { merge, performLogWrite, single, type MergedWrite } from './write-log.js';
-import { performCut, performStage, sweepSome, type EncodedCut } from './write-table.js';
+import { merge, performLogWrite, toMergedWrite, type MergedWrite } from './write-log.js';
+import { performSnapshotSave, performStage, sweepSome, type EncodedSnapshot } from './write-table.js';
 
 type Job =
   | { readonly type: 'log'; readonly write: MergedWrite }
-  | { readonly type: 'cut'; readonly cut: EncodedCut }
+  | { readonly type: 'saveSnapshot'; readonly save: EncodedSnapshot }
   | { readonly type: 'stage'; readonly chunk: SnapshotChunk }
   | { readonly type: 'sweep'; readonly prefix: number };
 
@@ -34,12 +34,12 @@ export class WriteQueue {
     const tail = this.#jobs.at(-1);
     const merged = tail?.type === 'log' ? merge(tail.write, write) : undefined;
     if (merged !== undefined) this.#jobs.pop();
-    this.#push({ type: 'log', write: merged ?? single(write) });
+    this.#push({ type: 'log', write: merged ?? toMergedWrite(write) });
   }
 
   /** Queues a snapshot of the local state. */
-  cut(cut: EncodedCut): void {
-    this.#push({ type: 'cut', cut });
+  save(save: EncodedSnapshot): void {
+    this.#push({ type: 'saveSnapshot', save });
   }
 
   /** Queues a chunk of an incoming snapshot. */
@@ -92,15 +92,15 @@ export class WriteQueue {
           });
         return;
       }
-      case 'cut':
-        await performCut(disk, job.cut);
+      case 'saveSnapshot':
+        await performSnapshotSave(disk, job.save);
         this.#report((listener) => {
-          listener.cutWritten(job.cut.snapshot.index);
+          listener.snapshotWritten(job.save.snapshot.index);
         });
         return;
       case 'stage': {
-        const left = await performStage(disk, job.chunk);
-        if (left !== undefined) this.#jobs.push({ type: 'sweep', prefix: left });
+        const abandoned = await performStage(disk, job.chunk);
+        if (abandoned !== undefined) this.#jobs.push({ type: 'sweep', prefix: abandoned });
         this.#report((listener) => {
           listener.staged(job.chunk.request, job.chunk.sequence);
         });
@@ -113,7 +113,7 @@ export class WriteQueue {
   }
 
   /** Reports nothing after a failure. The timer's sync of MARK can fail while a job is running. */
-  #report(tell: (listener: StoreListener) => void): void {
-    if (!this.#failed && this.#listener !== undefined) tell(this.#listener);
+  #report(notify: (listener: StoreListener) => void): void {
+    if (!this.#failed && this.#listener !== undefined) notify(this.#listener);
   }
 }

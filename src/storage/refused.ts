@@ -21,5 +21,5 @@ export const REPLACE_MEMBER =
 export const WRONG_DIRECTORY = 'Correct the data directory, the node id or the cluster name in the configuration';
 
 /** Advice for a disk that is full or inaccessible. */
-export const MAKE_ROOM =
+export const CHECK_DISK =
   'Check that the file system has free space and that this user can read and write it, then restart the node; a restart loses no data';

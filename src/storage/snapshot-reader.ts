@@ -1,5 +1,5 @@
 /** Reads the latest durable snapshot from a point-in-time view, so later snapshots and installs do not affect it. */
-import { addDigest, digestText, sameDigest, ZERO_DIGEST } from '../base/digest.js';
+import { addDigest, digestHex, sameDigest, ZERO_DIGEST } from '../base/digest.js';
 import type { StateRecord } from '../lease/types.js';
 import type { SnapshotReader } from '../replica/ports.js';
 import type { SnapshotChunk } from '../replica/types.js';
@@ -7,7 +7,7 @@ import { CorruptBytes } from '../wire/codec/corrupt.js';
 import { decodeStateRecord } from '../wire/record/state.js';
 import { plainBytes, type Database, type DatabaseIterator, type DatabaseView } from './database.js';
 import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
-import { decodeCutMeta, decodePointer, type CutMeta } from './format/records.js';
+import { decodeTableMeta, decodePointer, type TableMeta } from './format/records.js';
 import { recordDigest } from './table-sum.js';
 
 /** The number of records fetched from LevelDB at a time. */
@@ -19,8 +19,8 @@ type Chunk = Omit<SnapshotChunk, 'term' | 'request' | 'sequence'>;
 export class TableReader implements SnapshotReader {
   readonly #database: Database;
   readonly #view: DatabaseView;
-  #opened: { readonly meta: CutMeta; readonly records: DatabaseIterator } | undefined;
-  #ahead: [Uint8Array, Uint8Array][] = [];
+  #opened: { readonly meta: TableMeta; readonly records: DatabaseIterator } | undefined;
+  #buffered: [Uint8Array, Uint8Array][] = [];
   #count = 0;
   #sum = ZERO_DIGEST;
   #done = false;
@@ -39,25 +39,25 @@ export class TableReader implements SnapshotReader {
     const records: StateRecord[] = [];
     let bytes = 0;
     for (;;) {
-      if (this.#ahead.length === 0) this.#ahead = await source.nextv(READ_RECORDS);
-      const entry = this.#ahead[0];
+      if (this.#buffered.length === 0) this.#buffered = await source.nextv(READ_RECORDS);
+      const entry = this.#buffered[0];
       if (entry === undefined) break;
       const key = plainBytes(entry[0]).subarray(RECORD_KEY_OFFSET);
       const value = plainBytes(entry[1]);
       if (records.length > 0 && bytes + key.length + value.length > maxBytes) break;
-      this.#ahead.shift();
+      this.#buffered.shift();
       bytes += key.length + value.length;
       records.push(decodeStateRecord(key, value));
       this.#count++;
       this.#sum = addDigest(this.#sum, recordDigest(key, value));
     }
     const common = { meta: meta.snapshot, summary: meta.summary, records };
-    if (this.#ahead.length > 0) return { ...common, total: undefined };
+    if (this.#buffered.length > 0) return { ...common, total: undefined };
     if (this.#count !== meta.count || !sameDigest(this.#sum, meta.sum)) {
       throw new CorruptBytes(`the state table at ${meta.snapshot.index}`, 'its record count or digest sum is wrong');
     }
     this.#done = true;
-    return { ...common, total: { count: this.#count, digest: digestText(this.#sum) } };
+    return { ...common, total: { count: this.#count, digest: digestHex(this.#sum) } };
   }
 
   /** Releases the iterator and the view. */
@@ -68,10 +68,10 @@ export class TableReader implements SnapshotReader {
   }
 
   /** Reads the table pointer and the meta record from the same view as the records. */
-  async #open(): Promise<{ readonly meta: CutMeta; readonly records: DatabaseIterator }> {
+  async #open(): Promise<{ readonly meta: TableMeta; readonly records: DatabaseIterator }> {
     const snapshot = this.#view;
     const prefix = decodePointer(await this.#get(POINTER_KEY, 'the pointer to the state table'));
-    const meta = decodeCutMeta(await this.#get(metaKey(prefix), 'the snapshot meta record'));
+    const meta = decodeTableMeta(await this.#get(metaKey(prefix), 'the snapshot meta record'));
     return { meta, records: this.#database.iterator({ ...recordRange(prefix), snapshot }) };
   }
 

@@ -1,10 +1,10 @@
 import type { LogWrite } from '../raft/types.js';
 import type { SnapshotReader, Store, StoreListener } from '../replica/ports.js';
-import type { Cut, Loaded, SnapshotChunk } from '../replica/types.js';
+import type { SnapshotWrite, Loaded, SnapshotChunk } from '../replica/types.js';
 import type { DiskState } from './disk-state.js';
 import { WriteQueue } from './queue.js';
 import { TableReader } from './snapshot-reader.js';
-import { encodeCut } from './write-table.js';
+import { encodeSnapshot } from './write-table.js';
 
 /** Implements the {@link Store} port over an open data directory. */
 export class LevelStore implements Store {
@@ -31,8 +31,8 @@ export class LevelStore implements Store {
     this.#queue.log(write);
   }
 
-  cut(cut: Cut): void {
-    this.#queue.cut(encodeCut(cut));
+  saveSnapshot(snapshot: SnapshotWrite): void {
+    this.#queue.save(encodeSnapshot(snapshot));
   }
 
   stage(chunk: SnapshotChunk): void {

@@ -1,39 +1,39 @@
 /** Log writes. Queued writes merge into one block, and MARK is lowered before a write removes entries. */
 import { assert } from '../base/assert.js';
-import { digestText } from '../base/digest.js';
+import { digestHex } from '../base/digest.js';
 import type { Entry, HardState, LogWrite, SnapshotMeta } from '../raft/types.js';
 import type { Operation } from './database.js';
 import { chainStart, commit, markAt, type DiskState, type Staging } from './disk-state.js';
 import { blockKey, metaKey, POINTER_KEY } from './format/keys.js';
 import { encodeBlock } from './format/log-block.js';
-import { encodeCutMeta, encodePointer } from './format/records.js';
+import { encodeTableMeta, encodePointer } from './format/records.js';
 
 /** One or more log writes that share a batch. */
 export interface MergedWrite {
   readonly seqs: readonly number[];
   readonly hard: HardState;
-  readonly cutFrom: number | undefined;
+  readonly truncateFrom: number | undefined;
   readonly entries: readonly Entry[];
   readonly install: SnapshotMeta | undefined;
 }
 
 /** Wraps one write so that later writes can merge into it. */
-export function single({ seq, hard, cutFrom, entries, install }: LogWrite): MergedWrite {
-  return { seqs: [seq], hard, cutFrom, entries, install };
+export function toMergedWrite({ seq, hard, truncateFrom, entries, install }: LogWrite): MergedWrite {
+  return { seqs: [seq], hard, truncateFrom, entries, install };
 }
 
 /** Merges `later` into `earlier`. Returns undefined if `later` installs a snapshot, which must start a new batch. */
 export function merge(earlier: MergedWrite, later: LogWrite): MergedWrite | undefined {
   if (later.install !== undefined) return undefined;
-  const cut = later.cutFrom;
+  const from = later.truncateFrom;
   const common = { seqs: [...earlier.seqs, later.seq], hard: later.hard, install: earlier.install };
-  if (cut === undefined) {
-    return { ...common, cutFrom: earlier.cutFrom, entries: [...earlier.entries, ...later.entries] };
+  if (from === undefined) {
+    return { ...common, truncateFrom: earlier.truncateFrom, entries: [...earlier.entries, ...later.entries] };
   }
   return {
     ...common,
-    cutFrom: Math.min(earlier.cutFrom ?? cut, cut),
-    entries: [...earlier.entries.filter((entry) => entry.index < cut), ...later.entries],
+    truncateFrom: Math.min(earlier.truncateFrom ?? from, from),
+    entries: [...earlier.entries.filter((entry) => entry.index < from), ...later.entries],
   };
 }
 
@@ -41,19 +41,19 @@ export function merge(earlier: MergedWrite, later: LogWrite): MergedWrite | unde
 export async function performLogWrite(disk: DiskState, write: MergedWrite): Promise<void> {
   const operations: Operation[] = [];
   if (write.install !== undefined) operations.push(...(await switchTable(disk, write.install)));
-  const from = write.cutFrom ?? Infinity;
-  const cuts = from <= disk.log.last.index;
-  if (cuts) {
-    const stays = disk.log.at(from - 1);
+  const from = write.truncateFrom ?? Infinity;
+  const truncates = from <= disk.log.last.index;
+  if (truncates) {
+    const lastRetained = disk.log.at(from - 1);
     assert(
-      stays !== undefined && from > disk.table.snapshot.index,
+      lastRetained !== undefined && from > disk.table.snapshot.index,
       () => `truncating the log from ${from} would remove applied entries`,
     );
-    await disk.mark.lower(markAt(disk, stays));
-    operations.push(...disk.log.cut(from).map(deleteBlock));
+    await disk.mark.lower(markAt(disk, lastRetained));
+    operations.push(...disk.log.truncate(from).map(deleteBlock));
   }
   // A truncation without new entries writes an empty block, which marks where the previous block now ends.
-  if (cuts || write.entries.length > 0) operations.push(appendBlock(disk, write.entries));
+  if (truncates || write.entries.length > 0) operations.push(appendBlock(disk, write.entries));
   await commit(disk, operations, write.hard);
 }
 
@@ -77,19 +77,31 @@ async function switchTable(disk: DiskState, meta: SnapshotMeta): Promise<readonl
     meta.index >= disk.table.snapshot.index,
     () => `snapshot ${meta.index} is older than the state table at ${disk.table.snapshot.index}`,
   );
-  const stays = disk.log.at(Math.min(meta.index, disk.log.last.index));
-  assert(stays !== undefined, () => `snapshot ${meta.index} is below the compaction point ${disk.log.anchor.index}`);
-  await disk.mark.lower(markAt(disk, stays));
+  const lastRetained = disk.log.at(Math.min(meta.index, disk.log.last.index));
+  assert(
+    lastRetained !== undefined,
+    () => `snapshot ${meta.index} is below the compaction point ${disk.log.compactionPoint.index}`,
+  );
+  await disk.mark.lower(markAt(disk, lastRetained));
   const { incarnation, history } = disk.genesis;
-  const anchor = chainStart(disk.genesis, meta.index, meta.term);
+  const compactionPoint = chainStart(disk.genesis, meta.index, meta.term);
   const { prefix, sum, summary } = staged;
-  const record = { prefix, snapshot: meta, incarnation, history, anchor, count: sum.count, sum: sum.sum, summary };
+  const record = {
+    prefix,
+    snapshot: meta,
+    incarnation,
+    history,
+    compactionPoint: compactionPoint,
+    count: sum.count,
+    sum: sum.sum,
+    summary,
+  };
   disk.table = { prefix, sum, snapshot: meta };
   disk.staging = undefined;
   return [
-    ...disk.log.reset(anchor).map(deleteBlock),
+    ...disk.log.reset(compactionPoint).map(deleteBlock),
     { type: 'put', key: POINTER_KEY, value: encodePointer(prefix) },
-    { type: 'put', key: metaKey(prefix), value: encodeCutMeta(record) },
+    { type: 'put', key: metaKey(prefix), value: encodeTableMeta(record) },
   ];
 }
 
@@ -98,9 +110,9 @@ function checkStaged(staging: Staging | undefined, meta: SnapshotMeta): Staging 
     throw new Error(`cannot install the snapshot at ${meta.index}; staged index: ${staging?.meta.index ?? 'nothing'}`);
   }
   const { total, sum } = staging;
-  if (total?.count !== sum.count || total.digest !== digestText(sum.sum)) {
+  if (total?.count !== sum.count || total.digest !== digestHex(sum.sum)) {
     throw new Error(
-      `the staged snapshot at ${meta.index} has ${sum.count} records with sum ${digestText(sum.sum)}; ` +
+      `the staged snapshot at ${meta.index} has ${sum.count} records with sum ${digestHex(sum.sum)}; ` +
         `its sender reported ${total?.count ?? 'an unknown number'} with sum ${total?.digest ?? 'unknown'}`,
     );
   }

@@ -2,12 +2,12 @@
 import { assert } from '../base/assert.js';
 import type { StateSummary } from '../lease/types.js';
 import type { SnapshotMeta } from '../raft/types.js';
-import type { Cut, SnapshotChunk } from '../replica/types.js';
+import type { SnapshotWrite, SnapshotChunk } from '../replica/types.js';
 import { encodeStateRecord, recordKey } from '../wire/record/state.js';
 import type { Operation } from './database.js';
 import { commit, type DiskState } from './disk-state.js';
 import { blockKey, metaKey, prefixRange, tableKeys } from './format/keys.js';
-import { encodeCutMeta } from './format/records.js';
+import { encodeTableMeta } from './format/records.js';
 import { TableSum } from './table-sum.js';
 
 /** The number of records that one sweep step deletes. Log writes run between the steps. */
@@ -19,7 +19,7 @@ interface EncodedRecord {
 }
 
 /** A snapshot's changed records. They are encoded at submission, so later entries cannot leak into the snapshot. */
-export interface EncodedCut {
+export interface EncodedSnapshot {
   readonly snapshot: SnapshotMeta;
   readonly summary: StateSummary;
   readonly put: readonly EncodedRecord[];
@@ -28,7 +28,7 @@ export interface EncodedCut {
 }
 
 /** Encodes the changes, so that the queued job shares no records with the state machine. */
-export function encodeCut({ meta, changes, keepFrom }: Cut): EncodedCut {
+export function encodeSnapshot({ meta, changes, keepFrom }: SnapshotWrite): EncodedSnapshot {
   const { summary, put, remove } = changes;
   return { snapshot: meta, summary, put: put.map(encodeStateRecord), remove: remove.map(recordKey), keepFrom };
 }
@@ -37,8 +37,8 @@ export function encodeCut({ meta, changes, keepFrom }: Cut): EncodedCut {
  * Saves a snapshot and compacts the log in one batch, so a crash cannot leave the log compacted beyond the table. The
  * queue preserves submission order, so a snapshot of the old state never overwrites a table that was installed later.
  */
-export async function performCut(disk: DiskState, cut: EncodedCut): Promise<void> {
-  const { snapshot, summary } = cut;
+export async function performSnapshotSave(disk: DiskState, save: EncodedSnapshot): Promise<void> {
+  const { snapshot, summary } = save;
   const { prefix, sum, snapshot: newest } = disk.table;
   assert(
     snapshot.index >= newest.index,
@@ -51,21 +51,30 @@ export async function performCut(disk: DiskState, cut: EncodedCut): Promise<void
   );
   const operations: Operation[] = [];
   const keyOf = tableKeys(prefix);
-  for (const key of cut.remove) {
+  for (const key of save.remove) {
     sum.remove(key);
     operations.push({ type: 'del', key: keyOf(key) });
   }
-  for (const { key, value } of cut.put) {
+  for (const { key, value } of save.put) {
     sum.put(key, value);
     operations.push({ type: 'put', key: keyOf(key), value });
   }
-  for (const first of disk.log.compact(Math.min(cut.keepFrom, snapshot.index + 1))) {
+  for (const first of disk.log.compact(Math.min(save.keepFrom, snapshot.index + 1))) {
     operations.push({ type: 'del', key: blockKey(first) });
   }
   const { incarnation, history } = disk.genesis;
-  const { anchor } = disk.log;
-  const meta = { prefix, snapshot, incarnation, history, anchor, count: sum.count, sum: sum.sum, summary };
-  operations.push({ type: 'put', key: metaKey(prefix), value: encodeCutMeta(meta) });
+  const { compactionPoint } = disk.log;
+  const meta = {
+    prefix,
+    snapshot,
+    incarnation,
+    history,
+    compactionPoint: compactionPoint,
+    count: sum.count,
+    sum: sum.sum,
+    summary,
+  };
+  operations.push({ type: 'put', key: metaKey(prefix), value: encodeTableMeta(meta) });
   disk.table = { prefix, sum, snapshot };
   await commit(disk, operations);
 }
@@ -75,9 +84,9 @@ export async function performCut(disk: DiskState, cut: EncodedCut): Promise<void
  * transfer that this abandons, if any.
  */
 export async function performStage(disk: DiskState, chunk: SnapshotChunk): Promise<number | undefined> {
-  const left = disk.staging?.prefix;
-  const begins = chunk.sequence === 0;
-  if (begins) {
+  const previousPrefix = disk.staging?.prefix;
+  const isFirstChunk = chunk.sequence === 0;
+  if (isFirstChunk) {
     disk.staging = {
       prefix: disk.nextPrefix++,
       term: chunk.term,
@@ -101,7 +110,7 @@ export async function performStage(disk: DiskState, chunk: SnapshotChunk): Promi
   });
   disk.staging = { ...staging, nextSequence: chunk.sequence + 1, total: chunk.total };
   await commit(disk, operations);
-  return begins ? left : undefined;
+  return isFirstChunk ? previousPrefix : undefined;
 }
 
 /**

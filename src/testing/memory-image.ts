@@ -1,7 +1,7 @@
 /** The contents of an in-memory disk, and the writes that change them. Mirrors the database of a data directory. */
 import {
   addDigest,
-  digestText,
+  digestHex,
   digestValue,
   sameDigest,
   subtractDigest,
@@ -11,12 +11,12 @@ import {
 import { ZERO_REVISION } from '../base/revision.js';
 import type { RecordKey, StateRecord, StateSummary } from '../lease/types.js';
 import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../raft/types.js';
-import type { Cut, Genesis, Loaded, SnapshotChunk } from '../replica/types.js';
+import type { SnapshotWrite, Genesis, Loaded, SnapshotChunk } from '../replica/types.js';
 
 /** One atomic write. */
 export type MemoryBatch =
   | { readonly type: 'log'; readonly write: LogWrite }
-  | { readonly type: 'cut'; readonly cut: Cut }
+  | { readonly type: 'saveSnapshot'; readonly snapshot: SnapshotWrite }
   | { readonly type: 'stage'; readonly chunk: SnapshotChunk };
 
 /** The records of a state table, with the record count and checksum that were saved with it. */
@@ -40,7 +40,7 @@ interface MemoryStaging extends MemoryTable {
 export interface MemoryImage {
   readonly genesis: Genesis;
   hard: HardState;
-  anchor: Position;
+  compactionPoint: Position;
   entries: Entry[];
   table: MemoryTable;
   staging: MemoryStaging | undefined;
@@ -56,7 +56,7 @@ export function newImage(genesis: Genesis): MemoryImage {
   return {
     genesis,
     hard: { term: startTerm, vote: undefined },
-    anchor: position,
+    compactionPoint: position,
     entries: [],
     table: {
       records: new Map(),
@@ -87,8 +87,8 @@ export function applyBatch(image: MemoryImage, batch: MemoryBatch): void {
     case 'log':
       applyWrite(image, batch.write);
       return;
-    case 'cut':
-      applyCut(image, batch.cut);
+    case 'saveSnapshot':
+      applySnapshot(image, batch.snapshot);
       return;
     case 'stage':
       applyChunk(image, batch.chunk);
@@ -116,11 +116,11 @@ export function replayBatch(image: MemoryImage, { batch, count, sum }: WrittenBa
 
 /** Returns the state that a node loads at startup. Throws if the disk is corrupt. */
 export function loadImage(image: MemoryImage): Loaded {
-  const { genesis, hard, anchor, entries, table } = image;
-  const last = entries.at(-1)?.index ?? anchor.index;
+  const { genesis, hard, compactionPoint, entries, table } = image;
+  const last = entries.at(-1)?.index ?? compactionPoint.index;
   let sum = ZERO_DIGEST;
   for (const record of table.records.values()) sum = addDigest(sum, recordDigest(record));
-  const fault =
+  const problem =
     image.damage ??
     (table.records.size === table.count && sameDigest(sum, table.sum)
       ? undefined
@@ -128,11 +128,11 @@ export function loadImage(image: MemoryImage): Loaded {
     (table.snapshot.index > last
       ? `the log ends at ${last}, before the state table, which is at ${table.snapshot.index}`
       : undefined);
-  if (fault !== undefined) throw new Error(`the memory disk is corrupt: ${fault}`);
+  if (problem !== undefined) throw new Error(`the memory disk is corrupt: ${problem}`);
   return {
     genesis,
     hard,
-    anchor,
+    compactionPoint,
     entries: [...entries],
     snapshot: table.snapshot,
     summary: table.summary,
@@ -145,13 +145,13 @@ export function sortedRecords({ records }: MemoryTable): readonly StateRecord[] 
   return [...records.entries()].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, record]) => record);
 }
 
-function applyWrite(image: MemoryImage, { hard, cutFrom, entries, install }: LogWrite): void {
+function applyWrite(image: MemoryImage, { hard, truncateFrom, entries, install }: LogWrite): void {
   if (install !== undefined) switchTable(image, install);
   image.hard = hard;
-  const keep = (cutFrom ?? Infinity) - image.anchor.index - 1;
+  const keep = (truncateFrom ?? Infinity) - image.compactionPoint.index - 1;
   if (keep < image.entries.length) image.entries.length = Math.max(0, keep);
   for (const entry of entries) {
-    const last = image.entries.at(-1)?.index ?? image.anchor.index;
+    const last = image.entries.at(-1)?.index ?? image.compactionPoint.index;
     if (entry.index !== last + 1) image.damage ??= `entries ${last + 1} to ${entry.index - 1} are missing`;
     image.entries.push(entry);
   }
@@ -164,17 +164,17 @@ function switchTable(image: MemoryImage, meta: SnapshotMeta): void {
       `cannot install the snapshot at ${meta.index}; staged index: ${staging?.snapshot.index ?? 'nothing'}`,
     );
   }
-  if (staging.total?.count !== staging.count || staging.total.digest !== digestText(staging.sum)) {
+  if (staging.total?.count !== staging.count || staging.total.digest !== digestHex(staging.sum)) {
     throw new Error(`the staged snapshot at ${meta.index} does not have its sender's count and sum`);
   }
   const { records, summary, count, sum } = staging;
   image.table = { records, snapshot: meta, summary, count, sum };
   image.staging = undefined;
-  image.anchor = { index: meta.index, term: meta.term };
+  image.compactionPoint = { index: meta.index, term: meta.term };
   image.entries = [];
 }
 
-function applyCut(image: MemoryImage, { meta, changes, keepFrom }: Cut): void {
+function applySnapshot(image: MemoryImage, { meta, changes, keepFrom }: SnapshotWrite): void {
   const { table } = image;
   if (meta.index < table.snapshot.index) {
     throw new Error(`snapshot at ${meta.index} is older than the state table at ${table.snapshot.index}`);
@@ -183,10 +183,10 @@ function applyCut(image: MemoryImage, { meta, changes, keepFrom }: Cut): void {
   for (const record of changes.put) putRecord(table, record);
   table.snapshot = meta;
   table.summary = changes.summary;
-  const drop = Math.min(keepFrom, meta.index + 1) - image.anchor.index - 1;
-  const anchor = image.entries[drop - 1];
-  if (anchor === undefined) return;
-  image.anchor = { index: anchor.index, term: anchor.term };
+  const drop = Math.min(keepFrom, meta.index + 1) - image.compactionPoint.index - 1;
+  const compactionPoint = image.entries[drop - 1];
+  if (compactionPoint === undefined) return;
+  image.compactionPoint = { index: compactionPoint.index, term: compactionPoint.term };
   image.entries.splice(0, drop);
 }
 
@@ -224,7 +224,7 @@ function nameOf(key: RecordKey): string {
   switch (key.type) {
     case 'domain':
     case 'coolDown':
-    case 'counting':
+    case 'semaphore':
       return `${key.type} ${key.domain}`;
     case 'waiter':
       return `waiter ${String(key.queuedAt).padStart(16, '0')}`;

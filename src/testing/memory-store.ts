@@ -2,10 +2,10 @@
  * An in-memory implementation of the store. Its disk survives simulated crashes, and tests control when writes complete
  * or fail. One test suite runs against both this store and the real one.
  */
-import { digestText } from '../base/digest.js';
+import { digestHex } from '../base/digest.js';
 import type { LogWrite } from '../raft/types.js';
 import type { SnapshotReader, Store, StoreListener } from '../replica/ports.js';
-import type { Cut, Genesis, Loaded, SnapshotChunk } from '../replica/types.js';
+import type { SnapshotWrite, Genesis, Loaded, SnapshotChunk } from '../replica/types.js';
 import {
   applyBatch,
   copyImage,
@@ -34,7 +34,7 @@ export interface CrashOptions {
   /** `unsynced` simulates a power loss. `none` simulates a killed process, whose unsynced writes survive. */
   readonly lose: 'unsynced' | 'none';
   /** Whether the write in flight reached the disk completely, without being reported. Default: `lost`. */
-  readonly underWay?: 'kept' | 'lost';
+  readonly inFlight?: 'kept' | 'lost';
 }
 
 /** An in-memory disk. It outlives its stores, and only one store has it open at a time. */
@@ -119,8 +119,8 @@ export class MemoryStore implements Store {
     this.#submit({ type: 'log', write });
   }
 
-  cut(cut: Cut): void {
-    this.#submit({ type: 'cut', cut });
+  saveSnapshot(snapshot: SnapshotWrite): void {
+    this.#submit({ type: 'saveSnapshot', snapshot });
   }
 
   stage(chunk: SnapshotChunk): void {
@@ -143,7 +143,7 @@ export class MemoryStore implements Store {
           records.shift();
         }
         done = records.length === 0;
-        const total = done ? { count, digest: digestText(sum) } : undefined;
+        const total = done ? { count, digest: digestHex(sum) } : undefined;
         return Promise.resolve({ meta: snapshot, summary, records: taken, total });
       },
       close() {
@@ -178,10 +178,10 @@ export class MemoryStore implements Store {
   }
 
   /** Simulates a crash. This store reports nothing more, and the options decide which writes survive. */
-  crash({ lose, underWay = 'lost' }: CrashOptions = { lose: 'unsynced' }): void {
+  crash({ lose, inFlight = 'lost' }: CrashOptions = { lose: 'unsynced' }): void {
     if (this.#disk.owner !== this) return;
     const [batch] = this.#queue;
-    if (batch !== undefined && underWay === 'kept') this.#disk.write(batch, true);
+    if (batch !== undefined && inFlight === 'kept') this.#disk.write(batch, true);
     if (lose === 'unsynced') this.#disk.loseUnsynced();
     this.#release();
   }
@@ -235,8 +235,8 @@ export class MemoryStore implements Store {
       case 'log':
         this.#listener?.written(batch.write.seq);
         return;
-      case 'cut':
-        this.#listener?.cutWritten(batch.cut.meta.index);
+      case 'saveSnapshot':
+        this.#listener?.snapshotWritten(batch.snapshot.meta.index);
         return;
       case 'stage':
         this.#listener?.staged(batch.chunk.request, batch.chunk.sequence);

@@ -1,7 +1,7 @@
 /** A Fencepost server for the tests of programs that use Fencepost. */
 import type { Domain } from '../base/ids.js';
 import { type Client, connect, type Lease } from '../client/index.js';
-import { type LoneNode, startLoneNode } from '../node/embedded.js';
+import { type EmbeddedNode, startEmbeddedNode } from '../node/embedded.js';
 import { createMemoryDisk, openMemoryStore } from './memory-store.js';
 
 /** The cluster name of every test server. Guards store it with their fences as the issuer. */
@@ -43,7 +43,7 @@ export interface TestServer extends AsyncDisposable {
  * until it is stopped. An internal error of the server is thrown as an uncaught exception, so that no test can miss it.
  */
 export async function startTestServer(): Promise<TestServer> {
-  const node = await startLoneNode({
+  const node = await startEmbeddedNode({
     cluster: CLUSTER,
     createStore: (genesis) => openMemoryStore(createMemoryDisk(genesis)),
     failed: (error) => {
@@ -68,7 +68,7 @@ export async function startTestServer(): Promise<TestServer> {
   };
 }
 
-async function expire(node: LoneNode, domain: string): Promise<void> {
+async function expire(node: EmbeddedNode, domain: string): Promise<void> {
   if (!(await node.expire(domain as Domain))) throw new Error(`expire: ${domain} is not held.`);
 }
 

@@ -1,6 +1,6 @@
 /** The client side of the `Form` RPC, which bootstrap uses. Each call has its own short-lived connection. */
 import * as grpc from '@grpc/grpc-js';
-import { handshakeFaultIn } from '../base/handshake.js';
+import { handshakeProblemIn } from '../base/handshake.js';
 import type { NodeId } from '../base/ids.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
@@ -10,14 +10,14 @@ import { Connection } from './connection.js';
 import type { PeerTls } from './peer-tls.js';
 
 /** A failed `Form` call. The kind `refused` means that the peer rejected the call or sent an unreadable response. */
-export class AskFailed extends Error {
+export class FormCallError extends Error {
   override readonly name = 'FormCallError';
   readonly node: NodeId;
   readonly kind: 'unreachable' | 'handshake' | 'timedOut' | 'refused' | 'closed';
   /** The message without the peer's name and address. */
   readonly detail: string;
 
-  constructor(peer: MemberAddress, kind: AskFailed['kind'], detail: string) {
+  constructor(peer: MemberAddress, kind: FormCallError['kind'], detail: string) {
     super(`node ${peer.node} at ${peer.peerAddress}: ${detail}`);
     this.node = peer.node;
     this.kind = kind;
@@ -26,9 +26,9 @@ export class AskFailed extends Error {
 }
 
 /** A `Form` call in flight. */
-export interface Ask {
+export interface FormCall {
   /** Rejects only with {@link FormCallError}. */
-  readonly answer: Promise<FormResponse>;
+  readonly response: Promise<FormResponse>;
   /** Cancels the call, which then rejects with the kind `closed`. */
   cancel(): void;
 }
@@ -51,10 +51,10 @@ export function identityOf({ hello: { cluster, incarnation, node, directory } }:
 }
 
 /** Sends a `Form` request to `peer`. `timeoutMs` includes the time to connect. */
-export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number, tls: PeerTls | undefined): Ask {
+export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number, tls: PeerTls | undefined): FormCall {
   const connection = new Connection(peer, tls);
   let cancel: () => void = () => undefined;
-  const answer = new Promise<FormResponse>((resolve, reject) => {
+  const response = new Promise<FormResponse>((resolve, reject) => {
     const options = { deadline: Date.now() + timeoutMs };
     const call = connection.client.makeUnaryRequest<Buffer, Buffer>(
       PATHS.form,
@@ -69,7 +69,7 @@ export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number
           try {
             resolve(decodeFormResponse(bytes ?? Buffer.alloc(0)));
           } catch (corrupt) {
-            reject(new AskFailed(peer, 'refused', `its response cannot be decoded: ${messageOf(corrupt)}`));
+            reject(new FormCallError(peer, 'refused', `its response cannot be decoded: ${messageOf(corrupt)}`));
           }
         }
       },
@@ -79,22 +79,22 @@ export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number
     };
   });
   return {
-    answer,
+    response,
     cancel: () => {
       cancel();
     },
   };
 }
 
-function failureOf(peer: MemberAddress, error: grpc.ServiceError, timeoutMs: number): AskFailed {
+function failureOf(peer: MemberAddress, error: grpc.ServiceError, timeoutMs: number): FormCallError {
   const { code, details } = error;
-  const handshake = handshakeFaultIn(details);
-  if (handshake !== undefined) return new AskFailed(peer, 'handshake', handshake);
+  const handshake = handshakeProblemIn(details);
+  if (handshake !== undefined) return new FormCallError(peer, 'handshake', handshake);
   // The system error code, such as ECONNREFUSED, is the useful part of the grpc-js message.
   if (code === grpc.status.UNAVAILABLE)
-    return new AskFailed(peer, 'unreachable', /\bE[A-Z_]{3,}\b/.exec(details)?.[0] ?? details);
+    return new FormCallError(peer, 'unreachable', /\bE[A-Z_]{3,}\b/.exec(details)?.[0] ?? details);
   if (code === grpc.status.DEADLINE_EXCEEDED)
-    return new AskFailed(peer, 'timedOut', `no response within ${timeoutMs} ms`);
-  if (code === grpc.status.CANCELLED) return new AskFailed(peer, 'closed', 'the request was cancelled');
-  return new AskFailed(peer, 'refused', `rejected: ${details}`);
+    return new FormCallError(peer, 'timedOut', `no response within ${timeoutMs} ms`);
+  if (code === grpc.status.CANCELLED) return new FormCallError(peer, 'closed', 'the request was cancelled');
+  return new FormCallError(peer, 'refused', `rejected: ${details}`);
 }

@@ -13,7 +13,7 @@ export const CONNECT_TIMEOUT_MS = 2_000;
 export const CLOSE_GRACE_MS = 500;
 
 /** The kinds of long-lived stream between two nodes. Each stream has its own connection. */
-export type LaneKind = 'control' | 'append' | 'forward';
+export type StreamKind = 'control' | 'append' | 'forward';
 
 /** gRPC paths of the peer service, `proto/fencepost/internal/v1/peer.proto`. */
 export const PATHS = {
@@ -82,7 +82,7 @@ export type Log = (
  * Returns the message of an error that was thrown while a frame was handled. Such an error is normally the peer's
  * fault. A failed assertion is a bug in this process, so it is also rethrown as an uncaught exception.
  */
-export function faultOf(error: unknown): string {
+export function peerErrorMessage(error: unknown): string {
   if (error instanceof AssertionFailed) {
     queueMicrotask(() => {
       throw error;

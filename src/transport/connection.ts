@@ -16,11 +16,11 @@ type Secure = (socket: Socket) => Promise<Socket>;
  */
 export class Connection {
   readonly client: grpc.Client;
-  readonly #credentials: NotingCredentials;
+  readonly #credentials: TrackingCredentials;
 
   /** The client resolves the address and connects on its first call. With `tls`, it accepts only the named node. */
   constructor({ node, peerAddress }: MemberAddress, tls: PeerTls | undefined) {
-    this.#credentials = new NotingCredentials(tls && ((socket) => secureDial(socket, node, tls)));
+    this.#credentials = new TrackingCredentials(tls && ((socket) => secureDial(socket, node, tls)));
     this.client = new grpc.Client(targetOf(peerAddress), this.#credentials, CLIENT_OPTIONS);
   }
 
@@ -35,7 +35,7 @@ export class Connection {
 }
 
 /** Credentials that track each socket of a client. They use plain TCP unless `secure` is given. */
-class NotingCredentials extends grpc.ChannelCredentials {
+class TrackingCredentials extends grpc.ChannelCredentials {
   readonly #plain = grpc.credentials.createInsecure();
   readonly #sockets = new Set<Socket>();
   readonly #secure: Secure | undefined;

@@ -7,7 +7,7 @@ import { decodeForwardedCall, encodeForwardedResult } from '../wire/peer/forward
 import { decodeFrame, partFrame } from '../wire/peer/frames.js';
 import { MAX_FRAME_BYTES } from './channel.js';
 import type { Incoming, StreamHandler } from './incoming.js';
-import { Outbox } from './send-queue.js';
+import { SendQueue } from './send-queue.js';
 
 const MIB = 1024 * 1024;
 /**
@@ -26,17 +26,22 @@ export class ForwardedStream implements StreamHandler {
   readonly node: NodeId;
   readonly #incoming: Incoming;
   readonly #emit: (event: Event) => void;
-  readonly #over: (stream: ForwardedStream) => void;
-  readonly #results = new Outbox({ count: Infinity, bytes: BACKLOG_BYTES.error });
+  readonly #onEnd: (stream: ForwardedStream) => void;
+  readonly #results = new SendQueue({ count: Infinity, bytes: BACKLOG_BYTES.error });
   /** The calls of this stream that have no result yet. Results for an older stream's calls must not be sent here. */
   readonly #open = new Set<CallId>();
 
   /** `onEnd` is called once, when the stream has ended. */
-  constructor(incoming: Incoming, hello: Hello, emit: (event: Event) => void, over: (stream: ForwardedStream) => void) {
+  constructor(
+    incoming: Incoming,
+    hello: Hello,
+    emit: (event: Event) => void,
+    onEnd: (stream: ForwardedStream) => void,
+  ) {
     this.node = hello.node;
     this.#incoming = incoming;
     this.#emit = emit;
-    this.#over = over;
+    this.#onEnd = onEnd;
     this.#results.attach((frame, flushed) => {
       incoming.write(frame, flushed);
     });
@@ -54,7 +59,7 @@ export class ForwardedStream implements StreamHandler {
 
   ended(): void {
     this.#results.detach();
-    this.#over(this);
+    this.#onEnd(this);
     this.#emit({ type: 'forwarderLost', node: this.node });
   }
 
@@ -62,11 +67,11 @@ export class ForwardedStream implements StreamHandler {
    * Sends a result back, unless the call belongs to another stream or was cancelled. A response that does not fit into
    * the queue fails only its own call. The stream ends only when the peer does not even read the errors.
    */
-  answer(id: CallId, result: CallResult): void {
+  sendResult(id: CallId, result: CallResult): void {
     if (!this.#open.delete(id)) return;
     const error = result.type === 'answer' ? this.#queueResponse(id, result) : result;
     if (error === undefined || this.#results.push(frameOf(id, error))) return;
-    this.#incoming.refuse(
+    this.#incoming.reject(
       grpc.status.RESOURCE_EXHAUSTED,
       `more than ${BACKLOG_BYTES.error} bytes of results are queued: node ${this.node} does not read them`,
     );

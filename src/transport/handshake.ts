@@ -7,7 +7,7 @@ import type { Hello } from '../replica/types.js';
  * the dialled member, if this node dialled. Directory ids are not checked. A member must reply to every node of its
  * incarnation, listed or not; otherwise outdated configurations could leave a live majority without a leader.
  */
-export function helloFault(self: Hello, other: Hello, expected?: NodeId): string | undefined {
+export function helloProblem(self: Hello, other: Hello, expected?: NodeId): string | undefined {
   if (other.cluster !== self.cluster) {
     return `cluster name: node ${other.node} has "${other.cluster}", node ${self.node} has "${self.cluster}"; correct the peer addresses, or give both nodes the same cluster name`;
   }
@@ -27,7 +27,7 @@ export function helloFault(self: Hello, other: Hello, expected?: NodeId): string
 }
 
 /** Explains why a second live process of one node is rejected. Two copies of a directory could vote twice in a term. */
-export function secondBootFault(hello: Hello, live: Hello): string {
+export function secondBootProblem(hello: Hello, live: Hello): string {
   const what =
     hello.directory === live.directory
       ? `data directory ${hello.directory} of node ${hello.node}`

@@ -3,15 +3,15 @@ import * as grpc from '@grpc/grpc-js';
 import type { Hello } from '../replica/types.js';
 import { decodeFrame } from '../wire/peer/frames.js';
 import { decodeHello } from '../wire/peer/hello.js';
-import { asBuffer, CONNECT_TIMEOUT_MS, faultOf, type LaneKind, type ServerStream } from './channel.js';
+import { asBuffer, CONNECT_TIMEOUT_MS, peerErrorMessage, type StreamKind, type ServerStream } from './channel.js';
 
 /** The streams of the peer service: the long-lived ones, and one for each snapshot transfer. */
-export type IncomingKind = LaneKind | 'snapshot';
+export type IncomingKind = StreamKind | 'snapshot';
 
 /** The phases of a stream. After its hello, a stream is paused until the server admits or rejects it. */
 type Phase =
-  | { readonly type: 'greeting' }
-  | { readonly type: 'judging'; readonly hello: Hello }
+  | { readonly type: 'handshake' }
+  | { readonly type: 'admitting'; readonly hello: Hello }
   | { readonly type: 'live'; readonly hello: Hello; readonly handler: StreamHandler }
   | { readonly type: 'ended' };
 
@@ -26,11 +26,11 @@ export interface StreamHandler {
 /** The server that admits or rejects streams. */
 export interface IncomingOwner {
   /** Called with the peer's hello. The owner admits or rejects the stream, now or later. */
-  greeted(incoming: Incoming, hello: Hello): void;
+  onHello(incoming: Incoming, hello: Hello): void;
   /** Called once, when the stream ends, whether or not it was admitted. */
-  over(incoming: Incoming): void;
+  closed(incoming: Incoming): void;
   /** Called when this node ends the stream because of an invalid frame. */
-  fault(incoming: Incoming, reason: string): void;
+  onInvalidFrame(incoming: Incoming, reason: string): void;
 }
 
 /** A stream that a peer opened to this node. It reads the hello first, and other frames only after admission. */
@@ -38,16 +38,16 @@ export class Incoming {
   readonly kind: IncomingKind;
   readonly #stream: ServerStream;
   readonly #owner: IncomingOwner;
-  readonly #greetingTimer: NodeJS.Timeout;
-  #phase: Phase = { type: 'greeting' };
+  readonly #helloTimer: NodeJS.Timeout;
+  #phase: Phase = { type: 'handshake' };
   #frames = 0;
 
   constructor(kind: IncomingKind, stream: ServerStream, owner: IncomingOwner) {
     this.kind = kind;
     this.#stream = stream;
     this.#owner = owner;
-    this.#greetingTimer = setTimeout(() => {
-      this.refuse(grpc.status.DEADLINE_EXCEEDED, `no hello within ${CONNECT_TIMEOUT_MS} ms`);
+    this.#helloTimer = setTimeout(() => {
+      this.reject(grpc.status.DEADLINE_EXCEEDED, `no hello within ${CONNECT_TIMEOUT_MS} ms`);
     }, CONNECT_TIMEOUT_MS);
     // A rejection is emitted as an error on the stream, so the stream always needs an error listener.
     stream.on('error', () => undefined);
@@ -70,7 +70,7 @@ export class Incoming {
   }
 
   /** Whether either side has ended the stream. */
-  get over(): boolean {
+  get closed(): boolean {
     return this.#phase.type === 'ended';
   }
 
@@ -91,14 +91,14 @@ export class Incoming {
 
   /** Replies with this node's hello frame and starts reading. */
   admit(helloFrame: Uint8Array, handler: StreamHandler): void {
-    if (this.#phase.type !== 'judging') return;
+    if (this.#phase.type !== 'admitting') return;
     this.#phase = { type: 'live', hello: this.#phase.hello, handler };
     this.#stream.write(asBuffer(helloFrame));
     this.#stream.resume();
   }
 
   /** Ends the stream with an error status, and notifies its handler if it was admitted. */
-  refuse(code: grpc.status, details: string, replaced = false): void {
+  reject(code: grpc.status, details: string, replaced = false): void {
     if (this.#phase.type === 'ended') return;
     this.#finish(replaced);
     this.#stream.emit('error', { name: 'Refused', message: details, code, details });
@@ -130,22 +130,22 @@ export class Incoming {
   #received(bytes: Buffer): void {
     const phase = this.#phase;
     try {
-      if (phase.type === 'greeting') {
+      if (phase.type === 'handshake') {
         const { hello } = decodeFrame(bytes, 'first frame');
         if (hello === undefined) throw new Error('the first frame carries no hello');
         const decoded = decodeHello(hello);
-        clearTimeout(this.#greetingTimer);
+        clearTimeout(this.#helloTimer);
         this.#stream.pause();
-        this.#phase = { type: 'judging', hello: decoded };
-        this.#owner.greeted(this, decoded);
+        this.#phase = { type: 'admitting', hello: decoded };
+        this.#owner.onHello(this, decoded);
       } else if (phase.type === 'live') {
         this.#frames += 1;
         if (bytes.byteLength > 0) phase.handler.frame(bytes);
       }
     } catch (error) {
-      const reason = faultOf(error);
-      this.#owner.fault(this, reason);
-      this.refuse(grpc.status.INVALID_ARGUMENT, reason);
+      const reason = peerErrorMessage(error);
+      this.#owner.onInvalidFrame(this, reason);
+      this.reject(grpc.status.INVALID_ARGUMENT, reason);
     }
   }
 
@@ -153,8 +153,8 @@ export class Incoming {
     const phase = this.#phase;
     if (phase.type === 'ended') return;
     this.#phase = { type: 'ended' };
-    clearTimeout(this.#greetingTimer);
-    this.#owner.over(this);
+    clearTimeout(this.#helloTimer);
+    this.#owner.closed(this);
     if (phase.type === 'live') phase.handler.ended(replaced);
   }
 }

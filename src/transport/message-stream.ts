@@ -5,10 +5,10 @@ import { decodeFrame, partFrame } from '../wire/peer/frames.js';
 import { decodeMessage } from '../wire/peer/message-decode.js';
 import { encodeMessage } from '../wire/peer/message-encode.js';
 import type { Incoming, StreamHandler } from './incoming.js';
-import { Outbox } from './send-queue.js';
+import { SendQueue } from './send-queue.js';
 
 /** Replies are small. They may be dropped, because Raft retries the request. */
-const ANSWER_LIMITS = { count: 1_024, bytes: 1024 * 1024 };
+const REPLY_LIMITS = { count: 1_024, bytes: 1024 * 1024 };
 
 /**
  * The receiving end of a control or append stream. Each Raft message must come from the member that the hello named.
@@ -22,8 +22,8 @@ export class MessageStream implements StreamHandler {
   readonly #self: NodeId;
   readonly #hello: Hello;
   readonly #emit: (event: Event) => void;
-  readonly #over: (stream: MessageStream) => void;
-  readonly #answers = new Outbox(ANSWER_LIMITS);
+  readonly #onEnd: (stream: MessageStream) => void;
+  readonly #replies = new SendQueue(REPLY_LIMITS);
 
   /** `onEnd` is called once, when the stream has ended. */
   constructor(
@@ -31,36 +31,36 @@ export class MessageStream implements StreamHandler {
     incoming: Incoming,
     hello: Hello,
     emit: (event: Event) => void,
-    over: (stream: MessageStream) => void,
+    onEnd: (stream: MessageStream) => void,
   ) {
     this.node = hello.node;
     this.#self = self;
     this.#hello = hello;
     this.#emit = emit;
-    this.#over = over;
-    this.#answers.attach((frame, flushed) => {
+    this.#onEnd = onEnd;
+    this.#replies.attach((frame, flushed) => {
       incoming.write(frame, flushed);
     });
   }
 
   frame(bytes: Buffer): void {
-    takeMessages(bytes, this.#self, this.#hello, this.#emit);
+    receiveMessages(bytes, this.#self, this.#hello, this.#emit);
   }
 
   ended(replaced: boolean): void {
-    this.#answers.detach();
-    this.#over(this);
+    this.#replies.detach();
+    this.#onEnd(this);
     if (!replaced) this.#emit({ type: 'streamEnded', node: this.node });
   }
 
   /** Sends a reply back on this stream. The reply is dropped if the queue is full. */
-  answer(message: Message): void {
-    this.#answers.push(partFrame(encodeMessage(message)));
+  sendReply(message: Message): void {
+    this.#replies.push(partFrame(encodeMessage(message)));
   }
 }
 
 /** Whether a message is a reply to a request from its receiver. */
-export function isAnswer({ type }: Message): boolean {
+export function isReply({ type }: Message): boolean {
   switch (type) {
     case 'preVoteReply':
     case 'voteReply':
@@ -79,7 +79,7 @@ export function isAnswer({ type }: Message): boolean {
 }
 
 /** Emits the messages of a frame that `other` sent to `self`. Throws on a message that no correct member sends. */
-export function takeMessages(bytes: Buffer, self: NodeId, other: Hello, emit: (event: Event) => void): void {
+export function receiveMessages(bytes: Buffer, self: NodeId, other: Hello, emit: (event: Event) => void): void {
   for (const part of decodeFrame(bytes, 'message frame').parts) {
     const message = decodeMessage(part);
     const { from, to } = message;

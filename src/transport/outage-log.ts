@@ -1,4 +1,4 @@
-import type { LaneKind, Log } from './channel.js';
+import type { StreamKind, Log } from './channel.js';
 
 /** Members start and stop at slightly different times, so a peer may be absent this long without a warning. */
 export const OUTAGE_GRACE_MS = 10_000;
@@ -20,7 +20,7 @@ export class OutageLog {
   readonly #peer: string;
   readonly #address: string;
   /** The time of the first failure of each stream that is down. */
-  readonly #downSince = new Map<LaneKind, number>();
+  readonly #downSince = new Map<StreamKind, number>();
   /** The last reason logged at each level, which is not repeated for every dial. */
   readonly #logged = new Map<'info' | 'warn', string>();
 
@@ -31,7 +31,7 @@ export class OutageLog {
   }
 
   /** Records that a stream is open. */
-  opened(kind: LaneKind): void {
+  opened(kind: StreamKind): void {
     this.#downSince.delete(kind);
     if (kind !== 'control') return;
     this.#logged.clear();
@@ -39,7 +39,7 @@ export class OutageLog {
   }
 
   /** Records that a stream failed at `nowMs` on a monotonic clock. */
-  failed(kind: LaneKind, { reason, transient }: LinkFailure, nowMs: number): void {
+  failed(kind: StreamKind, { reason, transient }: LinkFailure, nowMs: number): void {
     const since = this.#downSince.get(kind) ?? nowMs;
     this.#downSince.set(kind, since);
     const level = transient && nowMs - since < OUTAGE_GRACE_MS ? 'info' : 'warn';

@@ -1,25 +1,25 @@
 import * as grpc from '@grpc/grpc-js';
-import { HANDSHAKE_FAILED, handshakeFaultIn } from '../base/handshake.js';
+import { HANDSHAKE_FAILED, handshakeProblemIn } from '../base/handshake.js';
 import {
   asBuffer,
   type ClientStream,
   CLOSE_GRACE_MS,
   CONNECT_TIMEOUT_MS,
-  faultOf,
+  peerErrorMessage,
   identity,
-  type LaneKind,
+  type StreamKind,
   PATHS,
 } from './channel.js';
 import type { Connection } from './connection.js';
 import type { LinkFailure } from './outage-log.js';
-import { Outbox, type OutboxLimits } from './send-queue.js';
+import { SendQueue, type SendQueueLimits } from './send-queue.js';
 
 /** The delay after the first failed dial. It doubles up to {@link BACKOFF_MAX_MS}. */
 const BACKOFF_MIN_MS = 50;
 /** The maximum delay between two dials. */
 const BACKOFF_MAX_MS = 1_000;
 /** The reply to a server's liveness check. An empty frame has no other meaning. */
-const NOTHING = Buffer.alloc(0);
+const EMPTY_FRAME = Buffer.alloc(0);
 /** The statuses of a stream to a peer that is absent, starting or stopping. */
 const TRANSIENT = new Set([grpc.status.OK, grpc.status.CANCELLED, grpc.status.UNAVAILABLE]);
 
@@ -35,13 +35,13 @@ export type LinkPhase =
  * The inputs of a link. `stuck` is the connect timeout, `retry` the end of the backoff, and `wake` a connection from
  * the peer. A suspended link stays idle until the next `start`.
  */
-export type LinkSignal = 'start' | 'rest' | 'accepted' | 'ended' | 'stuck' | 'retry' | 'wake' | 'close';
+export type LinkSignal = 'start' | 'suspend' | 'accepted' | 'ended' | 'stuck' | 'retry' | 'wake' | 'close';
 
 /** Returns the link's next state, or the same object if the signal changes nothing. */
 export function transition(phase: LinkPhase, signal: LinkSignal): LinkPhase {
   if (phase.type === 'closed') return phase;
   if (signal === 'close') return { type: 'closed' };
-  if (signal === 'rest') return phase.type === 'idle' ? phase : { type: 'idle' };
+  if (signal === 'suspend') return phase.type === 'idle' ? phase : { type: 'idle' };
   switch (phase.type) {
     case 'idle':
       return signal === 'start' ? { type: 'connecting', failures: 0 } : phase;
@@ -94,18 +94,18 @@ interface Dial {
  * dials again if the connect hangs (grpc-node #2785) or the peer never replies to the hello.
  */
 export class PeerLink {
-  readonly #kind: LaneKind;
+  readonly #kind: StreamKind;
   readonly #owner: LinkOwner;
-  readonly #outbox: Outbox;
+  readonly #queue: SendQueue;
   #phase: LinkPhase = { type: 'idle' };
   #dial: Dial | undefined;
   #timer: NodeJS.Timeout | undefined;
   #dropped = false;
 
-  constructor(kind: LaneKind, limits: OutboxLimits, owner: LinkOwner) {
+  constructor(kind: StreamKind, limits: SendQueueLimits, owner: LinkOwner) {
     this.#kind = kind;
     this.#owner = owner;
-    this.#outbox = new Outbox(limits);
+    this.#queue = new SendQueue(limits);
   }
 
   /** The state of the link. */
@@ -119,8 +119,8 @@ export class PeerLink {
   }
 
   /** Closes the stream, drops its queued parts, and stops dialling until the next `start`. */
-  rest(): void {
-    this.#signal('rest');
+  suspend(): void {
+    this.#signal('suspend');
   }
 
   /** Ends the backoff early, because the peer has just connected to this node. */
@@ -134,11 +134,11 @@ export class PeerLink {
    */
   send(part: Uint8Array): boolean {
     if (this.#phase.type === 'closed' || this.#phase.type === 'idle') return false;
-    if (this.#outbox.push(part)) return true;
+    if (this.#queue.push(part)) return true;
     if (!this.#dropped) {
       this.#dropped = true;
       // The owner is notified only after the queue drains, because an immediate retry would be dropped too.
-      this.#outbox.whenEmpty(() => {
+      this.#queue.whenEmpty(() => {
         this.#dropped = false;
         this.#owner.dropped();
       });
@@ -150,7 +150,7 @@ export class PeerLink {
   async close(): Promise<void> {
     const dial = this.#phase.type === 'open' ? this.#dial : undefined;
     if (dial !== undefined) {
-      this.#outbox.flush();
+      this.#queue.flush();
       this.#dial = undefined;
     }
     this.#signal('close');
@@ -198,8 +198,8 @@ export class PeerLink {
     this.#dial = undefined;
     if (dial !== undefined) hangUp(dial);
     if (dial === undefined && this.#phase.type === 'connecting') return;
-    const waiting = this.#dropped || !this.#outbox.empty;
-    this.#outbox.detach();
+    const waiting = this.#dropped || !this.#queue.empty;
+    this.#queue.detach();
     this.#dropped = false;
     if (this.#phase.type !== 'closed' && (wasOpen || waiting)) this.#owner.lost();
   }
@@ -227,7 +227,7 @@ export class PeerLink {
   #open(): void {
     const dial = this.#dial;
     if (dial === undefined) return;
-    this.#outbox.attach((frame, flushed) => {
+    this.#queue.attach((frame, flushed) => {
       dial.stream.write(frame, () => {
         flushed();
       });
@@ -241,10 +241,10 @@ export class PeerLink {
       if (this.#phase.type === 'connecting') {
         this.#owner.accepted(frame);
         this.#signal('accepted');
-      } else if (frame.byteLength === 0) dial.stream.write(NOTHING);
+      } else if (frame.byteLength === 0) dial.stream.write(EMPTY_FRAME);
       else this.#owner.frame(frame);
     } catch (error) {
-      this.#ended(dial, { reason: faultOf(error), transient: false });
+      this.#ended(dial, { reason: peerErrorMessage(error), transient: false });
     }
   }
 
@@ -256,7 +256,7 @@ export class PeerLink {
 }
 
 function failureOf({ code, details }: grpc.StatusObject): LinkFailure {
-  const handshake = handshakeFaultIn(details);
+  const handshake = handshakeProblemIn(details);
   // A connection that breaks without a TLS error may have reached a process that is exiting.
   if (handshake !== undefined) return { reason: handshake, transient: !handshake.startsWith(HANDSHAKE_FAILED) };
   return { reason: `${details} (${grpc.status[code]})`, transient: TRANSIENT.has(code) };

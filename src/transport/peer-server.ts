@@ -6,27 +6,27 @@ import type { BootId, NodeId } from '../base/ids.js';
 import type { FormRequest, FormResponse, Hello } from '../replica/types.js';
 import { helloFrame } from '../wire/peer/frames.js';
 import { decodeFormRequest, encodeFormResponse, encodeHello } from '../wire/peer/hello.js';
-import { placeOf } from './address.js';
+import { parsePeerAddress } from './address.js';
 import {
   asBuffer,
   CLOSE_GRACE_MS,
-  faultOf,
+  peerErrorMessage,
   identity,
   type Log,
   PATHS,
   SERVER_OPTIONS,
   type ServerStream,
 } from './channel.js';
-import { helloFault, secondBootFault } from './handshake.js';
+import { helloProblem, secondBootProblem } from './handshake.js';
 import { Incoming, type IncomingKind, type IncomingOwner, type StreamHandler } from './incoming.js';
-import { nameFault, type PeerTls } from './peer-tls.js';
+import { nameProblem, type PeerTls } from './peer-tls.js';
 
 /** The interval and the number of checks for an older process's reply to a liveness challenge. */
 const CHALLENGE_STEP_MS = 50;
 const CHALLENGE_STEPS = 10;
 /** The number of nodes whose last rejection is remembered, so that it is logged once and not on every retry. */
 const MAX_REPORTED = 64;
-const NOTHING = Buffer.alloc(0);
+const EMPTY_FRAME = Buffer.alloc(0);
 
 /** The settings and callbacks of a {@link PeerServer}. */
 export interface PeerServerOptions {
@@ -100,7 +100,7 @@ export class PeerServer implements IncomingOwner {
               callback(null, response);
             },
             (error: unknown) => {
-              callback({ code: grpc.status.FAILED_PRECONDITION, details: faultOf(error) });
+              callback({ code: grpc.status.FAILED_PRECONDITION, details: peerErrorMessage(error) });
             },
           );
         },
@@ -114,13 +114,13 @@ export class PeerServer implements IncomingOwner {
     return new Promise((resolve, reject) => {
       const failed = (error: Error & { code?: string }): void => {
         const inUse = error.code === 'EADDRINUSE';
-        const fault = inUse
+        const problem = inUse
           ? `${bind} is in use; stop the process that has it, or configure another peer address`
           : `cannot listen on ${bind}: ${error.message}`;
-        reject(new Error(`peer listener: ${fault}`));
+        reject(new Error(`peer listener: ${problem}`));
       };
       this.#listener.once('error', failed);
-      this.#listener.listen(placeOf(bind), () => {
+      this.#listener.listen(parsePeerAddress(bind), () => {
         this.#listener.removeListener('error', failed);
         // A failed accept, for example from a lack of file descriptors, must not end the process.
         this.#listener.on('error', (error) => {
@@ -142,7 +142,7 @@ export class PeerServer implements IncomingOwner {
     this.#closing = true;
     for (const timer of this.#challenges) clearInterval(timer);
     this.#challenges.clear();
-    for (const incoming of this.#streams) incoming.refuse(grpc.status.UNAVAILABLE, 'this node is stopping');
+    for (const incoming of this.#streams) incoming.reject(grpc.status.UNAVAILABLE, 'this node is stopping');
     this.#server.tryShutdown(() => undefined);
     const force = setTimeout(() => {
       this.#options.pool.destroyAll();
@@ -153,15 +153,15 @@ export class PeerServer implements IncomingOwner {
     this.#server.forceShutdown();
   }
 
-  greeted(incoming: Incoming, hello: Hello): void {
+  onHello(incoming: Incoming, hello: Hello): void {
     const self = this.#self;
     if (self === undefined || this.#closing) {
-      incoming.refuse(grpc.status.UNAVAILABLE, this.#closing ? 'this node is stopping' : 'not bootstrapped yet');
+      incoming.reject(grpc.status.UNAVAILABLE, this.#closing ? 'this node is stopping' : 'not bootstrapped yet');
       return;
     }
-    const fault = this.#claimFault(incoming.certificate, hello) ?? helloFault(self, hello);
-    if (fault !== undefined) {
-      this.#refuse(incoming, hello, 'warn', fault);
+    const problem = this.#identityProblem(incoming.certificate, hello) ?? helloProblem(self, hello);
+    if (problem !== undefined) {
+      this.#reject(incoming, hello, 'warn', problem);
       return;
     }
     const rivals = this.#rivals(hello);
@@ -169,14 +169,14 @@ export class PeerServer implements IncomingOwner {
     else this.#challenge(incoming, hello, rivals);
   }
 
-  over(incoming: Incoming): void {
+  closed(incoming: Incoming): void {
     this.#streams.delete(incoming);
     const socket = this.#protected.get(incoming);
     this.#protected.delete(incoming);
     if (socket !== undefined) this.#options.pool.callClosed(socket);
   }
 
-  fault(incoming: Incoming, reason: string): void {
+  onInvalidFrame(incoming: Incoming, reason: string): void {
     const node = incoming.liveHello?.node ?? '';
     this.#options.log('error', 'ended a stream from a peer', {
       node,
@@ -188,22 +188,22 @@ export class PeerServer implements IncomingOwner {
 
   async #form(bytes: Buffer, certificate: PeerCertificate | undefined): Promise<Buffer> {
     const request = decodeFormRequest(bytes);
-    const fault = this.#claimFault(certificate, request.hello);
-    if (fault !== undefined) throw new Error(fault);
+    const problem = this.#identityProblem(certificate, request.hello);
+    if (problem !== undefined) throw new Error(problem);
     return asBuffer(encodeFormResponse(await this.#options.onForm(request)));
   }
 
   /** With TLS, the certificate must name the node in the hello. Otherwise one stolen key could vote as a majority. */
-  #claimFault(certificate: PeerCertificate | undefined, hello: Hello): string | undefined {
-    return this.#options.tls === undefined ? undefined : nameFault(certificate, hello.node);
+  #identityProblem(certificate: PeerCertificate | undefined, hello: Hello): string | undefined {
+    return this.#options.tls === undefined ? undefined : nameProblem(certificate, hello.node);
   }
 
   /** Returns the admitted streams of any other process that claims the same node id. */
   #rivals(hello: Hello): Incoming[] {
-    return this.#of(hello.node, (boot) => boot !== hello.boot);
+    return this.#streamsOf(hello.node, (boot) => boot !== hello.boot);
   }
 
-  #of(node: NodeId, boot: (boot: BootId) => boolean): Incoming[] {
+  #streamsOf(node: NodeId, boot: (boot: BootId) => boolean): Incoming[] {
     return [...this.#streams].filter(({ liveHello }) => liveHello?.node === node && boot(liveHello.boot));
   }
 
@@ -214,31 +214,33 @@ export class PeerServer implements IncomingOwner {
    */
   #challenge(incoming: Incoming, hello: Hello, rivals: readonly Incoming[]): void {
     const before = rivals.map((rival) => rival.frames);
-    for (const rival of rivals) if (rival.kind !== 'snapshot') rival.write(NOTHING, () => undefined);
+    for (const rival of rivals) if (rival.kind !== 'snapshot') rival.write(EMPTY_FRAME, () => undefined);
     let steps = 0;
     const timer = setInterval(() => {
       steps += 1;
       const answered = rivals.find((rival, at) => rival.frames !== before[at])?.liveHello;
-      const gone = rivals.every((rival) => rival.over);
-      if (!incoming.over && answered === undefined && !gone && steps < CHALLENGE_STEPS) return;
+      const gone = rivals.every((rival) => rival.closed);
+      if (!incoming.closed && answered === undefined && !gone && steps < CHALLENGE_STEPS) return;
       clearInterval(timer);
       this.#challenges.delete(timer);
-      if (incoming.over) return;
+      if (incoming.closed) return;
       if (answered !== undefined) {
-        this.#refuse(incoming, hello, 'error', secondBootFault(hello, answered));
+        this.#reject(incoming, hello, 'error', secondBootProblem(hello, answered));
         return;
       }
       for (const rival of rivals)
-        rival.refuse(grpc.status.ABORTED, 'unresponsive, and replaced by a newer process of this node');
+        rival.reject(grpc.status.ABORTED, 'unresponsive, and replaced by a newer process of this node');
       // The checks run again, because a third process may have been admitted in the meantime.
-      this.greeted(incoming, hello);
+      this.onHello(incoming, hello);
     }, CHALLENGE_STEP_MS);
     this.#challenges.add(timer);
   }
 
   #admit(self: Hello, incoming: Incoming, hello: Hello): void {
-    const older = this.#of(hello.node, (boot) => boot === hello.boot).filter(({ kind }) => kind === incoming.kind);
-    for (const each of older) each.refuse(grpc.status.ABORTED, 'replaced by a newer stream of this node', true);
+    const older = this.#streamsOf(hello.node, (boot) => boot === hello.boot).filter(
+      ({ kind }) => kind === incoming.kind,
+    );
+    for (const each of older) each.reject(grpc.status.ABORTED, 'replaced by a newer stream of this node', true);
     this.#reported.delete(hello.node);
     const socket = this.#sockets.get(incoming.remote);
     if (socket !== undefined) {
@@ -248,13 +250,13 @@ export class PeerServer implements IncomingOwner {
     incoming.admit(helloFrame(encodeHello(self)), this.#options.admitted(incoming, hello));
   }
 
-  #refuse(incoming: Incoming, hello: Hello, level: 'warn' | 'error', reason: string): void {
+  #reject(incoming: Incoming, hello: Hello, level: 'warn' | 'error', reason: string): void {
     if (this.#reported.get(hello.node) !== reason) {
       if (this.#reported.size >= MAX_REPORTED) this.#reported.clear();
       this.#reported.set(hello.node, reason);
       this.#options.log(level, 'rejected a peer', { peer: hello.node, remote: incoming.remote, reason });
     }
-    incoming.refuse(grpc.status.FAILED_PRECONDITION, reason);
+    incoming.reject(grpc.status.FAILED_PRECONDITION, reason);
   }
 }
 

@@ -23,7 +23,7 @@ export function nodesNamed(altNames: string | undefined): string[] {
 }
 
 /** Returns the reason why `certificate` does not identify `node`, or undefined if it does. */
-export function nameFault(certificate: PeerCertificate | undefined, node: NodeId): string | undefined {
+export function nameProblem(certificate: PeerCertificate | undefined, node: NodeId): string | undefined {
   const named = nodesNamed(certificate?.subjectaltname);
   if (named.includes(node)) return undefined;
   const whose = named.length === 0 ? 'no member' : `node ${named.join(', ')}`;
@@ -40,8 +40,8 @@ export function secureDial(socket: Socket, node: NodeId, tls: PeerTls): Promise<
       // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn verification off.
       rejectUnauthorized: true,
       checkServerIdentity: (_, certificate) => {
-        const fault = nameFault(certificate, node);
-        return fault === undefined ? undefined : new Error(fault);
+        const problem = nameProblem(certificate, node);
+        return problem === undefined ? undefined : new Error(problem);
       },
     });
     secure.once('secureConnect', () => {

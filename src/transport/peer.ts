@@ -1,27 +1,27 @@
 import { assert } from '../base/assert.js';
 import type { NodeId } from '../base/ids.js';
-import { MAX_HELD_CALLS, MAX_INFLIGHT_BYTES } from '../base/limits.js';
+import { MAX_PARKED_CALLS, MAX_INFLIGHT_BYTES } from '../base/limits.js';
 import type { Message } from '../raft/types.js';
 import type { CallId, Effect, Event, Hello } from '../replica/types.js';
 import { decodeForwardedResult, encodeForwardedCall } from '../wire/peer/forward.js';
 import { decodeFrame, helloFrame, numberFrame, partFrame } from '../wire/peer/frames.js';
 import { decodeHello, encodeHello } from '../wire/peer/hello.js';
 import { encodeMessage } from '../wire/peer/message-encode.js';
-import type { LaneKind, Log } from './channel.js';
+import type { StreamKind, Log } from './channel.js';
 import { Connection } from './connection.js';
 import { ForwardIds } from './forward-ids.js';
-import { helloFault } from './handshake.js';
-import { takeMessages } from './message-stream.js';
+import { helloProblem } from './handshake.js';
+import { receiveMessages } from './message-stream.js';
 import { OutageLog } from './outage-log.js';
 import { type LinkOwner, PeerLink } from './peer-link.js';
 import type { PeerTls } from './peer-tls.js';
-import type { OutboxLimits } from './send-queue.js';
+import type { SendQueueLimits } from './send-queue.js';
 
 /** The queue limits of each stream. Control messages are few and small, and the Raft windows already limit entries. */
-const LIMITS: Readonly<Record<LaneKind, OutboxLimits>> = {
+const LIMITS: Readonly<Record<StreamKind, SendQueueLimits>> = {
   control: { count: 1_024, bytes: 1024 * 1024 },
   append: { count: 1_024, bytes: 2 * MAX_INFLIGHT_BYTES },
-  forward: { count: MAX_HELD_CALLS, bytes: 16 * 1024 * 1024 },
+  forward: { count: MAX_PARKED_CALLS, bytes: 16 * 1024 * 1024 },
 };
 
 type Forward = Extract<Effect, { readonly type: 'forward' }>;
@@ -36,7 +36,7 @@ export class Peer {
   readonly #emit: (event: Event) => void;
   readonly #log: Log;
   readonly #tls: PeerTls | undefined;
-  readonly #lanes: Readonly<Record<LaneKind, PeerLink>>;
+  readonly #links: Readonly<Record<StreamKind, PeerLink>>;
   readonly #forwarded: ForwardIds;
   #address: string | undefined;
   /** The hello that the peer sent on the control stream. */
@@ -51,7 +51,7 @@ export class Peer {
     this.#emit = emit;
     this.#log = log;
     this.#tls = tls;
-    this.#lanes = { control: this.#link('control'), append: this.#link('append'), forward: this.#link('forward') };
+    this.#links = { control: this.#link('control'), append: this.#link('append'), forward: this.#link('forward') };
   }
 
   /** The peer's `host:port`, or undefined while it is not dialled. */
@@ -61,7 +61,7 @@ export class Peer {
 
   /** Whether this node's control stream to the peer is open. */
   get connected(): boolean {
-    return this.#lanes.control.phase === 'open';
+    return this.#links.control.phase === 'open';
   }
 
   /** Dials a new address, or stops dialling if it is undefined. Messages to the old address are reported as lost. */
@@ -69,24 +69,24 @@ export class Peer {
     if (address === this.#address) return;
     this.#address = address;
     this.#outages = address === undefined ? undefined : new OutageLog(this.#log, this.#node, address);
-    for (const lane of Object.values(this.#lanes)) lane.rest();
-    if (address !== undefined) for (const lane of Object.values(this.#lanes)) lane.start();
+    for (const link of Object.values(this.#links)) link.suspend();
+    if (address !== undefined) for (const link of Object.values(this.#links)) link.start();
   }
 
   /** Ends any backoff early, because the peer has just connected to this node. */
   wake(): void {
-    for (const lane of Object.values(this.#lanes)) lane.wake();
+    for (const link of Object.values(this.#links)) link.wake();
   }
 
   /** Queues a Raft message. Entries use a separate stream, so they never delay votes and heartbeats. */
   send(message: Message): void {
-    this.#lanes[laneOf(message)].send(partFrame(encodeMessage(message)));
+    this.#links[streamKindOf(message)].send(partFrame(encodeMessage(message)));
   }
 
   /** Queues a client's call. Returns false if the queue is full or the peer is not dialled. */
   forward({ id: of, term, principal, timeoutMs, holdMs, call }: Forward): boolean {
     const id = this.#forwarded.issue(of);
-    const sent = this.#lanes.forward.send(
+    const sent = this.#links.forward.send(
       partFrame(encodeForwardedCall({ id, term, principal, timeoutMs, holdMs, call })),
     );
     if (!sent) this.#forwarded.take(of);
@@ -96,15 +96,15 @@ export class Peer {
   /** Tells the peer that the client of a forwarded call has gone. */
   forwardCancel(call: CallId): void {
     const id = this.#forwarded.take(call);
-    if (id !== undefined) this.#lanes.forward.send(numberFrame(id));
+    if (id !== undefined) this.#links.forward.send(numberFrame(id));
   }
 
   /** Closes the streams. */
   async close(): Promise<void> {
-    await Promise.all(Object.values(this.#lanes).map((lane) => lane.close()));
+    await Promise.all(Object.values(this.#links).map((link) => link.close()));
   }
 
-  #link(kind: LaneKind): PeerLink {
+  #link(kind: StreamKind): PeerLink {
     const node = this.#node;
     const lost: Event = kind === 'forward' ? { type: 'forwardLost', node } : { type: 'unreachable', node };
     const owner: LinkOwner = {
@@ -117,14 +117,14 @@ export class Peer {
         const { hello } = decodeFrame(frame, 'first response');
         if (hello === undefined) throw new Error('the first response carries no hello');
         const other = decodeHello(hello);
-        const fault = helloFault(this.#self, other, node);
-        if (fault !== undefined) throw new Error(fault);
+        const problem = helloProblem(this.#self, other, node);
+        if (problem !== undefined) throw new Error(problem);
         if (kind === 'control') this.#other = other;
       },
       frame: (frame) => {
         // An append stream carries only empty liveness frames back.
         if (kind === 'control' && this.#other !== undefined)
-          takeMessages(frame, this.#self.node, this.#other, this.#emit);
+          receiveMessages(frame, this.#self.node, this.#other, this.#emit);
         if (kind !== 'forward') return;
         for (const part of decodeFrame(frame, 'forward response').parts) {
           const { id: number, result } = decodeForwardedResult(part);
@@ -155,7 +155,7 @@ export class Peer {
 }
 
 /** Chooses the stream for a message. The messages that maintain leadership never queue behind entries. */
-function laneOf(message: Message): LaneKind {
+function streamKindOf(message: Message): StreamKind {
   switch (message.type) {
     case 'append':
     case 'installSnapshot':

@@ -1,6 +1,6 @@
 /** Checks with a plain TCP connect whether a peer's process has exited. The result decides `peerDown`. */
 import { connect } from 'node:net';
-import { placeOf } from './address.js';
+import { parsePeerAddress } from './address.js';
 import { lookUp } from './resolver.js';
 
 /** A probe that has no result after this long counts as `other`. */
@@ -18,23 +18,23 @@ export interface Probe {
  */
 export function probe(address: string, done: (outcome: 'refused' | 'other') => void): Probe {
   const socket = connect({
-    ...placeOf(address),
+    ...parsePeerAddress(address),
     autoSelectFamily: true,
-    lookup: (host, _, answer) => {
+    lookup: (host, _, callback) => {
       lookUp(host).then(
         (found) => {
-          answer(null, found);
+          callback(null, found);
         },
         (error: unknown) => {
-          answer(error as Error, []);
+          callback(error as Error, []);
         },
       );
     },
   });
-  let over = false;
+  let finished = false;
   const finish = (outcome: 'refused' | 'other' | undefined): void => {
-    if (over) return;
-    over = true;
+    if (finished) return;
+    finished = true;
     clearTimeout(timer);
     socket.destroy();
     if (outcome !== undefined) done(outcome);

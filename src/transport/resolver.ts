@@ -7,17 +7,17 @@
  */
 import dns, { type LookupAddress } from 'node:dns';
 import { experimental, status } from '@grpc/grpc-js';
-import { placeOf } from './address.js';
+import { parsePeerAddress } from './address.js';
 
 const SCHEME = 'fencepost-peer';
 
 /** The lookups in flight. The map is process-wide, like the lookup queue of Node.js. */
-const underWay = new Map<string, Promise<LookupAddress[]>>();
+const inFlight = new Map<string, Promise<LookupAddress[]>>();
 
 /** Returns all addresses of a host name. An IP address resolves to itself. Rejects like `dns.lookup`. */
 export function lookUp(host: string): Promise<LookupAddress[]> {
-  const found = underWay.get(host) ?? dns.promises.lookup(host, { all: true }).finally(() => underWay.delete(host));
-  underWay.set(host, found);
+  const found = inFlight.get(host) ?? dns.promises.lookup(host, { all: true }).finally(() => inFlight.delete(host));
+  inFlight.set(host, found);
   return found;
 }
 
@@ -64,7 +64,7 @@ class PeerResolver implements experimental.Resolver {
 }
 
 async function endpointsOf(peerAddress: string): Promise<experimental.Endpoint[]> {
-  const { host, port } = placeOf(peerAddress);
+  const { host, port } = parsePeerAddress(peerAddress);
   return (await lookUp(host)).map(({ address }) => ({ addresses: [{ host: address, port }] }));
 }
 

@@ -9,7 +9,7 @@ const WINDOW_BYTES = 1024 * 1024;
 export type Sink = (frame: Buffer, flushed: () => void) => void;
 
 /** The maximum number and total size of the queued parts. */
-export interface OutboxLimits {
+export interface SendQueueLimits {
   readonly count: number;
   readonly bytes: number;
 }
@@ -21,15 +21,15 @@ export interface OutboxLimits {
  * Each part is an encoded protobuf message of the frame's type, with one repeated field set. Protobuf merges
  * concatenated messages, so a frame is simply the concatenation of its parts.
  */
-export class Outbox {
-  readonly #limits: OutboxLimits;
+export class SendQueue {
+  readonly #limits: SendQueueLimits;
   #parts: Uint8Array[] = [];
   #bytes = 0;
   #sink: { readonly write: Sink; unflushed: number } | undefined;
   #scheduled = false;
   #drained: (() => void) | undefined;
 
-  constructor(limits: OutboxLimits) {
+  constructor(limits: SendQueueLimits) {
     this.#limits = limits;
   }
 

@@ -13,7 +13,7 @@ export const PACED_CHUNK_BYTES = 16 * 1024;
 /** The pacing of the next chunk. */
 export interface Pace {
   /** The delay before the next chunk is read. */
-  readonly restMs: number;
+  readonly delayMs: number;
   /** The maximum size of the next chunk. */
   readonly chunkBytes: number;
 }
@@ -25,8 +25,8 @@ export interface Pace {
  */
 export function paceAfter(records: readonly StateRecord[], chunkBytes: number, tookMs: number): Pace {
   const items = records.reduce((sum, record) => sum + (record.type === 'finished' ? record.requests.length : 1), 0);
-  const restMs = (1_000 * items) / PACED_ITEMS_PER_SECOND - tookMs;
-  return restMs > 0
-    ? { restMs, chunkBytes: Math.max(PACED_CHUNK_BYTES, chunkBytes / 2) }
-    : { restMs: 0, chunkBytes: Math.min(SNAPSHOT_CHUNK_BYTES, chunkBytes * 2) };
+  const delayMs = (1_000 * items) / PACED_ITEMS_PER_SECOND - tookMs;
+  return delayMs > 0
+    ? { delayMs, chunkBytes: Math.max(PACED_CHUNK_BYTES, chunkBytes / 2) }
+    : { delayMs: 0, chunkBytes: Math.min(SNAPSHOT_CHUNK_BYTES, chunkBytes * 2) };
 }

@@ -14,7 +14,7 @@ export class SnapshotReceiver implements StreamHandler {
   readonly from: Member;
   readonly #incoming: Incoming;
   readonly #emit: (event: Event) => void;
-  readonly #over: (receiver: SnapshotReceiver) => void;
+  readonly #onEnd: (receiver: SnapshotReceiver) => void;
   #awaiting: { readonly request: number; readonly sequence: number } | undefined;
   /** The request number, once the last chunk has arrived. */
   #complete: number | undefined;
@@ -25,12 +25,12 @@ export class SnapshotReceiver implements StreamHandler {
     incoming: Incoming,
     hello: Hello,
     emit: (event: Event) => void,
-    over: (receiver: SnapshotReceiver) => void,
+    onEnd: (receiver: SnapshotReceiver) => void,
   ) {
     this.from = { node: hello.node, directory: hello.directory };
     this.#incoming = incoming;
     this.#emit = emit;
-    this.#over = over;
+    this.#onEnd = onEnd;
   }
 
   frame(bytes: Buffer): void {
@@ -47,7 +47,7 @@ export class SnapshotReceiver implements StreamHandler {
   }
 
   ended(): void {
-    this.#over(this);
+    this.#onEnd(this);
     if (this.#complete === undefined && !this.#settled) this.#emit({ type: 'chunksEnded', from: this.from });
   }
 
@@ -67,8 +67,8 @@ export class SnapshotReceiver implements StreamHandler {
   }
 
   /** Rejects the snapshot and ends the stream. No `chunksEnded` event follows. */
-  refuse(reason: string): void {
+  reject(reason: string): void {
     this.#settled = true;
-    this.#incoming.refuse(grpc.status.FAILED_PRECONDITION, reason);
+    this.#incoming.reject(grpc.status.FAILED_PRECONDITION, reason);
   }
 }

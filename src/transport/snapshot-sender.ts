@@ -6,9 +6,9 @@ import type { Hello } from '../replica/types.js';
 import { encodeChunk } from '../wire/peer/chunk.js';
 import { decodeDone, decodeFrame, helloFrame, partFrame } from '../wire/peer/frames.js';
 import { decodeHello, encodeHello } from '../wire/peer/hello.js';
-import { asBuffer, type ClientStream, CONNECT_TIMEOUT_MS, faultOf, identity, PATHS } from './channel.js';
+import { asBuffer, type ClientStream, CONNECT_TIMEOUT_MS, peerErrorMessage, identity, PATHS } from './channel.js';
 import { Connection } from './connection.js';
-import { helloFault } from './handshake.js';
+import { helloProblem } from './handshake.js';
 import type { PeerTls } from './peer-tls.js';
 import { paceAfter, PACED_CHUNK_BYTES } from './snapshot-pace.js';
 
@@ -43,7 +43,7 @@ export class SnapshotSender {
   readonly #stream: ClientStream;
   /** Resolves when the transfer has ended and its reader and connection are closed. */
   readonly finished: Promise<void>;
-  #phase: 'greeting' | 'sending' | 'ended' = 'greeting';
+  #phase: 'handshake' | 'sending' | 'ended' = 'handshake';
   #aborted = false;
   #index = 0;
   #wake: (() => void) | undefined;
@@ -51,20 +51,20 @@ export class SnapshotSender {
   #done = false;
 
   /** Starts the transfer. `onEnd` is called once when the transfer ends, and never from within the constructor. */
-  constructor(job: SnapshotJob, over: (outcome: SnapshotOutcome) => void) {
+  constructor(job: SnapshotJob, onEnd: (outcome: SnapshotOutcome) => void) {
     this.#job = job;
     this.#connection = new Connection({ node: job.to.node, peerAddress: job.address }, job.tls);
     this.#stream = this.#connection.client.makeBidiStreamRequest(PATHS.snapshot, identity, identity);
     this.#listen();
     const report = (reason: string, ended: 'done' | 'failed'): void => {
-      over({ type: this.#aborted ? 'aborted' : ended, index: this.#index, reason });
+      onEnd({ type: this.#aborted ? 'aborted' : ended, index: this.#index, reason });
     };
     this.finished = this.#run().then(
       (reason) => {
         report(reason, this.#done ? 'done' : 'failed');
       },
       (error: unknown) => {
-        report(faultOf(error), 'failed');
+        report(peerErrorMessage(error), 'failed');
       },
     );
   }
@@ -114,7 +114,7 @@ export class SnapshotSender {
         if (!paced || complete) continue;
         const pace = paceAfter(piece.records, chunkBytes, performance.now() - began);
         chunkBytes = pace.chunkBytes;
-        if (pace.restMs > 0) await this.#rest(pace.restMs);
+        if (pace.delayMs > 0) await this.#sleep(pace.delayMs);
       }
       if (!complete && this.#failure === undefined) throw new Error('the snapshot ended without its last chunk');
     } finally {
@@ -134,7 +134,7 @@ export class SnapshotSender {
   }
 
   /** Resolves after `ms`, or when the transfer fails. */
-  async #rest(ms: number): Promise<void> {
+  async #sleep(ms: number): Promise<void> {
     let rested = false;
     const timer = setTimeout(() => {
       rested = true;
@@ -163,19 +163,19 @@ export class SnapshotSender {
       try {
         this.#received(bytes);
       } catch (error) {
-        this.#end(faultOf(error));
+        this.#end(peerErrorMessage(error));
       }
     });
   }
 
   #received(bytes: Buffer): void {
-    if (this.#phase === 'greeting') {
+    if (this.#phase === 'handshake') {
       const { to, self } = this.#job;
       const { hello } = decodeFrame(bytes, 'first response');
       if (hello === undefined) throw new Error('the first response carries no hello');
       const other = decodeHello(hello);
-      const fault = helloFault(self, other, to.node);
-      if (fault !== undefined) throw new Error(fault);
+      const problem = helloProblem(self, other, to.node);
+      if (problem !== undefined) throw new Error(problem);
       if (other.directory !== to.directory)
         throw new Error(`node ${to.node} runs with directory ${other.directory}, not ${to.directory}`);
       this.#phase = 'sending';

@@ -12,12 +12,12 @@ import type { NodeId } from '../base/ids.js';
 import type { Member, MemberAddress, Message } from '../raft/types.js';
 import type { PeerEffect, PeerPort, SnapshotReader } from '../replica/ports.js';
 import type { Event, FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
-import { placeOf } from './address.js';
-import { type Ask, ask, AskFailed, identityOf, identityRequest } from './bootstrap.js';
+import { parsePeerAddress } from './address.js';
+import { type FormCall, ask, FormCallError, identityOf, identityRequest } from './bootstrap.js';
 import { type Log, messageOf } from './channel.js';
 import { ForwardedStream } from './forwarded-stream.js';
 import type { Incoming, StreamHandler } from './incoming.js';
-import { isAnswer, MessageStream } from './message-stream.js';
+import { isReply, MessageStream } from './message-stream.js';
 import { PeerServer } from './peer-server.js';
 import type { PeerTls } from './peer-tls.js';
 import { Peer } from './peer.js';
@@ -79,7 +79,7 @@ class GrpcTransport implements Transport {
   /** All unfinished transfers, including aborted ones that are still closing. */
   readonly #transfers = new Set<SnapshotSender>();
   readonly #probes = new Set<Probe>();
-  readonly #asks = new Set<Ask>();
+  readonly #formCalls = new Set<FormCall>();
   /** The last logged handshake failure of a bootstrap request, by node. */
   readonly #handshakes = new Map<NodeId, string>();
   readonly #emit: (event: Event) => void;
@@ -92,7 +92,7 @@ class GrpcTransport implements Transport {
     this.#emit = (event) => {
       if (!this.#closing) options.listener(event);
     };
-    placeOf(options.bind);
+    parsePeerAddress(options.bind);
     this.#server = new PeerServer({
       bind: options.bind,
       pool: options.pool,
@@ -108,17 +108,17 @@ class GrpcTransport implements Transport {
   }
 
   async ask(peer: MemberAddress, request: FormRequest, timeoutMs: number): Promise<FormResponse> {
-    if (this.#closing) throw new AskFailed(peer, 'closed', 'this node is stopping');
-    const question = ask(peer, request, timeoutMs, this.#options.tls);
-    this.#asks.add(question);
+    if (this.#closing) throw new FormCallError(peer, 'closed', 'this node is stopping');
+    const formCall = ask(peer, request, timeoutMs, this.#options.tls);
+    this.#formCalls.add(formCall);
     try {
-      const answer = await question.answer;
+      const response = await formCall.response;
       this.#handshakes.delete(peer.node);
-      return answer;
+      return response;
     } catch (error) {
       // Bootstrap logs only the peers that it waits for. Waiting does not fix a failed handshake, so it is logged here.
       if (
-        error instanceof AskFailed &&
+        error instanceof FormCallError &&
         error.kind === 'handshake' &&
         this.#handshakes.get(peer.node) !== error.detail
       ) {
@@ -131,7 +131,7 @@ class GrpcTransport implements Transport {
       }
       throw error;
     } finally {
-      this.#asks.delete(question);
+      this.#formCalls.delete(formCall);
     }
   }
 
@@ -160,7 +160,7 @@ class GrpcTransport implements Transport {
         this.#peers.get(effect.to)?.forwardCancel(effect.id);
         return;
       case 'forwardResult':
-        this.#forwarded.get(effect.to)?.answer(effect.id, effect.result);
+        this.#forwarded.get(effect.to)?.sendResult(effect.id, effect.result);
         return;
       case 'probe':
         this.#probe(effect.node);
@@ -177,8 +177,8 @@ class GrpcTransport implements Transport {
       case 'abortSnapshot':
         this.#abortSnapshot(effect.to.node);
         return;
-      case 'refuseChunks':
-        this.#receiver(effect.from)?.refuse(effect.reason);
+      case 'rejectChunks':
+        this.#receiver(effect.from)?.reject(effect.reason);
         return;
       case 'chunksDone':
         this.#receiver(effect.from)?.done(effect.request);
@@ -198,7 +198,7 @@ class GrpcTransport implements Transport {
   async #close(): Promise<void> {
     this.#closing = true;
     for (const each of this.#probes) each.cancel();
-    for (const question of this.#asks) question.cancel();
+    for (const formCall of this.#formCalls) formCall.cancel();
     for (const sender of this.#transfers) sender.abort();
     await Promise.all([
       ...[...this.#transfers].map((sender) => sender.finished),
@@ -260,20 +260,20 @@ class GrpcTransport implements Transport {
   #send(message: Message): void {
     const { node } = message.to;
     const peer = this.#peers.get(node);
-    const caller = peer?.connected !== true && isAnswer(message) ? this.#callers.get(node) : undefined;
+    const caller = peer?.connected !== true && isReply(message) ? this.#callers.get(node) : undefined;
     if (caller === undefined) peer?.send(message);
-    else caller.answer(message);
+    else caller.sendReply(message);
   }
 
   #forward(effect: Extract<PeerEffect, { readonly type: 'forward' }>): void {
     const { to, id } = effect;
     const peer = this.#peers.get(to);
     if (peer?.forward(effect) === true) return;
-    const fault =
+    const error =
       peer?.address === undefined
         ? failure('NO_LEADER', `node ${to} is the leader, but this node does not know its address yet`)
         : failure('OVERLOADED', `too many calls are waiting to be forwarded to node ${to}`);
-    this.#report({ type: 'forwardResult', from: to, id, result: { type: 'failure', failure: fault } });
+    this.#report({ type: 'forwardResult', from: to, id, result: { type: 'failure', failure: error } });
   }
 
   #identify(address: MemberAddress): void {
@@ -287,7 +287,7 @@ class GrpcTransport implements Transport {
         report(identityOf(response));
       },
       (error: unknown) => {
-        report({ type: 'failed', reason: error instanceof AskFailed ? error.detail : messageOf(error) });
+        report({ type: 'failed', reason: error instanceof FormCallError ? error.detail : messageOf(error) });
       },
     );
   }

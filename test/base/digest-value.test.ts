@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { digestText, digestValue } from '../../src/base/digest.js';
+import { digestHex, digestValue } from '../../src/base/digest.js';
 
 describe('the digest of a value', () => {
   it('tells apart what only looks alike', () => {
@@ -14,7 +14,7 @@ describe('the digest of a value', () => {
         { a: 1, c: 2 },
       ],
     ];
-    expect(new Set(values.map((value) => digestText(digestValue(value)))).size).toBe(values.length);
+    expect(new Set(values.map((value) => digestHex(digestValue(value)))).size).toBe(values.length);
   });
 
   it('does not depend on the order of fields', () => {

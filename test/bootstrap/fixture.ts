@@ -1,11 +1,11 @@
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import { STATE_LIMITS } from '../../src/base/limits.js';
 import {
-  createForming,
-  type Forming,
-  type FormingEffect,
-  type FormingEvent,
-  type FormingOptions,
+  createBootstrap,
+  type Bootstrap,
+  type BootstrapEffect,
+  type BootstrapEvent,
+  type BootstrapOptions,
 } from '../../src/bootstrap/machine.js';
 import type { Member as RaftMember, MemberAddress } from '../../src/raft/types.js';
 import type { Genesis } from '../../src/replica/types.js';
@@ -14,8 +14,8 @@ import { START_UNIX_MS } from '../support/memory-cluster.js';
 /** One member, across its restarts. */
 export interface Member {
   readonly name: string;
-  options: FormingOptions;
-  forming: Forming | undefined;
+  options: BootstrapOptions;
+  bootstrap: Bootstrap | undefined;
   /** The record on the member's disk. */
   genesis: Genesis | undefined;
   formed: Genesis | undefined;
@@ -25,7 +25,7 @@ export interface Member {
 }
 
 /** Members that bootstrap over an instant network. A test can take links down and delay the storing of a record. */
-export class Town {
+export class BootstrapFixture {
   now = 0;
   readonly members = new Map<string, Member>();
   readonly down = new Set<string>();
@@ -34,12 +34,12 @@ export class Town {
   #asks = new Map<string, { from: Member; peer: MemberAddress }>();
   #made = 0;
 
-  constructor(names = ['n1', 'n2', 'n3'], more: Partial<FormingOptions> = {}) {
+  constructor(names = ['n1', 'n2', 'n3'], more: Partial<BootstrapOptions> = {}) {
     for (const name of names) this.add(name, names, more);
   }
 
-  add(name: string, names: readonly string[], more: Partial<FormingOptions> = {}): Member {
-    const options: FormingOptions = {
+  add(name: string, names: readonly string[], more: Partial<BootstrapOptions> = {}): Member {
+    const options: BootstrapOptions = {
       self: { node: name as NodeId, directory: this.#hex() as DirectoryId },
       boot: this.#hex() as BootId,
       cluster: 'test',
@@ -55,7 +55,7 @@ export class Town {
     const member: Member = {
       name,
       options,
-      forming: undefined,
+      bootstrap: undefined,
       genesis: undefined,
       formed: undefined,
       refused: undefined,
@@ -76,7 +76,7 @@ export class Town {
   start(name: string): void {
     const member = this.member(name);
     member.formed = undefined;
-    member.forming = createForming({
+    member.bootstrap = createBootstrap({
       ...member.options,
       boot: this.#hex() as BootId,
       incarnation: this.#hex() as Incarnation,
@@ -85,7 +85,7 @@ export class Town {
   }
 
   stop(name: string): void {
-    this.member(name).forming = undefined;
+    this.member(name).bootstrap = undefined;
   }
 
   /** Gives a member a new, empty directory. */
@@ -112,18 +112,18 @@ export class Town {
     }
   }
 
-  step(member: Member, event: FormingEvent): void {
-    const { forming } = member;
-    if (forming === undefined) return;
+  step(member: Member, event: BootstrapEvent): void {
+    const { bootstrap } = member;
+    if (bootstrap === undefined) return;
     const unixMs = START_UNIX_MS + this.now + member.wallAheadMs;
-    for (const effect of forming.step({ nowMs: this.now, unixMs }, [event])) this.#perform(member, effect);
+    for (const effect of bootstrap.step({ nowMs: this.now, unixMs }, [event])) this.#perform(member, effect);
   }
 
-  #perform(member: Member, effect: FormingEffect): void {
+  #perform(member: Member, effect: BootstrapEffect): void {
     switch (effect.type) {
       case 'ask': {
         const to = this.members.get(effect.peer.node);
-        if (to?.forming === undefined || this.down.has(`${member.name}>${effect.peer.node}`)) {
+        if (to?.bootstrap === undefined || this.down.has(`${member.name}>${effect.peer.node}`)) {
           this.step(member, { type: 'unreachable', peer: effect.peer });
           return;
         }

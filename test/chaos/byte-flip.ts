@@ -6,15 +6,15 @@ import { nextInt, type Random } from '../../src/base/random.js';
 import { pick } from './fault.js';
 
 /** The injected corruption, with a backup of the intact directory. */
-export interface Flipped {
-  readonly what: string;
+export interface ByteFlip {
+  readonly description: string;
   /** Restores all files from the backup. */
   restore(): Promise<void>;
-  forget(): Promise<void>;
+  discardBackup(): Promise<void>;
 }
 
 /** Flips up to three bits in one random file of the directory. The node must not be running. */
-export async function flipBytes(directory: string, random: Random): Promise<Flipped> {
+export async function flipBytes(directory: string, random: Random): Promise<ByteFlip> {
   const copy = await mkdtemp(join(tmpdir(), 'fencepost-intact-'));
   await cp(directory, copy, { recursive: true });
   const names = (await readdir(directory, { recursive: true })).sort();
@@ -26,16 +26,16 @@ export async function flipBytes(directory: string, random: Random): Promise<Flip
   const name = pick(random, files);
   const path = join(directory, name);
   const bytes = await readFile(path);
-  const places = Array.from({ length: nextInt(random, 1, 3) }, () => nextInt(random, 0, bytes.byteLength - 1));
-  for (const place of places) bytes[place] = (bytes[place] ?? 0) ^ (1 << nextInt(random, 0, 7));
+  const offsets = Array.from({ length: nextInt(random, 1, 3) }, () => nextInt(random, 0, bytes.byteLength - 1));
+  for (const offset of offsets) bytes[offset] = (bytes[offset] ?? 0) ^ (1 << nextInt(random, 0, 7));
   await writeFile(path, bytes);
   return {
-    what: `${name} at ${places.join(', ')} of ${bytes.byteLength}`,
+    description: `${name} at ${offsets.join(', ')} of ${bytes.byteLength}`,
     restore: async () => {
       // Only the contents are removed, because the directory itself may be a mount point.
       for (const each of await readdir(directory)) await rm(join(directory, each), { recursive: true });
       await cp(copy, directory, { recursive: true });
     },
-    forget: () => rm(copy, { recursive: true, force: true }),
+    discardBackup: () => rm(copy, { recursive: true, force: true }),
   };
 }

@@ -8,17 +8,17 @@ export class Program {
   readonly violations: string[] = [];
   readonly name: string;
   readonly #file: string;
-  readonly #order: () => object;
+  readonly #config: () => object;
   readonly #log: string;
   #child: ChildProcess | undefined;
   #exited: Promise<unknown> = Promise.resolve();
-  #mayEnd = false;
+  #exitExpected = false;
 
   /** `file` is the script. `config` builds its JSON argument at each start. Its output goes to the file `log`. */
-  constructor(name: string, file: string, order: () => object, log: string) {
+  constructor(name: string, file: string, config: () => object, log: string) {
     this.name = name;
     this.#file = file;
-    this.#order = order;
+    this.#config = config;
     this.#log = log;
   }
 
@@ -28,13 +28,13 @@ export class Program {
 
   async start(): Promise<void> {
     const log = openSync(this.#log, 'a');
-    const child = fork(this.#file, [JSON.stringify(this.#order())], { stdio: ['ignore', log, log, 'ipc'] });
+    const child = fork(this.#file, [JSON.stringify(this.#config())], { stdio: ['ignore', log, log, 'ipc'] });
     this.#child = child;
-    this.#mayEnd = false;
+    this.#exitExpected = false;
     this.#exited = new Promise((done) => {
       child.once('exit', (code, signal) => {
         if (this.#child === child) this.#child = undefined;
-        if (!this.#mayEnd)
+        if (!this.#exitExpected)
           this.violations.push(
             `${this.name} exited unexpectedly with ${code ?? signal ?? 'nothing'}: see ${this.#log}`,
           );
@@ -49,20 +49,20 @@ export class Program {
   }
 
   async kill(): Promise<void> {
-    this.#mayEnd = true;
+    this.#exitExpected = true;
     this.#child?.kill('SIGKILL');
     await this.#exited;
   }
 
   /** Sends SIGKILL without waiting, for use in an `exit` handler. */
-  endNow(): void {
+  killNow(): void {
     this.#child?.kill('SIGKILL');
   }
 
   /** Asks the program to finish. If it has not exited after `limitMs`, kills it and records a violation. */
   async end(limitMs: number): Promise<void> {
     if (this.#child === undefined) return;
-    this.#mayEnd = true;
+    this.#exitExpected = true;
     this.#child.send('end');
     let timer: ReturnType<typeof setTimeout> | undefined;
     const late = new Promise<'late'>((done) => {

@@ -4,7 +4,7 @@ export interface LeaseFacts {
   /** The grantee: a request id, or a handle of the client library. */
   readonly holder: string;
   /** When the first call that is known to have returned this lease was sent. */
-  readonly askedAt: number;
+  readonly requestedAt: number;
   /** When the first response that reported the grant arrived. */
   grantedBy: number;
   /** The holder was entitled to rely on the lease until at least this time. */
@@ -12,19 +12,19 @@ export interface LeaseFacts {
   /** For this many milliseconds after an expiry, the domain must not be granted. */
   coolDownMs: number;
   /** When the holder first began a release or withdrawal. Infinity if it never did. */
-  givenBackFrom: number;
+  releaseSentAt: number;
   /** When the cluster first confirmed a release or withdrawal. Infinity if it never did. */
-  givenBackBy: number;
+  releaseConfirmedAt: number;
 }
 
 /** The state of a lease that a response reported. It held at some moment between `from` and `to`. */
-export interface Sight {
+export interface LeaseObservation {
   readonly from: number;
   readonly to: number;
   readonly token: number;
   readonly live: boolean;
   /** The call or observer that reported the state, for violation messages. */
-  readonly how: string;
+  readonly source: string;
 }
 
 /** A write that the resource applied at some moment between `from` and `to`. */
@@ -38,10 +38,10 @@ export interface Write {
 export class DomainFacts {
   readonly domain: string;
   readonly leases = new Map<number, LeaseFacts>();
-  readonly sights: Sight[] = [];
+  readonly observations: LeaseObservation[] = [];
   readonly writes: Write[] = [];
   /** The tokens that were granted to each request id. */
-  readonly told = new Map<string, Set<number>>();
+  readonly tokensByRequest = new Map<string, Set<number>>();
   /** When the withdrawal of each request id was first confirmed. */
   readonly withdrawnBy = new Map<string, number>();
   /** Violations that were found while recording a grant. {@link findViolations} includes them. */
@@ -53,11 +53,11 @@ export class DomainFacts {
   }
 
   /** Records that a call of `holder`, sent at `from`, returned `token` at `at`. */
-  granted(token: number, holder: string, from: number, at: number): LeaseFacts {
+  recordGrant(token: number, holder: string, from: number, at: number): LeaseFacts {
     const known = this.leases.get(token);
     if (known === undefined) {
-      const never = { heldUntil: 0, coolDownMs: 0, givenBackFrom: Infinity, givenBackBy: Infinity };
-      const lease = { token, holder, askedAt: from, grantedBy: at, ...never };
+      const defaults = { heldUntil: 0, coolDownMs: 0, releaseSentAt: Infinity, releaseConfirmedAt: Infinity };
+      const lease = { token, holder, requestedAt: from, grantedBy: at, ...defaults };
       this.leases.set(token, lease);
       return lease;
     }
@@ -68,79 +68,80 @@ export class DomainFacts {
   }
 
   /** Returns a message for each violation. It is cheap, and may be called again when more facts are known. */
-  impossible(): string[] {
+  findViolations(): string[] {
     return [
       ...this.contradictions,
-      ...this.#order(),
-      ...this.#exclusion(),
-      ...this.#sights(),
-      ...this.#once(),
-      ...this.#writes(),
+      ...this.#checkTokenOrder(),
+      ...this.#checkExclusion(),
+      ...this.#checkObservations(),
+      ...this.#checkExactlyOnce(),
+      ...this.#checkWrites(),
     ];
   }
 
   /** Token order: of two grants, the later has the higher token. */
-  *#order(): Iterable<string> {
+  *#checkTokenOrder(): Iterable<string> {
     let first: LeaseFacts | undefined;
     for (const lease of this.#newestFirst()) {
-      if (first !== undefined && first.grantedBy < lease.askedAt)
+      if (first !== undefined && first.grantedBy < lease.requestedAt)
         yield `${this.domain}: ${lease.token} was requested after the higher token ${first.token} had been granted`;
       if (first === undefined || lease.grantedBy < first.grantedBy) first = lease;
     }
   }
 
   /** Mutual exclusion and no early expiry: the next grant comes after the holder's safe deadline and any cool-down. */
-  *#exclusion(): Iterable<string> {
+  *#checkExclusion(): Iterable<string> {
     let next: LeaseFacts | undefined;
     for (const lease of this.#newestFirst()) {
-      const safe = Math.min(lease.heldUntil, lease.givenBackFrom);
+      const safe = Math.min(lease.heldUntil, lease.releaseSentAt);
       if (next !== undefined && next.grantedBy < safe)
         yield `${this.domain}: ${next.token} was granted before the safe deadline of ${lease.token} (${lease.holder})`;
       // The leader and the checker share a clock, so there is no drift to allow for.
-      const closed = Math.min(lease.heldUntil + lease.coolDownMs, lease.givenBackFrom);
-      if (next !== undefined && next.grantedBy >= safe && next.grantedBy < closed)
+      const coolDownEnd = Math.min(lease.heldUntil + lease.coolDownMs, lease.releaseSentAt);
+      if (next !== undefined && next.grantedBy >= safe && next.grantedBy < coolDownEnd)
         yield `${this.domain}: ${next.token} was granted in the cool-down of ${lease.token} (${lease.holder})`;
       if (next === undefined || lease.grantedBy < next.grantedBy) next = lease;
     }
   }
 
   /** Durability: every later call sees an acknowledged lease until it ends, and never sees it live again. */
-  *#sights(): Iterable<string> {
-    for (const { from, to, token, live, how } of this.sights) {
+  *#checkObservations(): Iterable<string> {
+    for (const { from, to, token, live, source } of this.observations) {
       const lease = this.leases.get(token);
       if (lease === undefined) continue;
-      if (!live && lease.grantedBy <= from && to < Math.min(lease.heldUntil, lease.givenBackFrom))
-        yield `${this.domain}: ${token} (${lease.holder}) was acknowledged but is gone before its safe deadline: ${how}`;
-      if (live && lease.givenBackBy < from) yield `${this.domain}: ${token} was released but is live again: ${how}`;
+      if (!live && lease.grantedBy <= from && to < Math.min(lease.heldUntil, lease.releaseSentAt))
+        yield `${this.domain}: ${token} (${lease.holder}) was acknowledged but is gone before its safe deadline: ${source}`;
+      if (live && lease.releaseConfirmedAt < from)
+        yield `${this.domain}: ${token} was released but is live again: ${source}`;
       if (!live) continue;
       for (const other of this.leases.values())
         if (other.token > token && other.grantedBy < from)
-          yield `${this.domain}: ${token} is live after ${other.token} was granted: ${how}`;
+          yield `${this.domain}: ${token} is live after ${other.token} was granted: ${source}`;
     }
   }
 
   /** Exactly-once requests: a request is granted at most once, and never after its withdrawal. */
-  *#once(): Iterable<string> {
-    for (const [request, tokens] of this.told)
+  *#checkExactlyOnce(): Iterable<string> {
+    for (const [request, tokens] of this.tokensByRequest)
       if (tokens.size > 1) yield `${this.domain}: request ${request} was granted ${[...tokens].join(' and ')}`;
     for (const lease of this.leases.values()) {
       const by = this.withdrawnBy.get(lease.holder);
-      if (by !== undefined && lease.askedAt > by)
+      if (by !== undefined && lease.requestedAt > by)
         yield `${this.domain}: request ${lease.holder} was granted ${lease.token} after it had been withdrawn`;
     }
   }
 
   /** Enforcement: the resource never applies a lower token after a higher one. */
-  *#writes(): Iterable<string> {
+  *#checkWrites(): Iterable<string> {
     const byEnd = [...this.writes].sort((a, b) => a.to - b.to);
     const byStart = [...this.writes].sort((a, b) => a.from - b.from);
-    let greatest = 0;
+    let highest = 0;
     let ended = 0;
     for (const write of byStart) {
       for (let done = byEnd[ended]; done !== undefined && done.to < write.from; done = byEnd[++ended])
-        greatest = Math.max(greatest, done.token);
-      if (write.token < greatest)
-        yield `${this.domain}: the resource applied a write with token ${write.token} after one with ${greatest}`;
+        highest = Math.max(highest, done.token);
+      if (write.token < highest)
+        yield `${this.domain}: the resource applied a write with token ${write.token} after one with ${highest}`;
     }
   }
 

@@ -6,7 +6,7 @@ import type { Answer, Call } from '../../src/base/api.js';
 import type { Revision } from '../../src/base/revision.js';
 
 /** A plain gRPC call is about to be sent. */
-export interface Began {
+export interface CallStarted {
   readonly type: 'began';
   readonly at: number;
   /** Unique in the run. */
@@ -19,7 +19,7 @@ export interface Began {
 }
 
 /** A plain gRPC call returned or failed. */
-export interface Ended {
+export interface CallEnded {
   readonly type: 'ended';
   readonly at: number;
   readonly op: string;
@@ -34,7 +34,7 @@ export interface Ended {
 }
 
 /** The client library returned a lease. */
-export interface Granted extends Tenure {
+export interface Granted extends LeaseEvent {
   readonly type: 'granted';
   /** The time just before `acquire` was called. */
   readonly from: number;
@@ -43,39 +43,39 @@ export interface Granted extends Tenure {
 }
 
 /** `isHeld()` was true at a moment between `from` and `at`. */
-export interface Claimed extends Tenure {
+export interface Claimed extends LeaseEvent {
   readonly type: 'claimed';
   readonly from: number;
 }
 
 /** The holder found that its lease was lost. */
-export interface Lost extends Tenure {
+export interface Lost extends LeaseEvent {
   readonly type: 'lost';
   /** `deadline`, or the end reason that the cluster reported. */
   readonly why: string;
 }
 
 /** `release()` is about to be called. */
-export interface Releasing extends Tenure {
+export interface Releasing extends LeaseEvent {
   readonly type: 'releasing';
 }
 
 /** A linearizable `verify(…)` of the client library returned. */
-export interface Verified extends Tenure {
+export interface Verified extends LeaseEvent {
   readonly type: 'verified';
   readonly from: number;
   readonly current: boolean;
 }
 
 /** A write to the fenced resource ended. */
-export interface Wrote extends Tenure {
+export interface Wrote extends LeaseEvent {
   readonly type: 'wrote';
   readonly from: number;
   readonly status: 'applied' | 'stale' | 'rejected' | 'failed';
 }
 
 /** `acquire` of the client library returned no lease. */
-export interface Missed {
+export interface AcquireFailed {
   readonly type: 'missed';
   readonly at: number;
   readonly domain: string;
@@ -109,7 +109,7 @@ export interface SeenLease {
 }
 
 /** The fields that all events about a lease of the client library share. */
-interface Tenure {
+interface LeaseEvent {
   readonly at: number;
   readonly domain: string;
   readonly token: number;
@@ -125,7 +125,17 @@ export type ClientCall = Extract<
 
 /** One line of a client's event log. */
 export type ClientEvent =
-  Began | Ended | Granted | Claimed | Lost | Releasing | Verified | Wrote | Missed | Observing | Observed;
+  | CallStarted
+  | CallEnded
+  | Granted
+  | Claimed
+  | Lost
+  | Releasing
+  | Verified
+  | Wrote
+  | AcquireFailed
+  | Observing
+  | Observed;
 
 /** One line of the resource's event log. The lines are in commit order. */
 export interface Applied {

@@ -1,12 +1,12 @@
 import { nextInt, type Random } from '../../src/base/random.js';
-import type { Stage } from './stage.js';
+import type { Testbed } from './stage.js';
 
 /** The longest TTL that clients request, in milliseconds. */
 export const LONGEST_TTL_MS = 4_000;
 
 /** The dependencies of a fault. */
 export interface FaultPorts {
-  readonly stage: Stage;
+  readonly testbed: Testbed;
   readonly random: Random;
   /** Waits for a random number of milliseconds in the range. Returns early when fault injection ends. */
   readonly pause: (lowMs: number, highMs: number) => Promise<void>;
@@ -16,7 +16,7 @@ export interface FaultPorts {
 export interface Fault {
   readonly name: string;
   /** Injects the fault and undoes it. Resolves to false if it could not be injected now; it is then retried later. */
-  readonly strike: (ports: FaultPorts) => Promise<boolean>;
+  readonly inject: (ports: FaultPorts) => Promise<boolean>;
 }
 
 /** Returns a random item. Throws if there is none. */

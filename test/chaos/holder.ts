@@ -9,7 +9,7 @@ import { askResource } from './ask-resource.js';
 import { now } from './clock.js';
 import { codeOf } from './codes.js';
 import type { ClientEvent } from './events.js';
-import type { Notebook } from './notebook.js';
+import type { EventLog } from './notebook.js';
 import { epochAt, POOL_SLOTS } from './orders.js';
 
 /** The kinds of domains. `domains` is their number in one epoch; `share` is their part of 20 acquires. */
@@ -20,13 +20,13 @@ const KINDS = [
 ] as const;
 
 /** The timeout of a request to the resource, in milliseconds. */
-const RESOURCE_MS = 20_000;
+const RESOURCE_TIMEOUT_MS = 20_000;
 
 /** The dependencies of a holder. */
 export interface HolderPorts {
   readonly name: string;
   readonly client: Client;
-  readonly notebook: Notebook<ClientEvent>;
+  readonly eventLog: EventLog<ClientEvent>;
   readonly random: Random;
   /** The URL of the fenced resource. */
   readonly resource: string;
@@ -43,9 +43,9 @@ export async function hold(ports: HolderPorts): Promise<void> {
       const waitMs = nextInt(ports.random, 0, 5_000);
       const ttlMs = nextInt(ports.random, 3_000, 4_000);
       const lease = await ports.client.acquire(domain, { ttlMs, waitMs, slots, coolDownMs });
-      await new Tenure(ports, lease, `${ports.name}/${turn}`).spend(from, coolDownMs);
+      await new Tenure(ports, lease, `${ports.name}/${turn}`).run(from, coolDownMs);
     } catch (error) {
-      ports.notebook.note({ type: 'missed', at: now(), domain, code: codeOf(error) });
+      ports.eventLog.append({ type: 'missed', at: now(), domain, code: codeOf(error) });
       await pause(nextInt(ports.random, 50, 400));
     }
   }
@@ -63,7 +63,7 @@ class Tenure {
   readonly #lease: Lease;
   readonly #facts: { readonly domain: string; readonly token: number; readonly handle: string };
   /** False once the lease is known to be lost. */
-  #goesOn = true;
+  #mayBeHeld = true;
 
   constructor(ports: HolderPorts, lease: Lease, handle: string) {
     this.#ports = ports;
@@ -71,32 +71,32 @@ class Tenure {
     this.#facts = { domain: lease.domain, token: Number(lease.token), handle };
   }
 
-  async spend(from: number, coolDownMs: number): Promise<void> {
-    const { notebook, random, stopped } = this.#ports;
-    notebook.note({ type: 'granted', at: now(), from, ...this.#facts, ttlMs: this.#lease.ttlMs, coolDownMs });
+  async run(from: number, coolDownMs: number): Promise<void> {
+    const { eventLog, random, stopped } = this.#ports;
+    eventLog.append({ type: 'granted', at: now(), from, ...this.#facts, ttlMs: this.#lease.ttlMs, coolDownMs });
     await this.#send('open');
     // Half of the tenures are long enough to span a fault during which the lease goes to another client.
     const until = now() + (nextInt(random, 0, 1) === 0 ? nextInt(random, 5_000, 12_000) : nextInt(random, 200, 2_000));
-    const goesOn = (): boolean => now() < until && !stopped() && this.#goesOn;
-    await Promise.all([this.#watch(goesOn), this.#work(goesOn)]);
+    const shouldContinue = (): boolean => now() < until && !stopped() && this.#mayBeHeld;
+    await Promise.all([this.#watch(shouldContinue), this.#work(shouldContinue)]);
     if (this.#lease.signal.aborted) await this.#afterLoss();
     else {
-      notebook.note({ type: 'releasing', at: now(), ...this.#facts });
+      eventLog.append({ type: 'releasing', at: now(), ...this.#facts });
       await this.#lease.release();
     }
   }
 
   /** Polls `isHeld()`, also while the work is blocked. */
-  async #watch(goesOn: () => boolean): Promise<void> {
-    while (goesOn()) {
-      this.#goesOn = this.#claim();
+  async #watch(shouldContinue: () => boolean): Promise<void> {
+    while (shouldContinue()) {
+      this.#mayBeHeld = this.#claim();
       await pause(nextInt(this.#ports.random, 20, 120));
     }
   }
 
-  async #work(goesOn: () => boolean): Promise<void> {
+  async #work(shouldContinue: () => boolean): Promise<void> {
     const { random } = this.#ports;
-    while (goesOn()) {
+    while (shouldContinue()) {
       const choice = nextInt(random, 0, 19);
       if (choice === 0) await this.#verify();
       else if (choice === 1) {
@@ -112,7 +112,7 @@ class Tenure {
     const from = now();
     const held = this.#lease.isHeld();
     const at = now();
-    if (held) this.#ports.notebook.note({ type: 'claimed', from, at, ...this.#facts });
+    if (held) this.#ports.eventLog.append({ type: 'claimed', from, at, ...this.#facts });
     // In jeopardy the holder keeps going, because the pending renewal may still succeed.
     return held || this.#lease.state === 'jeopardy';
   }
@@ -121,18 +121,18 @@ class Tenure {
     const from = now();
     try {
       const { current } = await this.#ports.client.verify(this.#lease.domain, this.#lease.token);
-      this.#ports.notebook.note({ type: 'verified', from, at: now(), ...this.#facts, current });
+      this.#ports.eventLog.append({ type: 'verified', from, at: now(), ...this.#facts, current });
     } catch (error) {
       codeOf(error);
     }
   }
 
   async #afterLoss(): Promise<void> {
-    const { notebook, random } = this.#ports;
+    const { eventLog, random } = this.#ports;
     const reason: unknown = this.#lease.signal.reason;
     const ended =
       reason instanceof Error && 'ended' in reason ? (reason.ended as { reason: string } | undefined) : undefined;
-    notebook.note({ type: 'lost', at: now(), ...this.#facts, why: ended?.reason ?? 'deadline' });
+    eventLog.append({ type: 'lost', at: now(), ...this.#facts, why: ended?.reason ?? 'deadline' });
     for (let writes = nextInt(random, 0, 2); writes > 0; writes--) {
       await pause(nextInt(random, 0, 2_000));
       await this.#send('write');
@@ -143,7 +143,7 @@ class Tenure {
     const { domain, token, cluster, incarnation } = this.#lease;
     const body = JSON.stringify({ domain, token: token.toString(), cluster, incarnation });
     const from = now();
-    const status = await askResource(`${this.#ports.resource}/${path}`, body, RESOURCE_MS);
-    this.#ports.notebook.note({ type: 'wrote', from, at: now(), ...this.#facts, status });
+    const status = await askResource(`${this.#ports.resource}/${path}`, body, RESOURCE_TIMEOUT_MS);
+    this.#ports.eventLog.append({ type: 'wrote', from, at: now(), ...this.#facts, status });
   }
 }

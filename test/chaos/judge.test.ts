@@ -4,7 +4,7 @@ import type { Domain, RequestId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { domainAnswer, PLAIN } from '../support/answers.js';
 import type { Applied, ClientCall, ClientEvent, Observed } from './events.js';
-import { Judge } from './judge.js';
+import { ChaosChecker } from './judge.js';
 
 const DOMAIN = 'd' as Domain;
 const TTL_MS = 3_000;
@@ -62,7 +62,7 @@ function withdrawn(from: number, to: number, request: string): ClientEvent[] {
 }
 
 /** A lease that the client library granted between `from` and `at`. */
-function handed(from: number, at: number, token: number, coolDownMs = 0): ClientEvent[] {
+function libraryGrant(from: number, at: number, token: number, coolDownMs = 0): ClientEvent[] {
   return [{ type: 'granted', from, at, domain: DOMAIN, token, handle: `handle-${token}`, ttlMs: TTL_MS, coolDownMs }];
 }
 
@@ -94,41 +94,43 @@ function wrote(from: number, at: number, token: number): ClientEvent[] {
 }
 
 /** Sorts the events by time, and returns the violations that the checker finds. */
-function judged(...events: readonly (readonly (ClientEvent | Applied)[])[]): string {
-  const judge = new Judge();
-  for (const event of events.flat().sort((a, b) => a.at - b.at)) judge.add(event);
-  judge.look(0);
-  return [...judge.violations].join('\n');
+function violationsOf(...events: readonly (readonly (ClientEvent | Applied)[])[]): string {
+  const checker = new ChaosChecker();
+  for (const event of events.flat().sort((a, b) => a.at - b.at)) checker.add(event);
+  checker.check(0);
+  return [...checker.violations].join('\n');
 }
 
 describe('histories that may be', () => {
   it('leases one after another, by release and by time, with repeated and concurrent calls', () => {
     const first = [...acquired(0, 10, 101), ...acquired(5, 12, 101), ...renewed(500, 510, 101)];
-    const second = [...handed(800, 830, 102), ...claimed(900, 900.1, 102), ...wrote(900, 910, 102)];
+    const second = [...libraryGrant(800, 830, 102), ...claimed(900, 900.1, 102), ...wrote(900, 910, 102)];
     // Lease 102 is not renewed, and 104 is granted long after its safe deadline.
     const third = [...acquired(7_000, 7_010, 104), ...got(7_020, 7_030, 104), ...wrote(7_040, 7_050, 104)];
-    expect(judged(first, released(700, 720, 101), second, got(910, 920, 102), third)).toBe('');
+    expect(violationsOf(first, released(700, 720, 101), second, got(910, 920, 102), third)).toBe('');
   });
 
   it('a get that runs beside an acquire sees either; a release under way may have happened or not', () => {
-    expect(judged(acquired(0, 100, 101), got(50, 60, undefined), got(55, 65, 101))).toBe('');
-    expect(judged(acquired(0, 10, 101), released(500, 900, 101), got(600, 610, 101), got(620, 630, undefined))).toBe(
-      '',
-    );
+    expect(violationsOf(acquired(0, 100, 101), got(50, 60, undefined), got(55, 65, 101))).toBe('');
+    expect(
+      violationsOf(acquired(0, 10, 101), released(500, 900, 101), got(600, 610, 101), got(620, 630, undefined)),
+    ).toBe('');
   });
 
   it('a cool-down that is over, or that a release left out', () => {
-    expect(judged(handed(0, 10, 101, 2_000), claimed(100, 101, 101), acquired(5_200, 5_300, 102))).toBe('');
+    expect(violationsOf(libraryGrant(0, 10, 101, 2_000), claimed(100, 101, 101), acquired(5_200, 5_300, 102))).toBe('');
     const given: ClientEvent = { type: 'releasing', at: 200, domain: DOMAIN, token: 101, handle: 'handle-101' };
-    expect(judged(handed(0, 10, 101, 2_000), claimed(100, 101, 101), [given], acquired(210, 220, 102))).toBe('');
+    expect(
+      violationsOf(libraryGrant(0, 10, 101, 2_000), claimed(100, 101, 101), [given], acquired(210, 220, 102)),
+    ).toBe('');
   });
 
   it('an observer that sees all that it was told it knows, before and after those whom it concerns', () => {
     const first = [...acquired(5, 10, 101), ...released(700, 720, 101), ...acquired(710, 900, 103)];
-    expect(judged(observing(), first, [observed(8, 101, 101), observed(800, 104, [101, 102], 103)])).toBe('');
+    expect(violationsOf(observing(), first, [observed(8, 101, 101), observed(800, 104, [101, 102], 103)])).toBe('');
     // The observer need not see a grant from before its start, or one at a revision that it has not reached.
     expect(
-      judged(acquired(0, 1, 99), observing(2), acquired(9_000, 9_010, 120), [observed(9_020, 110, [99, 105])]),
+      violationsOf(acquired(0, 1, 99), observing(2), acquired(9_000, 9_010, 120), [observed(9_020, 110, [99, 105])]),
     ).toBe('');
   });
 
@@ -136,18 +138,20 @@ describe('histories that may be', () => {
     const other = { revision: 101, domain: 'other', token: 101, live: true };
     const both = observed(20, 101, 101);
     const more: ClientEvent = { ...both, leases: [...both.leases, other] };
-    expect(judged(observing(), acquired(5, 10, 101), [more])).toBe('');
-    expect(judged(observing(), [{ ...more, at: 8 }], acquired(5, 10, 101))).toBe('');
+    expect(violationsOf(observing(), acquired(5, 10, 101), [more])).toBe('');
+    expect(violationsOf(observing(), [{ ...more, at: 8 }], acquired(5, 10, 101))).toBe('');
   });
 
   it('an observer that begins anew has seen nothing', () => {
     const events = [...observing(), ...acquired(5, 10, 101), ...released(20, 30, 101)];
-    const anew: ClientEvent = { type: 'observing', at: 40, observer: 'o', from: 0 };
-    expect(judged(events, [anew, observed(41, 110)], acquired(42, 45, 111), [observed(46, 111, 111)])).toBe('');
+    const restart: ClientEvent = { type: 'observing', at: 40, observer: 'o', from: 0 };
+    expect(violationsOf(events, [restart, observed(41, 110)], acquired(42, 45, 111), [observed(46, 111, 111)])).toBe(
+      '',
+    );
   });
 
   it('a claim whose two looks at the clock lie around a long pause says little', () => {
-    expect(judged(handed(0, 10, 101), claimed(100, 9_000, 101), acquired(5_000, 5_010, 102))).toBe('');
+    expect(violationsOf(libraryGrant(0, 10, 101), claimed(100, 9_000, 101), acquired(5_000, 5_010, 102))).toBe('');
   });
 });
 
@@ -158,7 +162,7 @@ describe('histories that must not be', () => {
     [
       'a claim after the next grant',
       /before the safe deadline/,
-      [handed(0, 10, 101), acquired(2_000, 2_010, 102), claimed(2_020, 2_021, 101)],
+      [libraryGrant(0, 10, 101), acquired(2_000, 2_010, 102), claimed(2_020, 2_021, 101)],
     ],
     [
       'a grant inside the safe time of a renewal',
@@ -168,7 +172,7 @@ describe('histories that must not be', () => {
     [
       'a grant inside a cool-down',
       /in the cool-down of 101/,
-      [handed(0, 10, 101, 2_000), claimed(2_500, 2_501, 101), acquired(4_000, 4_010, 102)],
+      [libraryGrant(0, 10, 101, 2_000), claimed(2_500, 2_501, 101), acquired(4_000, 4_010, 102)],
     ],
     [
       'an observer that misses a grant, acknowledged before',
@@ -195,7 +199,7 @@ describe('histories that must not be', () => {
     [
       'a slot that does not exist',
       /d#3: granted/,
-      [handed(0, 10, 101).map((event) => ({ ...event, domain: 'd#3' }) as ClientEvent)],
+      [libraryGrant(0, 10, 101).map((event) => ({ ...event, domain: 'd#3' }) as ClientEvent)],
     ],
     ['a lease that is gone too early', /is gone/, [acquired(0, 10, 101), got(2_000, 2_010, undefined)]],
     [
@@ -229,7 +233,7 @@ describe('histories that must not be', () => {
         ] satisfies Applied[],
       ],
     ],
-  ])('%s', (_, sentence, events) => {
-    expect(judged(...events)).toMatch(sentence);
+  ])('%s', (_, message, events) => {
+    expect(violationsOf(...events)).toMatch(message);
   });
 });

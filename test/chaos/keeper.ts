@@ -5,52 +5,53 @@ import type { Domain, RequestId } from '../../src/base/ids.js';
 import { nextInt } from '../../src/base/random.js';
 import { PLAIN } from '../support/answers.js';
 import { now } from './clock.js';
-import { type CallPorts, NotedCalls } from './noted-calls.js';
+import { type CallPorts, RecordedCalls } from './noted-calls.js';
 import { epochAt } from './orders.js';
 
-const NEXT_MS = 100;
+const ACQUIRE_INTERVAL_MS = 100;
 const RENEW_MS = 1_200;
 /** A lease is kept this long. Then it is either released or left to expire. */
 const KEEP_MS = 3_000;
 const TTL_MS = 3_500;
 /** No new acquire starts while this many calls are pending. */
-const MAX_OPEN = 30;
+const MAX_PENDING = 30;
 
 /**
  * A client with many uncontended leases. It acquires new ones continuously, so a grant has always just been
  * acknowledged when a node dies. It renews all of them in one call, which reveals any lease that the cluster has lost.
  */
-export class Keeper {
+export class BulkHolder {
   readonly #ports: CallPorts;
-  readonly #calls: NotedCalls;
-  readonly #kept = new Map<LeaseRef, number>();
-  readonly #open = new Set<Promise<unknown>>();
+  readonly #calls: RecordedCalls;
+  readonly #leases = new Map<LeaseRef, number>();
+  readonly #pending = new Set<Promise<unknown>>();
 
   constructor(ports: CallPorts) {
     this.#ports = ports;
-    this.#calls = new NotedCalls(ports);
+    this.#calls = new RecordedCalls(ports);
   }
 
   /** Runs until the worker is stopped. */
   async run(): Promise<void> {
     let renewAt = now() + RENEW_MS;
     for (let turn = 0; !this.#ports.stopped(); turn++) {
-      if (this.#open.size < MAX_OPEN) this.#begin(this.#take(turn));
-      if (now() >= renewAt && this.#kept.size > 0) {
+      if (this.#pending.size < MAX_PENDING) this.#track(this.#acquire(turn));
+      if (now() >= renewAt && this.#leases.size > 0) {
         renewAt = now() + RENEW_MS;
-        this.#begin(this.#calls.repeat({ type: 'renew', leases: [...this.#kept.keys()] }));
+        this.#track(this.#calls.sendWithRetries({ type: 'renew', leases: [...this.#leases.keys()] }));
       }
-      for (const [lease, since] of this.#kept) {
+      for (const [lease, since] of this.#leases) {
         if (now() < since + KEEP_MS) continue;
-        this.#kept.delete(lease);
-        if (nextInt(this.#ports.random, 0, 1) === 0) this.#begin(this.#calls.repeat({ type: 'release', lease }));
+        this.#leases.delete(lease);
+        if (nextInt(this.#ports.random, 0, 1) === 0)
+          this.#track(this.#calls.sendWithRetries({ type: 'release', lease }));
       }
-      await pause(NEXT_MS);
+      await pause(ACQUIRE_INTERVAL_MS);
     }
-    await Promise.all(this.#open);
+    await Promise.all(this.#pending);
   }
 
-  async #take(turn: number): Promise<void> {
+  async #acquire(turn: number): Promise<void> {
     const requestId = randomUUID() as RequestId;
     const call: AcquireCall = {
       type: 'acquire',
@@ -62,16 +63,16 @@ export class Keeper {
       ...PLAIN,
       seenRevision: this.#calls.seenRevision,
     };
-    const answer = await this.#calls.repeat(call);
-    if (answer?.type !== 'acquire' || answer.outcome.type !== 'granted') return;
-    const { domain, token } = answer.outcome.lease;
-    this.#kept.set({ domain, token }, now());
+    const response = await this.#calls.sendWithRetries(call);
+    if (response?.type !== 'acquire' || response.outcome.type !== 'granted') return;
+    const { domain, token } = response.outcome.lease;
+    this.#leases.set({ domain, token }, now());
   }
 
-  #begin(work: Promise<unknown>): void {
+  #track(work: Promise<unknown>): void {
     const tracked: Promise<unknown> = work.finally(() => {
-      this.#open.delete(tracked);
+      this.#pending.delete(tracked);
     });
-    this.#open.add(tracked);
+    this.#pending.add(tracked);
   }
 }

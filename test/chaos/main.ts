@@ -47,7 +47,7 @@ const result = await runChaos({
 process.exit(report(result) ? 0 : 1);
 
 /** Prints the result, and returns true if the run passed. */
-function report({ violations, counts, faults, skipped, kept, tookMs }: ChaosResult): boolean {
+function report({ violations, counts, faults, skipped, traceDir, tookMs }: ChaosResult): boolean {
   const { losses, ...numbers } = counts;
   console.log('\nfaults');
   for (const [name, count] of faults) console.log(`  ${String(count).padStart(5)}  ${name}`);
@@ -58,17 +58,19 @@ function report({ violations, counts, faults, skipped, kept, tookMs }: ChaosResu
       .join(', ')}`,
   );
   console.log(`leases lost\n  ${[...losses].map(([why, count]) => `${why} ${count}`).join(', ') || 'none'}`);
-  const wrong = [...violations];
+  const problems = [...violations];
   if (counts.grants === 0 || counts.writes === 0 || counts.observed === 0)
-    wrong.push('the run proves nothing: it had no grants, no writes or no observed changes');
+    problems.push('the run proves nothing: it had no grants, no writes or no observed changes');
   if (violations.length === 0 && counts.searched <= counts.undecided)
-    wrong.push(`linearizability was decided for only ${counts.searched} calls and undecided for ${counts.undecided}`);
+    problems.push(
+      `linearizability was decided for only ${counts.searched} calls and undecided for ${counts.undecided}`,
+    );
   if (process.env['FENCEPOST_FORBID_SKIPS'] === '1')
-    wrong.push(...skipped.map((text) => `FENCEPOST_FORBID_SKIPS=1 forbids skipping a fault: ${text}`));
-  for (const text of wrong.slice(0, 20)) console.log(`VIOLATION  ${text}`);
-  if (kept !== undefined) console.log(`the traces are in ${kept}`);
+    problems.push(...skipped.map((text) => `FENCEPOST_FORBID_SKIPS=1 forbids skipping a fault: ${text}`));
+  for (const text of problems.slice(0, 20)) console.log(`VIOLATION  ${text}`);
+  if (traceDir !== undefined) console.log(`the traces are in ${traceDir}`);
   console.log(
-    `verdict after ${Math.round(tookMs / 1_000)} s: ${wrong.length === 0 ? 'nothing violated' : `${wrong.length} violations`}`,
+    `verdict after ${Math.round(tookMs / 1_000)} s: ${problems.length === 0 ? 'nothing violated' : `${problems.length} violations`}`,
   );
-  return wrong.length === 0;
+  return problems.length === 0;
 }

@@ -21,7 +21,7 @@ it('the end of a connection that came while the network was cut is delivered whe
   }
   try {
     await until('both to be connected', () => accepted.length === 2);
-    proxy.cut();
+    proxy.partition();
     accepted[0]?.resetAndDestroy();
     accepted[1]?.destroy();
     await until('the proxy to have noticed', () => proxy.open < 4);

@@ -6,7 +6,7 @@ import { now } from './clock.js';
 import type { Mesh } from './mesh.js';
 
 /** How a process ended: its exit code, or the signal. */
-type End = number | string;
+type ExitStatus = number | string;
 
 /** The nodes of a chaos run. Tracks which exits the injected faults explain, and compares the nodes' state hashes. */
 export class Nodes {
@@ -15,8 +15,8 @@ export class Nodes {
   readonly violations: string[] = [];
   readonly #home: string;
   /** The expected exit codes or signals of each running node, by process id. */
-  readonly #allowed = new Map<number, readonly End[]>();
-  readonly #stopped = new Set<ProcessNode>();
+  readonly #expectedExits = new Map<number, readonly ExitStatus[]>();
+  readonly #paused = new Set<ProcessNode>();
   /** The first state hash that any node reported at each revision. */
   readonly #hashes = new Map<number, { readonly hash: string; readonly node: string }>();
 
@@ -54,8 +54,8 @@ export class Nodes {
     });
     child?.once('exit', (code, signal) => {
       const end = code ?? signal ?? 'nothing';
-      const allowed = this.#allowed.get(pid) ?? [];
-      this.#allowed.delete(pid);
+      const allowed = this.#expectedExits.get(pid) ?? [];
+      this.#expectedExits.delete(pid);
       if (allowed.includes(end)) return;
       this.violations.push(
         `${node.name} exited with ${end}, which no injected fault explains: ${node.log.slice(-1_000)}`,
@@ -64,41 +64,41 @@ export class Nodes {
   }
 
   /** Sets the exit codes or signals that are expected of the node's current process. Any other exit is a violation. */
-  allow(node: ProcessNode, ...ends: readonly End[]): void {
+  expectExit(node: ProcessNode, ...ends: readonly ExitStatus[]): void {
     const pid = node.child?.pid;
-    if (pid !== undefined) this.#allowed.set(pid, ends);
+    if (pid !== undefined) this.#expectedExits.set(pid, ends);
   }
 
   /** Kills the nodes and waits until they have exited. */
   async kill(nodes: readonly ProcessNode[]): Promise<void> {
     for (const node of nodes) {
-      this.allow(node, 'SIGKILL');
-      this.#stopped.delete(node);
+      this.expectExit(node, 'SIGKILL');
+      this.#paused.delete(node);
     }
     await this.cluster.kill(...nodes);
   }
 
   /** Pauses the node with SIGSTOP. */
-  stop(node: ProcessNode): void {
-    this.#stopped.add(node);
+  pause(node: ProcessNode): void {
+    this.#paused.add(node);
     this.cluster.signal(node, 'SIGSTOP');
   }
 
   /** Resumes the node with SIGCONT. */
-  wake(node: ProcessNode): void {
-    this.#stopped.delete(node);
+  resume(node: ProcessNode): void {
+    this.#paused.delete(node);
     this.cluster.signal(node, 'SIGCONT');
   }
 
   /** Returns the nodes that are neither dead nor paused. */
-  awake(): ProcessNode[] {
-    return this.all.filter((node) => node.child !== undefined && !this.#stopped.has(node));
+  running(): ProcessNode[] {
+    return this.all.filter((node) => node.child !== undefined && !this.#paused.has(node));
   }
 
   /** Returns the node that reports itself as leader in the highest term, or undefined if none does. */
   async leader(): Promise<ProcessNode | undefined> {
     const seen = await Promise.all(
-      this.awake().map(async (node) => ({ node, status: await this.cluster.status(node).catch(() => undefined) })),
+      this.running().map(async (node) => ({ node, status: await this.cluster.status(node).catch(() => undefined) })),
     );
     const leaders = seen.flatMap(({ node, status }) =>
       status?.role === 'leader' ? [{ node, term: status.term }] : [],
@@ -109,7 +109,7 @@ export class Nodes {
   /** Resumes all paused nodes and restarts all dead ones. */
   heal(): void {
     for (const node of this.all) {
-      if (this.#stopped.has(node)) this.wake(node);
+      if (this.#paused.has(node)) this.resume(node);
       if (node.child === undefined) this.start(node);
     }
   }
@@ -117,10 +117,10 @@ export class Nodes {
   /** Compares the state hash of each responding node with the hash seen earlier at the same revision. */
   async compareHashes(): Promise<void> {
     await Promise.all(
-      this.awake().map(async (node) => {
-        const answer = await this.cluster.call(node, { type: 'getStateHash' }, 1_000).catch(() => undefined);
-        if (answer === undefined) return;
-        const { revision, hash } = answer.answer;
+      this.running().map(async (node) => {
+        const reply = await this.cluster.call(node, { type: 'getStateHash' }, 1_000).catch(() => undefined);
+        if (reply === undefined) return;
+        const { revision, hash } = reply.answer;
         const known = this.#hashes.get(revision);
         if (known === undefined) this.#hashes.set(revision, { hash, node: node.name });
         else if (known.hash !== hash)
@@ -138,10 +138,10 @@ export class Nodes {
     await until(
       'all nodes to have the same state',
       async () => {
-        const answers = await Promise.all(
+        const replies = await Promise.all(
           this.all.map((node) => this.cluster.call(node, { type: 'getStateHash' }, 2_000).catch(() => undefined)),
         );
-        const seen = answers.map((each) =>
+        const seen = replies.map((each) =>
           each === undefined ? 'none' : `${each.answer.revision} ${each.answer.hash}`,
         );
         last = seen.join(', ');

@@ -7,47 +7,47 @@ import type { Client, DomainChange, Observation } from '../../src/client/index.j
 import { now } from './clock.js';
 import { codeOf } from './codes.js';
 import type { ClientEvent, SeenLease } from './events.js';
-import type { Notebook } from './notebook.js';
+import type { EventLog } from './notebook.js';
 
-const AGAIN_MS = 100;
+const RETRY_MS = 100;
 
 /** The dependencies of an observer. */
 export interface ObserverPorts {
   readonly name: string;
   readonly client: Client;
-  readonly notebook: Notebook<ClientEvent>;
+  readonly eventLog: EventLog<ClientEvent>;
   readonly stop: AbortSignal;
 }
 
 /** Records every observation until `stop` is aborted. */
-export async function observe({ name, client, notebook, stop }: ObserverPorts): Promise<void> {
+export async function observe({ name, client, eventLog, stop }: ObserverPorts): Promise<void> {
   let next: bigint | undefined;
   while (!stop.aborted) {
-    notebook.note({ type: 'observing', at: now(), observer: name, from: Number(next ?? 0n) });
+    eventLog.append({ type: 'observing', at: now(), observer: name, from: Number(next ?? 0n) });
     try {
       for await (const observation of client.observe('', {
         signal: stop,
         ...(next === undefined ? {} : { from: next }),
       })) {
-        notebook.note({ type: 'observed', at: now(), observer: name, ...seenIn(observation) });
+        eventLog.append({ type: 'observed', at: now(), observer: name, ...toObservedFields(observation) });
         next = observation.revision + 1n;
       }
     } catch (error) {
       if (codeOf(error) === 'COMPACTED') next = undefined;
-      await pause(AGAIN_MS);
+      await pause(RETRY_MS);
     }
   }
 }
 
 /** Converts an observation to the fields of an `observed` {@link ClientEvent}. */
-export function seenIn({ revision, changes }: Observation): {
+export function toObservedFields({ revision, changes }: Observation): {
   readonly to: number;
   readonly leases: readonly SeenLease[];
 } {
-  return { to: Number(revision), leases: changes.flatMap(seen) };
+  return { to: Number(revision), leases: changes.flatMap(toSeenLeases) };
 }
 
-function seen(change: DomainChange): SeenLease[] {
+function toSeenLeases(change: DomainChange): SeenLease[] {
   const revision = Number(change.revision);
   switch (change.type) {
     case 'granted':

@@ -7,7 +7,7 @@ interface Grant {
 }
 
 /** The changes that one observer has received. */
-interface Known {
+interface ObserverState {
   /** The first revision that the observer must know. Undefined until its first message. */
   from: number | undefined;
   to: number;
@@ -23,71 +23,71 @@ interface Known {
  * Compares the changes that observers received with the grants that clients received. An observer must see every
  * acknowledged grant in its range of revisions exactly once, and at most one live lease in each domain.
  */
-export class Observers {
-  readonly #wrong: (sentence: string) => void;
-  readonly #known = new Map<string, Known>();
+export class ObserverChecker {
+  readonly #report: (message: string) => void;
+  readonly #states = new Map<string, ObserverState>();
 
-  constructor(wrong: (sentence: string) => void) {
-    this.#wrong = wrong;
+  constructor(report: (message: string) => void) {
+    this.#report = report;
   }
 
   /** Records that an observer starts or resumes. */
   observing({ observer, from }: Pick<Observing, 'observer' | 'from'>): void {
-    const known = this.#known.get(observer);
-    if (known === undefined || from === 0)
-      this.#known.set(observer, { from: undefined, to: 0, seen: new Set(), awaited: [], live: new Map() });
-    else if (from !== known.to + 1) throw new Error(`${observer} resumes from ${from} but had reached ${known.to}`);
+    const state = this.#states.get(observer);
+    if (state === undefined || from === 0)
+      this.#states.set(observer, { from: undefined, to: 0, seen: new Set(), awaited: [], live: new Map() });
+    else if (from !== state.to + 1) throw new Error(`${observer} resumes from ${from} but had reached ${state.to}`);
   }
 
   /** Checks one message that an observer received. */
   observed({ observer, to, leases }: Pick<Observed, 'observer' | 'to' | 'leases'>): void {
-    const known = this.#known.get(observer);
-    if (known === undefined) throw new Error(`${observer} received changes but has no start event`);
-    if (known.from === undefined) {
+    const state = this.#states.get(observer);
+    if (state === undefined) throw new Error(`${observer} received changes but has no start event`);
+    if (state.from === undefined) {
       // The first message only sets the starting revision. The observer need not see any change up to it.
-      known.from = to + 1;
-      known.to = to;
+      state.from = to + 1;
+      state.to = to;
       return;
     }
-    let before = known.to + 1;
+    let before = state.to + 1;
     for (const { revision, domain, token, live } of leases) {
       if (revision < before || revision > to)
-        this.#wrong(`${observer} received revision ${revision}, outside the range ${before} to ${to}`);
+        this.#report(`${observer} received revision ${revision}, outside the range ${before} to ${to}`);
       before = revision;
-      const { from } = known;
-      const current = known.live.get(domain);
+      const { from } = state;
+      const current = state.live.get(domain);
       if (live) {
-        if (token !== revision) this.#wrong(`${observer} saw token ${token} granted at another revision, ${revision}`);
+        if (token !== revision) this.#report(`${observer} saw token ${token} granted at another revision, ${revision}`);
         if (current !== undefined)
-          this.#wrong(`${observer} saw ${domain} granted as ${token} while ${current} was live`);
-        known.seen.add(grantOf({ token, domain }));
-        known.live.set(domain, token);
+          this.#report(`${observer} saw ${domain} granted as ${token} while ${current} was live`);
+        state.seen.add(grantKey({ token, domain }));
+        state.live.set(domain, token);
       } else {
         if (current !== token && token >= from)
-          this.#wrong(`${observer} saw the end of ${token} of ${domain}, which was not live`);
-        known.live.delete(domain);
+          this.#report(`${observer} saw the end of ${token} of ${domain}, which was not live`);
+        state.live.delete(domain);
       }
     }
-    known.to = Math.max(known.to, to);
-    const due = known.awaited.filter(({ token }) => token <= to);
-    known.awaited = known.awaited.filter(({ token }) => token > to);
-    for (const grant of due) this.#demand(observer, known, grant);
+    state.to = Math.max(state.to, to);
+    const due = state.awaited.filter(({ token }) => token <= to);
+    state.awaited = state.awaited.filter(({ token }) => token > to);
+    for (const grant of due) this.#requireSeen(observer, state, grant);
   }
 
   /** Records that a client was granted `token`. An observer that reaches that revision must have seen it. */
   acknowledged(domain: string, token: number): void {
-    for (const [observer, known] of this.#known) {
-      if (token > known.to) known.awaited.push({ token, domain });
-      else this.#demand(observer, known, { token, domain });
+    for (const [observer, state] of this.#states) {
+      if (token > state.to) state.awaited.push({ token, domain });
+      else this.#requireSeen(observer, state, { token, domain });
     }
   }
 
-  #demand(observer: string, known: Known, grant: Grant): void {
-    if (known.from === undefined || grant.token < known.from || known.seen.has(grantOf(grant))) return;
-    this.#wrong(`${observer} reached revision ${known.to} but saw no grant of ${grant.token} of ${grant.domain}`);
+  #requireSeen(observer: string, state: ObserverState, grant: Grant): void {
+    if (state.from === undefined || grant.token < state.from || state.seen.has(grantKey(grant))) return;
+    this.#report(`${observer} reached revision ${state.to} but saw no grant of ${grant.token} of ${grant.domain}`);
   }
 }
 
-function grantOf({ token, domain }: Grant): string {
+function grantKey({ token, domain }: Grant): string {
   return `${token} ${domain}`;
 }

@@ -1,7 +1,7 @@
 /** The configuration of the child processes of a chaos run. Each gets it as JSON in its first argument. */
 
 /** For `worker.ts`. */
-export interface WorkerOrder {
+export interface WorkerConfig {
   readonly name: string;
   readonly seed: number;
   /** The addresses of this worker's proxies, one for each node. */
@@ -9,7 +9,7 @@ export interface WorkerOrder {
   /** The URL of the fenced resource. */
   readonly resource: string;
   /** The path of the worker's event log. */
-  readonly notebook: string;
+  readonly eventLog: string;
   /** The root of the package whose client library the worker uses. */
   readonly package: string;
   /** The number of loops that use the client library. `callers` is the number that make plain gRPC calls. */
@@ -18,12 +18,12 @@ export interface WorkerOrder {
 }
 
 /** For `resource.ts`. */
-export interface ResourceOrder {
+export interface ResourceConfig {
   /** The address to listen on. */
   readonly host: string;
   readonly port: number;
   readonly directory: string;
-  readonly notebook: string;
+  readonly eventLog: string;
   /** The root of the package whose guard the resource uses. */
   readonly package: string;
 }
@@ -40,6 +40,6 @@ export function epochAt(at: number): number {
 }
 
 /** Parses the JSON in the first command-line argument. */
-export function orderOf(): unknown {
+export function readChildConfig(): unknown {
   return JSON.parse(process.argv[2] ?? '{}');
 }

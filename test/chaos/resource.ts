@@ -11,17 +11,17 @@ import type { FencedLease } from '../../src/guard/core/types.js';
 import type * as guard from '../../src/guard/leveldb.js';
 import { now } from './clock.js';
 import type { Applied } from './events.js';
-import { Notebook } from './notebook.js';
-import { orderOf, type ResourceOrder } from './orders.js';
+import { EventLog } from './notebook.js';
+import { readChildConfig, type ResourceConfig } from './orders.js';
 
-const order = orderOf() as ResourceOrder;
-const { levelFence } = (await import(`${order.package}/dist/guard/leveldb.js`)) as typeof guard;
-const db = new Level(order.directory);
+const config = readChildConfig() as ResourceConfig;
+const { levelFence } = (await import(`${config.package}/dist/guard/leveldb.js`)) as typeof guard;
+const db = new Level(config.directory);
 await db.open();
 const fence = levelFence(db);
-const notebook = new Notebook<Applied>(order.notebook);
+const eventLog = new EventLog<Applied>(config.eventLog);
 
-async function answer(path: string, body: Record<'domain' | 'token' | 'cluster' | 'incarnation', string>) {
+async function handle(path: string, body: Record<'domain' | 'token' | 'cluster' | 'incarnation', string>) {
   const lease: FencedLease = { ...body, token: BigInt(body.token) };
   const { domain } = lease;
   const outcome =
@@ -30,7 +30,7 @@ async function answer(path: string, body: Record<'domain' | 'token' | 'cluster' 
       : await fence.run(lease, async (data) => {
           data.put(domain, String(Number((await data.get(domain)) ?? 0) + 1));
         });
-  if (outcome.status === 'applied') notebook.note({ type: 'applied', at: now(), domain, token: Number(lease.token) });
+  if (outcome.status === 'applied') eventLog.append({ type: 'applied', at: now(), domain, token: Number(lease.token) });
   return { status: outcome.status };
 }
 
@@ -38,12 +38,12 @@ const server = createServer((request, response) => {
   const serve = async (): Promise<void> => {
     let text = '';
     for await (const chunk of request) text += String(chunk);
-    response.end(JSON.stringify(await answer(request.url ?? '', JSON.parse(text) as Parameters<typeof answer>[1])));
+    response.end(JSON.stringify(await handle(request.url ?? '', JSON.parse(text) as Parameters<typeof handle>[1])));
   };
   serve().catch((error: unknown) => {
     response.writeHead(500).end(String(error));
   });
 });
-server.listen(order.port, order.host, () => process.send?.('ready'));
+server.listen(config.port, config.host, () => process.send?.('ready'));
 // Exit with the parent, so that no process outlives the run.
 process.on('disconnect', () => process.exit());

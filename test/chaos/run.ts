@@ -9,24 +9,24 @@ import { PLAIN } from '../support/answers.js';
 import { CLIENT_FAULTS, CONNECTION_FAULTS } from './client-faults.js';
 import { now } from './clock.js';
 import type { Fault, FaultPorts } from './fault.js';
-import { type Counts, Judge } from './judge.js';
+import { type Counts, ChaosChecker } from './judge.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { DISK_FAULTS, NODE_FAULTS } from './node-faults.js';
 import { FaultSchedule } from './schedule.js';
-import { Stage, type StageSettings } from './stage.js';
+import { Testbed, type TestbedSettings } from './stage.js';
 
 /**
  * The time limit for each step after healing: the cluster serves again, the clients finish, and the states converge.
  * Each step takes seconds, but the machine may be busy with other work.
  */
-const HEALED_MS = 120_000;
+const RECOVERY_TIMEOUT_MS = 120_000;
 /** How long a run may go on past its duration to inject the faults that are still due. */
 const OVERTIME_MS = 600_000;
-const LOOK_MS = 2_000;
+const CHECK_INTERVAL_MS = 2_000;
 const REPORT_MS = 30_000;
 
 /** The settings of a run. */
-export interface ChaosSettings extends StageSettings {
+export interface ChaosSettings extends TestbedSettings {
   /** Faults are injected for at least this long, and until each kind has taken effect. */
   readonly ms: number;
   /** Receives a progress line every `REPORT_MS`. */
@@ -44,7 +44,7 @@ export interface ChaosResult {
   /** The faults that this machine cannot inject, each with the reason. */
   readonly skipped: readonly string[];
   /** The directory with the traces. Undefined if there was no violation, in which case they are deleted. */
-  readonly kept: string | undefined;
+  readonly traceDir: string | undefined;
   /** The duration of the run, including setup and teardown. */
   readonly tookMs: number;
 }
@@ -59,11 +59,11 @@ interface Lane {
 /** Runs the chaos test, and stops at the first violation. It ends all its processes, even after an error. */
 export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
   const startedAt = now();
-  const stage = await Stage.create(settings);
-  const judge = new Judge();
+  const testbed = await Testbed.create(settings);
+  const checker = new ChaosChecker();
   const faults = new Map<string, number>();
-  const skipped = typeof stage.disk === 'string' ? [`disk full: ${stage.disk}`] : [];
-  const wrong = (): string[] => [...judge.violations, ...stage.violations()];
+  const skipped = typeof testbed.disk === 'string' ? [`disk full: ${testbed.disk}`] : [];
+  const found = (): string[] => [...checker.violations, ...testbed.violations()];
   const { end } = settings;
   /** Returns true if `work` succeeds. A failure counts as a violation and ends fault injection. */
   const guarded = async (work: Promise<void>): Promise<boolean> => {
@@ -71,61 +71,61 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
       await work;
       return true;
     } catch (error) {
-      judge.violations.add(error instanceof Error ? (error.stack ?? error.message) : String(error));
+      checker.violations.add(error instanceof Error ? (error.stack ?? error.message) : String(error));
       end.abort();
       return false;
     }
   };
   try {
-    await guarded(stage.start());
+    await guarded(testbed.start());
     const endsAt = now() + settings.ms;
     const random = createRandom(settings.seed);
     const lanes: readonly Lane[] = [
-      { faults: [...NODE_FAULTS, ...(typeof stage.disk === 'string' ? [] : DISK_FAULTS)], restMs: 5_000 },
+      { faults: [...NODE_FAULTS, ...(typeof testbed.disk === 'string' ? [] : DISK_FAULTS)], restMs: 5_000 },
       { faults: NETWORK_FAULTS, restMs: 5_000 },
       // Shorter pauses make leases change hands while the cluster is healthy and only their holders are faulty.
       { faults: CLIENT_FAULTS, restMs: 1_500 },
       { faults: CONNECTION_FAULTS, restMs: 3_000 },
     ];
     for (const { name } of lanes.flatMap((lane) => lane.faults)) faults.set(name, 0);
-    const striking = lanes.map((lane) =>
-      guarded(strike(stage, lane, createRandom(nextUint32(random)), faults, end.signal)),
+    const injecting = lanes.map((lane) =>
+      guarded(runLane(testbed, lane, createRandom(nextUint32(random)), faults, end.signal)),
     );
-    const over = new AbortController();
-    const look = (): void => {
+    const done = new AbortController();
+    const checkForEnd = (): void => {
       const due = [...faults].filter(([, count]) => count === 0).map(([name]) => name);
       if (!end.signal.aborted && due.length > 0 && now() > endsAt + OVERTIME_MS) {
-        judge.violations.add(`these faults could not be injected despite repeated attempts: ${due.join(', ')}`);
+        checker.violations.add(`these faults could not be injected despite repeated attempts: ${due.join(', ')}`);
       }
-      if (wrong().length > 0 || (due.length === 0 && now() >= endsAt)) end.abort();
+      if (found().length > 0 || (due.length === 0 && now() >= endsAt)) end.abort();
     };
-    const watching = guarded(watch(stage, judge, settings.print, look, over.signal));
-    const well = await Promise.all(striking);
-    if (well.every((each) => each) && wrong().length === 0) await guarded(heal(stage));
-    over.abort();
-    await watching;
-    for (const event of stage.tail.read(true)) judge.add(event);
-    judge.look(Infinity);
+    const monitoring = guarded(monitor(testbed, checker, settings.print, checkForEnd, done.signal));
+    const succeeded = await Promise.all(injecting);
+    if (succeeded.every((each) => each) && found().length === 0) await guarded(heal(testbed));
+    done.abort();
+    await monitoring;
+    for (const event of testbed.tail.read(true)) checker.add(event);
+    checker.check(Infinity);
   } finally {
-    await stage.close(wrong().length > 0);
+    await testbed.close(found().length > 0);
   }
-  const violations = wrong();
-  const kept = violations.length > 0 ? stage.home : undefined;
-  return { violations, counts: judge.counts, faults, skipped, kept, tookMs: now() - startedAt };
+  const violations = found();
+  const traceDir = violations.length > 0 ? testbed.home : undefined;
+  return { violations, counts: checker.counts, faults, skipped, traceDir, tookMs: now() - startedAt };
 }
 
 /** Ends all faults. Then every node must serve, the clients must exit cleanly, and all states must converge. */
-async function heal(stage: Stage): Promise<void> {
-  stage.tell('all faults have ended');
-  stage.nodes.heal();
-  await untilServing(stage);
-  await Promise.all(stage.workers.map((worker) => worker.end(HEALED_MS)));
-  await stage.nodes.untilEqual(HEALED_MS);
+async function heal(testbed: Testbed): Promise<void> {
+  testbed.log('all faults have ended');
+  testbed.nodes.heal();
+  await untilServing(testbed);
+  await Promise.all(testbed.workers.map((worker) => worker.end(RECOVERY_TIMEOUT_MS)));
+  await testbed.nodes.untilEqual(RECOVERY_TIMEOUT_MS);
 }
 
 /** Injects the faults of one lane, with a pause before each, until `end` is aborted. */
-async function strike(
-  stage: Stage,
+async function runLane(
+  testbed: Testbed,
   { faults, restMs }: Lane,
   random: Random,
   counts: Map<string, number>,
@@ -142,53 +142,53 @@ async function strike(
     const { name } = fault;
     // Each fault has its own random stream, so the number of its draws does not change later faults.
     const own = createRandom(nextUint32(random));
-    const ports: FaultPorts = { stage, random: own, pause: (lowMs, highMs) => wait(own, lowMs, highMs) };
-    stage.tell(`${name} …`);
-    if (await fault.strike(ports)) counts.set(name, (counts.get(name) ?? 0) + 1);
+    const ports: FaultPorts = { testbed, random: own, pause: (lowMs, highMs) => wait(own, lowMs, highMs) };
+    testbed.log(`${name} …`);
+    if (await fault.inject(ports)) counts.set(name, (counts.get(name) ?? 0) + 1);
     else schedule.repeat(fault);
-    stage.tell(`${name} has ended`);
+    testbed.log(`${name} has ended`);
   }
 }
 
 /** Periodically checks the clients' events and the nodes' state hashes, until `done` is aborted. */
-async function watch(
-  stage: Stage,
-  judge: Judge,
+async function monitor(
+  testbed: Testbed,
+  checker: ChaosChecker,
   print: (line: string) => void,
-  look: () => void,
-  over: AbortSignal,
+  checkForEnd: () => void,
+  done: AbortSignal,
 ): Promise<void> {
   const startedAt = now();
   let reportAt = startedAt + REPORT_MS;
-  while (!over.aborted) {
-    await pause(LOOK_MS, undefined, { signal: over }).catch(() => undefined);
-    for (const event of stage.tail.read()) judge.add(event);
-    judge.look(now());
-    await stage.nodes.compareHashes();
-    look();
+  while (!done.aborted) {
+    await pause(CHECK_INTERVAL_MS, undefined, { signal: done }).catch(() => undefined);
+    for (const event of testbed.tail.read()) checker.add(event);
+    checker.check(now());
+    await testbed.nodes.compareHashes();
+    checkForEnd();
     if (now() < reportAt) continue;
     reportAt += REPORT_MS;
-    const { calls, grants, claims, writes, stale } = judge.counts;
-    const wrong = judge.violations.size + stage.violations().length;
+    const { calls, grants, claims, writes, stale } = checker.counts;
+    const found = checker.violations.size + testbed.violations().length;
     print(
-      `${Math.round((now() - startedAt) / 1_000)} s: ${calls} calls, ${grants} grants, ${claims} claims, ${writes} writes, ${stale} stale writes rejected, ${wrong} violations`,
+      `${Math.round((now() - startedAt) / 1_000)} s: ${calls} calls, ${grants} grants, ${claims} claims, ${writes} writes, ${stale} stale writes rejected, ${found} violations`,
     );
   }
 }
 
 /** Waits until an acquire of a new domain succeeds through each node. */
-async function untilServing(stage: Stage): Promise<void> {
-  for (const node of stage.nodes.all) {
+async function untilServing(testbed: Testbed): Promise<void> {
+  for (const node of testbed.nodes.all) {
     const requestId = randomUUID() as RequestId;
     const domain = `healed/${node.name}` as Domain;
     const call = { type: 'acquire', domain, requestId, holder: 'run', ttlMs: 3_000, metadata: [], ...PLAIN } as const;
     await until(
       `${node.name} to grant again after all faults had ended`,
       async () => {
-        const sent = stage.nodes.cluster.call(node, { ...call, seenRevision: ZERO_REVISION }, 5_000);
+        const sent = testbed.nodes.cluster.call(node, { ...call, seenRevision: ZERO_REVISION }, 5_000);
         return await sent.then(({ answer }) => answer.outcome.type === 'granted').catch(() => false);
       },
-      HEALED_MS,
+      RECOVERY_TIMEOUT_MS,
     );
   }
 }

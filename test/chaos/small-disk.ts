@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, statfsSync } from 'node:fs';
 
-const ROOM = '256m';
+const SIZE = '256m';
 /** The space that stays free after `fill`: a few blocks of the log. */
 const LEFT_BYTES = 64 * 1024;
 
@@ -19,7 +19,7 @@ export class SmallDisk {
     if (process.getuid?.() !== 0) return 'not root';
     mkdirSync(path);
     try {
-      execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${ROOM}`, 'tmpfs', path], { stdio: 'pipe' });
+      execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${SIZE}`, 'tmpfs', path], { stdio: 'pipe' });
     } catch (error) {
       return `mount failed: ${String(error)}`;
     }
@@ -34,7 +34,7 @@ export class SmallDisk {
 
   /** Restores the original size. */
   empty(): void {
-    this.#resize(ROOM);
+    this.#resize(SIZE);
   }
 
   /** Unmounts lazily: the files disappear once no process has them open. */

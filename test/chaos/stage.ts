@@ -11,7 +11,7 @@ import { now } from './clock.js';
 import type { Applied, ClientEvent } from './events.js';
 import { Mesh } from './mesh.js';
 import { Nodes } from './nodes.js';
-import type { ResourceOrder, WorkerOrder } from './orders.js';
+import type { ResourceConfig, WorkerConfig } from './orders.js';
 import { SmallDisk } from './small-disk.js';
 import { Tail } from './tail.js';
 
@@ -20,7 +20,7 @@ const HOLDERS = 3;
 const CALLERS = 3;
 
 /** The settings of a {@link Testbed}. */
-export interface StageSettings {
+export interface TestbedSettings {
   readonly seed: number;
   readonly nodes: number;
   /** The root directory of the package under test. */
@@ -30,7 +30,7 @@ export interface StageSettings {
 }
 
 /** The nodes, network, clients and fenced resource of a chaos run. Their traces are in the directory `home`. */
-export class Stage {
+export class Testbed {
   readonly home: string;
   readonly nodes: Nodes;
   readonly mesh: Mesh;
@@ -40,9 +40,9 @@ export class Stage {
   /** The disk of the last node, or the reason why it could not be mounted. */
   readonly disk: SmallDisk | string;
   readonly #startedAt = now();
-  readonly #endNow: () => void;
+  readonly #killNow: () => void;
 
-  private constructor(parts: Pick<Stage, 'home' | 'nodes' | 'mesh' | 'workers' | 'resource' | 'tail' | 'disk'>) {
+  private constructor(parts: Pick<Testbed, 'home' | 'nodes' | 'mesh' | 'workers' | 'resource' | 'tail' | 'disk'>) {
     this.home = parts.home;
     this.nodes = parts.nodes;
     this.mesh = parts.mesh;
@@ -51,16 +51,16 @@ export class Stage {
     this.tail = parts.tail;
     this.disk = parts.disk;
     // No child process may outlive this process, even if it exits without calling `close`.
-    this.#endNow = (): void => {
+    this.#killNow = (): void => {
       for (const { child } of this.nodes.all) child?.kill('SIGKILL');
-      for (const program of [...this.workers, this.resource]) program.endNow();
+      for (const program of [...this.workers, this.resource]) program.killNow();
       if (typeof this.disk !== 'string') this.disk.unmount();
     };
-    process.once('exit', this.#endNow);
+    process.once('exit', this.#killNow);
   }
 
   /** Creates the directories, proxies and programs. It starts no process. */
-  static async create(settings: StageSettings): Promise<Stage> {
+  static async create(settings: TestbedSettings): Promise<Testbed> {
     const home = await mkdtemp(join(tmpdir(), `fencepost-chaos-${settings.seed}-`));
     const cluster = await ProcessCluster.create({ nodes: settings.nodes, package: settings.package });
     const nodes = new Nodes(cluster, home);
@@ -74,7 +74,7 @@ export class Stage {
     const random = createRandom(settings.seed);
     const workers: Program[] = [];
     for (const name of names) {
-      const order = {
+      const config = {
         name,
         endpoints: cluster.nodes.map((node) => mesh.address(name, node.name)),
         resource: `http://127.0.0.1:${port}`,
@@ -83,25 +83,25 @@ export class Stage {
         callers: CALLERS,
       };
       let starts = 0;
-      const again = (): WorkerOrder => ({
-        ...order,
+      const nextConfig = (): WorkerConfig => ({
+        ...config,
         name: `${name}.${++starts}`,
         seed: nextUint32(random),
-        notebook: tail.open(name),
+        eventLog: tail.open(name),
       });
-      workers.push(new Program(name, settings.programs.worker, again, join(home, `${name}.log`)));
+      workers.push(new Program(name, settings.programs.worker, nextConfig, join(home, `${name}.log`)));
     }
     const store = join(home, 'resource');
     await mkdir(store);
-    const again = (): ResourceOrder => ({
+    const nextConfig = (): ResourceConfig => ({
       host: '127.0.0.1',
       port,
       directory: store,
-      notebook: tail.open('resource'),
+      eventLog: tail.open('resource'),
       package: settings.package,
     });
-    const resource = new Program('resource', settings.programs.resource, again, join(home, 'resource.log'));
-    return new Stage({ home, nodes, mesh, workers, resource, tail, disk: SmallDisk.mount(last.dataDir) });
+    const resource = new Program('resource', settings.programs.resource, nextConfig, join(home, 'resource.log'));
+    return new Testbed({ home, nodes, mesh, workers, resource, tail, disk: SmallDisk.mount(last.dataDir) });
   }
 
   /** Starts all processes and waits for a leader. */
@@ -112,7 +112,7 @@ export class Stage {
   }
 
   /** Appends a line with the elapsed time to `story.log`. */
-  tell(text: string): void {
+  log(text: string): void {
     appendFileSync(join(this.home, 'story.log'), `${((now() - this.#startedAt) / 1_000).toFixed(3)} s  ${text}\n`);
   }
 
@@ -127,7 +127,7 @@ export class Stage {
     await this.nodes.kill(this.nodes.all);
     await this.mesh.close();
     this.tail.close();
-    process.off('exit', this.#endNow);
+    process.off('exit', this.#killNow);
     if (keep) {
       for (const { name, dataDir } of this.nodes.all) {
         await cp(dataDir, join(this.home, `${name}.data`), { recursive: true }).catch(() => undefined);

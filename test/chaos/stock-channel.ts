@@ -7,7 +7,7 @@ import { requestOf } from '../../src/wire/public/request-encode.js';
 import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 
 /** How a call ended. */
-export type StockReply =
+export type PlainGrpcReply =
   | { readonly type: 'answer'; readonly answer: Answer; readonly revision: Revision }
   | { readonly type: 'failed'; readonly outcome: 'not-done' | 'unknown'; readonly reason: string };
 
@@ -20,7 +20,7 @@ const OPTIONS = {
 };
 
 /** One plain gRPC channel to each node. It retries nothing. */
-export class StockChannels {
+export class PlainGrpcChannels {
   /** The highest revision in any response. */
   seenRevision: Revision = ZERO_REVISION;
   readonly #endpoints: readonly string[];
@@ -35,7 +35,7 @@ export class StockChannels {
   }
 
   /** Sends one call to the endpoint with the index `at`. */
-  send(at: number, call: Call, timeoutMs: number): Promise<StockReply> {
+  send(at: number, call: Call, timeoutMs: number): Promise<PlainGrpcReply> {
     const endpoint = this.#endpoints[at % this.#endpoints.length] ?? '';
     const client = this.#clients.get(endpoint) ?? new Client(endpoint, credentials.createInsecure(), OPTIONS);
     this.#clients.set(endpoint, client);
@@ -74,7 +74,7 @@ export class StockChannels {
 }
 
 /** Only a node's `not-done` trailer proves that a call had no effect. Any other failed call may still take effect. */
-function failureOf(error: ServiceError | null): StockReply {
+function failureOf(error: ServiceError | null): PlainGrpcReply {
   const text = (name: string): string => String(error?.metadata.get(name)[0] ?? '');
   return {
     type: 'failed',

@@ -3,7 +3,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { now } from './clock.js';
 
-interface Open {
+interface OpenLog {
   readonly file: number;
   /** The start of a line that is not complete yet. */
   rest: string;
@@ -12,7 +12,7 @@ interface Open {
 /** Follows a set of event logs. `at` is the time of an event on the shared clock. */
 export class Tail<E extends { readonly at: number }> {
   readonly #home: string;
-  readonly #files: Open[] = [];
+  readonly #files: OpenLog[] = [];
   readonly #buffer = Buffer.alloc(1 << 20);
   #waiting: E[] = [];
 
@@ -48,7 +48,7 @@ export class Tail<E extends { readonly at: number }> {
     this.#files.length = 0;
   }
 
-  #readOne(open: Open): void {
+  #readOne(open: OpenLog): void {
     for (;;) {
       const bytes = readSync(open.file, this.#buffer, 0, this.#buffer.byteLength, null);
       if (bytes === 0) return;

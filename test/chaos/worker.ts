@@ -4,18 +4,18 @@ import type * as library from '../../src/client/index.js';
 import { Caller } from './caller.js';
 import type { ClientEvent } from './events.js';
 import { hold } from './holder.js';
-import { Keeper } from './keeper.js';
-import { Notebook } from './notebook.js';
+import { BulkHolder } from './keeper.js';
+import { EventLog } from './notebook.js';
 import { observe } from './observer.js';
-import { orderOf, type WorkerOrder } from './orders.js';
-import { StockChannels } from './stock-channel.js';
+import { readChildConfig, type WorkerConfig } from './orders.js';
+import { PlainGrpcChannels } from './stock-channel.js';
 
-const order = orderOf() as WorkerOrder;
-const { connect } = (await import(`${order.package}/dist/client/index.js`)) as typeof library;
-const client = connect({ endpoints: order.endpoints, holder: order.name, callTimeoutMs: 10_000 });
-const channels = new StockChannels(order.endpoints);
-const notebook = new Notebook<ClientEvent>(order.notebook);
-const random = createRandom(order.seed);
+const config = readChildConfig() as WorkerConfig;
+const { connect } = (await import(`${config.package}/dist/client/index.js`)) as typeof library;
+const client = connect({ endpoints: config.endpoints, holder: config.name, callTimeoutMs: 10_000 });
+const channels = new PlainGrpcChannels(config.endpoints);
+const eventLog = new EventLog<ClientEvent>(config.eventLog);
+const random = createRandom(config.seed);
 
 const end = new AbortController();
 const stopped = (): boolean => end.signal.aborted;
@@ -30,17 +30,17 @@ process.on('disconnect', () => process.exit());
 process.send?.('ready');
 
 const loops: Promise<void>[] = [];
-for (let at = 1; at <= order.holders; at++) {
-  const own = { name: `${order.name}/holder-${at}`, random: createRandom(nextUint32(random)) };
-  loops.push(hold({ ...own, client, notebook, resource: order.resource, stopped }));
+for (let at = 1; at <= config.holders; at++) {
+  const own = { name: `${config.name}/holder-${at}`, random: createRandom(nextUint32(random)) };
+  loops.push(hold({ ...own, client, eventLog, resource: config.resource, stopped }));
 }
-for (let at = 1; at <= order.callers; at++) {
-  const own = { name: `${order.name}/caller-${at}`, random: createRandom(nextUint32(random)) };
-  loops.push(new Caller({ ...own, channels, notebook, stopped }).run());
+for (let at = 1; at <= config.callers; at++) {
+  const own = { name: `${config.name}/caller-${at}`, random: createRandom(nextUint32(random)) };
+  loops.push(new Caller({ ...own, channels, eventLog, stopped }).run());
 }
-const own = { name: `${order.name}/keeper`, random: createRandom(nextUint32(random)) };
-loops.push(new Keeper({ ...own, channels, notebook, stopped }).run());
-loops.push(observe({ name: `${order.name}/observer`, client, notebook, stop: end.signal }));
+const own = { name: `${config.name}/keeper`, random: createRandom(nextUint32(random)) };
+loops.push(new BulkHolder({ ...own, channels, eventLog, stopped }).run());
+loops.push(observe({ name: `${config.name}/observer`, client, eventLog, stop: end.signal }));
 await Promise.all(loops);
 await client.close();
 channels.close();

@@ -13,7 +13,11 @@ async function filled() {
     code: 0,
     out: expect.stringContaining('--peer-key-file n1/peer-key.pem') as string,
   });
-  return { folder, again, read: (name: string) => new X509Certificate(readFileSync(join(folder, `${name}.pem`))) };
+  return {
+    folder,
+    resend: again,
+    read: (name: string) => new X509Certificate(readFileSync(join(folder, `${name}.pem`))),
+  };
 }
 
 describe('fencepost cert', () => {
@@ -27,7 +31,7 @@ describe('fencepost cert', () => {
   });
 
   it('run again keeps the authorities and issues anew; only their owner reads keys', async () => {
-    const { folder, again, read } = await filled();
+    const { folder, resend: again, read } = await filled();
     const [authority, client] = [read('ca/ca'), read('app/client')];
     chmodSync(join(folder, 'app/client-key.pem'), 0o644);
     await again();
@@ -38,7 +42,7 @@ describe('fencepost cert', () => {
   });
 
   it('does not replace an authority that has lost its key', async () => {
-    const { folder, again, read } = await filled();
+    const { folder, resend: again, read } = await filled();
     const { serialNumber } = read('ca/ca');
     rmSync(join(folder, 'ca/ca-key.pem'));
     expect(await again()).toMatchObject({

@@ -6,7 +6,7 @@ import type { Cluster } from '../../src/cli/cluster.js';
 import type { Io } from '../../src/cli/io.js';
 import { runProgram } from '../../src/cli/program.js';
 import { errorWith, type FencepostError } from '../../src/client/errors.js';
-import type { AnswerTo } from '../../src/client/rpc/retry.js';
+import type { ResponseTo } from '../../src/client/rpc/retry.js';
 import type { Observation } from '../../src/client/watch/observe.js';
 
 export const TOKEN = '1796000000000041';
@@ -75,7 +75,7 @@ export async function run(
         calls.push(call);
         const reply = replies(call, endpoint);
         if (reply instanceof Error) return Promise.reject(reply);
-        return Promise.resolve({ answer: reply as AnswerTo<C>, header: HEADER });
+        return Promise.resolve({ answer: reply as ResponseTo<C>, header: HEADER });
       };
       return {
         endpoints,

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { examine } from '../../src/cli/fence/doctor.js';
+import { doctor } from '../../src/cli/fence/doctor.js';
 import { show } from '../../src/cli/fence/show.js';
 import type { Io } from '../../src/cli/io.js';
 import type { FenceStore } from '../../src/guard/admin/store.js';
@@ -77,7 +77,7 @@ describe('more rows than a function may have arguments', () => {
   it('in fence doctor', async () => {
     let printed = 0;
     const io = { out: () => printed++ } as unknown as Io;
-    expect(await examine(store, undefined, io, false)).toBe(1);
+    expect(await doctor(store, undefined, io, false)).toBe(1);
     expect(printed).toBe(COUNT + 1);
   });
 });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type Orders, type Outcome, supervise } from '../../src/cli/supervise.js';
+import { type SuperviseOptions, type Outcome, supervise } from '../../src/cli/supervise.js';
 import { LeaseLostError } from '../../src/client/errors.js';
 
 let folder = '';
@@ -27,7 +27,10 @@ class Supervised {
   readonly outcome: Promise<Outcome>;
   ended = false;
 
-  constructor(command: readonly string[], more: Partial<Orders> & { leftMs?: (self: Supervised) => number } = {}) {
+  constructor(
+    command: readonly string[],
+    more: Partial<SuperviseOptions> & { leftMs?: (self: Supervised) => number } = {},
+  ) {
     const { leftMs, ...orders } = more;
     if (leftMs !== undefined) this.leftMs = () => leftMs(this);
     this.outcome = supervise(

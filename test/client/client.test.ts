@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { DirectoryId, NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { Lease } from '../../src/client/lease/lease.js';
-import { BASE, REFUSED, SILENT, answered, clientWorld as setUp, generous, settle, within } from './world.js';
+import { BASE, REFUSED, SILENT, successReply, clientWorld as setUp, grantEverything, settle, within } from './world.js';
 
 const TTL = 15_000;
 
@@ -33,12 +33,12 @@ describe('a lease', () => {
 
   test('lost: the signal aborts with LEASE_LOST, and Release goes out in the background', async () => {
     const { time, net, lease, losses } = await leaseOf();
-    net.answer = () => undefined;
+    net.respond = () => undefined;
     await time.run(14_600);
     expect(lease.isHeld()).toBe(false);
     expect(losses).toMatchObject([{ code: 'LEASE_LOST', domain: 'd', token: lease.token, ended: undefined }]);
     expect(net.last('release').call.lease).toEqual({ domain: 'd', token: BASE + 101 });
-    net.answer = generous();
+    net.respond = grantEverything();
     await time.run(10_000);
     expect(lease.isHeld()).toBe(false);
     expect(losses).toHaveLength(1);
@@ -47,10 +47,10 @@ describe('a lease', () => {
   test('lost, with a cool-down: no Release goes out, which would open the domain at once', async () => {
     const { time, net, client } = setUp();
     const lease = await within(time, 100, client.acquire('d', { ttlMs: TTL, coolDownMs: 60_000 }));
-    net.answer = () => undefined;
+    net.respond = () => undefined;
     await time.run(TTL);
     expect(lease.state).toBe('lost');
-    net.answer = generous();
+    net.respond = grantEverything();
     await time.run(TTL);
     expect(net.of('release')).toEqual([]);
   });
@@ -63,7 +63,7 @@ describe('a lease', () => {
     await time.run(10 * TTL);
     // Renewed after a third of the TTL.
     expect(lease.leftMs()).toBeGreaterThan(safe - TTL / 3 - 100);
-    net.answer = () => undefined;
+    net.respond = () => undefined;
     const before = lease.leftMs();
     await time.run(2_000);
     expect(lease.leftMs()).toBe(before - 2_000);
@@ -77,11 +77,11 @@ describe('a lease', () => {
   test('released while no node answers: waited for as long as one call takes, tried until the lease is over', async () => {
     const { time, net, client } = setUp({ callTimeoutMs: 1_000 });
     const lease = await within(time, 100, client.acquire('d', { ttlMs: TTL }));
-    net.answer = () => undefined;
+    net.respond = () => undefined;
     await within(time, 1_100, lease.release());
-    net.answer = () => REFUSED;
+    net.respond = () => REFUSED;
     await time.run(8_000);
-    net.answer = generous();
+    net.respond = grantEverything();
     const before = net.of('release').length;
     await time.run(5_000);
     expect(net.of('release').length).toBeGreaterThan(before);
@@ -92,7 +92,7 @@ describe('a lease', () => {
 
   test('ended by the cluster: lost with the reason, and no Release', async () => {
     const { time, net, lease, losses } = await leaseOf();
-    const answer = net.answer;
+    const answer = net.respond;
     const ended = {
       lease: undefined,
       reason: 'force_released',
@@ -100,9 +100,9 @@ describe('a lease', () => {
       note: 'stuck',
       currentToken: 0 as Revision,
     } as const;
-    net.answer = (arrived) =>
+    net.respond = (arrived) =>
       arrived.call.type === 'renew'
-        ? answered({ type: 'renew', results: [{ type: 'ended', ended }] })
+        ? successReply({ type: 'renew', results: [{ type: 'ended', ended }] })
         : answer(arrived);
     await time.run(TTL / 3);
     expect(losses).toMatchObject([{ code: 'LEASE_LOST', ended: { reason: 'force_released', note: 'stuck' } }]);
@@ -113,9 +113,9 @@ describe('a lease', () => {
 
   test('a node that goes silent in the middle: renewed at another before the deadline', async () => {
     const { time, net, lease } = await leaseOf(3_000);
-    const answer = net.answer;
+    const answer = net.respond;
     const leader = net.last('acquire').endpoint;
-    net.answer = (arrived) => (arrived.endpoint === leader ? undefined : answer(arrived));
+    net.respond = (arrived) => (arrived.endpoint === leader ? undefined : answer(arrived));
     await time.run(60_000);
     expect(lease.isHeld()).toBe(true);
     expect(new Set(net.of('renew').map(({ endpoint }) => endpoint)).size).toBeGreaterThan(1);
@@ -123,8 +123,8 @@ describe('a lease', () => {
 
   test('two of three endpoints refuse for ever', async () => {
     const { time, net, lease } = await leaseOf(3_000);
-    const answer = net.answer;
-    net.answer = (arrived) => (arrived.endpoint === 'c:1' ? answer(arrived) : SILENT);
+    const answer = net.respond;
+    net.respond = (arrived) => (arrived.endpoint === 'c:1' ? answer(arrived) : SILENT);
     await time.run(60_000);
     expect(lease.isHeld()).toBe(true);
   });
@@ -139,7 +139,7 @@ describe('a lease', () => {
   test('is never replaced: what the domain’s next lease gets, this one does not see', async () => {
     const { time, net, client, lease } = await leaseOf(3_000);
     time.stall(20_000);
-    net.answer = generous();
+    net.respond = grantEverything();
     const next = await within(time, 1_000, client.acquire('d', { ttlMs: 3_000 }));
     expect(next.isHeld()).toBe(true);
     expect(lease.isHeld()).toBe(false);
@@ -180,8 +180,8 @@ describe('close', () => {
   test('ends an acquire that is under way, and withdraws it', async () => {
     const { time, net, client } = setUp();
     await within(time, 100, client.acquire('other'));
-    const answer = net.answer;
-    net.answer = (arrived) => (arrived.call.type === 'acquire' ? undefined : answer(arrived));
+    const answer = net.respond;
+    net.respond = (arrived) => (arrived.call.type === 'acquire' ? undefined : answer(arrived));
     const acquiring = client.acquire('d');
     const failed = expect(acquiring).rejects.toMatchObject({ code: 'CLOSED' });
     await settle();
@@ -193,7 +193,7 @@ describe('close', () => {
   test('does not wait longer than two seconds for a cluster that is gone', async () => {
     const { time, net, client } = setUp();
     await within(time, 100, client.acquire('d'));
-    net.answer = () => undefined;
+    net.respond = () => undefined;
     await within(time, 2_100, client.close());
     expect(time.timers).toBe(0);
   });
@@ -202,10 +202,10 @@ describe('close', () => {
 describe('plain calls', () => {
   test('verify, get, release and renew by token', async () => {
     const { time, net, client } = setUp();
-    const answer = net.answer;
-    net.answer = (arrived) =>
+    const answer = net.respond;
+    net.respond = (arrived) =>
       arrived.call.type === 'verify'
-        ? answered({ type: 'verify', outcome: { type: 'live', ttlMs: 5_000 } })
+        ? successReply({ type: 'verify', outcome: { type: 'live', ttlMs: 5_000 } })
         : answer(arrived);
     expect(await within(time, 100, client.verify('d', 5n))).toEqual({ current: true, ttlMs: 5_000 });
     expect(await within(time, 100, client.get('d'))).toEqual({
@@ -223,10 +223,10 @@ describe('plain calls', () => {
 
   test('status asks each endpoint once and shows which one is silent', async () => {
     const { time, net, client } = setUp();
-    net.answer = ({ endpoint }) =>
+    net.respond = ({ endpoint }) =>
       endpoint === 'b:1'
         ? SILENT
-        : answered({
+        : successReply({
             type: 'getStatus',
             node: endpoint[0] as NodeId,
             leader: 'a' as NodeId,
@@ -256,7 +256,8 @@ test('a change of the members is asked for as it was given, and its progress sho
   const { time, net, client } = setUp();
   const directory = 'a'.repeat(32) as DirectoryId;
   const member = { node: 'n3' as NodeId, directory, peerAddress: 'c:1', voter: true, reachable: true, lag: 0 };
-  net.answer = () => answered({ type: 'changeMembers', done: false, progress: 'n3 is catching up', members: [member] });
+  net.respond = () =>
+    successReply({ type: 'changeMembers', done: false, progress: 'n3 is catching up', members: [member] });
   const progress = await within(time, 100, client.changeMembers({ type: 'replace', node: 'n3' }, true));
   expect(progress).toEqual({ done: false, progress: 'n3 is catching up', members: [member] });
   const change = { type: 'replace', node: 'n3', peerAddress: undefined };

@@ -10,7 +10,7 @@ import {
   type FencepostError,
   LeaseLostError,
   NotGrantedError,
-  retold,
+  rewrapError,
 } from '../../src/client/errors.js';
 import * as main from '../../src/client/index.js';
 import { markdownTable } from '../support/markdown.js';
@@ -58,7 +58,7 @@ describe('an error', () => {
 
   it('told again keeps class and code', () => {
     const first = errorWith('UNREACHABLE', 'one', { outcome: 'not-done' });
-    const again = retold(first, 'two', { outcome: 'unknown', cause: first });
+    const again = rewrapError(first, 'two', { outcome: 'unknown', cause: first });
     expect(again).toBeInstanceOf(main.UnreachableError);
     expect(again).toMatchObject({ code: 'UNREACHABLE', message: 'two', outcome: 'unknown', cause: first });
   });

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
-import { systemSurroundings } from '../../src/client/runtime.js';
-import { standStill } from './stub-server.js';
+import { systemRuntime } from '../../src/client/runtime.js';
+import { blockEventLoop } from './stub-server.js';
 import { settle } from './world.js';
 
 test('a timer that is overdue fires behind what had arrived; one that was cancelled never', async () => {
@@ -11,7 +11,7 @@ test('a timer that is overdue fires behind what had arrived; one that was cancel
   const accepted = once(server, 'connection') as Promise<[Socket]>;
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
   const [other] = await accepted;
-  const { timers } = systemSurroundings();
+  const { timers } = systemRuntime();
   const order: string[] = [];
   socket.on('data', () => order.push('data'));
   await settle();
@@ -23,7 +23,7 @@ test('a timer that is overdue fires behind what had arrived; one that was cancel
     });
   });
   timers.set(1, () => order.push('cancelled'))();
-  standStill(50);
+  blockEventLoop(50);
   await fired;
   expect(order).toEqual(['data', 'timer']);
   socket.destroy();

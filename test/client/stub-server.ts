@@ -20,7 +20,7 @@ import { type OperationOutcome, PIPELINE_METHOD, ResponseBatch } from '../../src
 import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 import { failureToStatus } from '../../src/wire/public/status.js';
 import type { WireRequest } from '../../src/wire/public/types.js';
-import { BASE, generous, header, requestId } from './world.js';
+import { BASE, grantEverything, header, requestId } from './world.js';
 
 /** The clean-up steps of the current test. Call {@link endAll} in `afterEach` to run them. */
 export const cleanUp: (() => Promise<void> | void)[] = [];
@@ -55,13 +55,13 @@ export async function serve(handler: Handler, { pipeline = true } = {}): Promise
     done: sendUnaryData<PublicResponse>,
   ): void => {
     calls.push(request);
-    const said = handler(request);
-    if (said === undefined) return;
-    if (!('reason' in said)) {
-      done(null, said);
+    const response = handler(request);
+    if (response === undefined) return;
+    if (!('reason' in response)) {
+      done(null, response);
       return;
     }
-    const status = failureToStatus(said);
+    const status = failureToStatus(response);
     const metadata = new Metadata();
     for (const [key, value] of status.trailers)
       metadata.add(key, typeof value === 'string' ? value : Buffer.from(value));
@@ -81,14 +81,14 @@ export async function serve(handler: Handler, { pipeline = true } = {}): Promise
       for (const { id, request } of operations) {
         if (request === undefined) throw new Error('an operation without a request');
         calls.push(request);
-        const said = handler(request);
-        if (said === undefined) continue;
-        if ('reason' in said) {
-          results.add(id, { type: 'failure', failure: said });
+        const response = handler(request);
+        if (response === undefined) continue;
+        if ('reason' in response) {
+          results.add(id, { type: 'failure', failure: response });
           continue;
         }
-        of = said.header ?? of;
-        results.add(id, { type: 'answer', answer: said.answer as PipelineAnswer });
+        of = response.header ?? of;
+        results.add(id, { type: 'answer', answer: response.answer as PipelineAnswer });
       }
       if (results.count > 0) raw.write(results.finish(of));
     });
@@ -132,7 +132,7 @@ export async function silentPeer(): Promise<{ address: string; accepted: () => n
 }
 
 /** Returns a loopback address with no listener. */
-export async function nobody(): Promise<string> {
+export async function unusedAddress(): Promise<string> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
@@ -141,7 +141,7 @@ export async function nobody(): Promise<string> {
 }
 
 /** Blocks the event loop for `ms`, like a long computation or a garbage collection. */
-export function standStill(ms: number): void {
+export function blockEventLoop(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
@@ -173,8 +173,8 @@ export const ACQUIRE: AcquireCall = {
 };
 
 /** Returns a handler that responds like `grantEverything`. */
-export function generously(node = 'n1', leader = 'n1'): Handler {
-  const answer = generous();
+export function grantingHandler(node = 'n1', leader = 'n1'): Handler {
+  const answer = grantEverything();
   return (request) => {
     const reply = answer({ call: callOf(request) });
     if (reply.type !== 'answer') throw new Error(`no response to ${request.type}`);

@@ -10,7 +10,7 @@ import { type Client, createClient } from '../../src/client/client.js';
 import type { Reading } from '../../src/client/clock.js';
 import type { ConnectOptions } from '../../src/client/options.js';
 import type { Channel, Reply } from '../../src/client/rpc/channel.js';
-import type { Surroundings } from '../../src/client/runtime.js';
+import type { Runtime } from '../../src/client/runtime.js';
 import { domainAnswer, notGranted } from '../support/answers.js';
 import { FakeWatches } from './watch/world.js';
 
@@ -28,9 +28,9 @@ export class FakeTime {
   #order = 0;
   #ids = 0;
   /** The value that `random()` returns. */
-  chance = 0;
+  randomValue = 0;
 
-  readonly surroundings: Surroundings = {
+  readonly runtime: Runtime = {
     clocks: { read: () => this.reading, uptimeStepMs: () => this.stepMs },
     timers: {
       set: (delayMs, fire) => {
@@ -41,7 +41,7 @@ export class FakeTime {
         };
       },
     },
-    random: () => this.chance,
+    random: () => this.randomValue,
     newRequestId: () => requestId(++this.#ids),
   };
 
@@ -103,7 +103,7 @@ export interface Arrived {
 export class FakeNet {
   readonly arrived: Arrived[] = [];
   readonly closed: string[] = [];
-  answer: (arrived: Arrived) => Reply | undefined = () => undefined;
+  respond: (arrived: Arrived) => Reply | undefined = () => undefined;
 
   readonly open = (endpoint: string): Channel => ({
     send: (call, timeoutMs, done) => {
@@ -119,7 +119,7 @@ export class FakeNet {
         },
       };
       this.arrived.push(arrived);
-      const reply = this.answer(arrived);
+      const reply = this.respond(arrived);
       if (reply !== undefined) {
         queueMicrotask(() => {
           arrived.reply(reply);
@@ -175,12 +175,12 @@ export function header(more: Partial<Header> = {}): Header {
 }
 
 /** Returns a successful reply with a header. */
-export function answered(answer: Answer, more: Partial<Header> = {}): Reply {
+export function successReply(answer: Answer, more: Partial<Header> = {}): Reply {
   return { type: 'answer', header: header(more), answer, version: '' };
 }
 
 /** Returns an error reply from a node. */
-export function refused(
+export function errorReply(
   reason: Reason,
   more: { outcome?: 'not-done' | 'unknown'; revision?: number; retryDelayMs?: number } = {},
 ): Reply {
@@ -189,27 +189,27 @@ export function refused(
 }
 
 /** No response, although the node may have received the call. */
-export const SILENT: Reply = { type: 'silent', reached: true, why: 'the connection broke' };
+export const SILENT: Reply = { type: 'noResponse', reached: true, why: 'the connection broke' };
 
 /** No connection. */
-export const REFUSED: Reply = { type: 'silent', reached: false, why: 'connection refused' };
+export const REFUSED: Reply = { type: 'noResponse', reached: false, why: 'connection refused' };
 
 /** Responds like a cluster that grants everything: tokens count up, renewals are live, and releases succeed. */
-export function generous(): (arrived: { readonly call: Call }) => Reply {
+export function grantEverything(): (arrived: { readonly call: Call }) => Reply {
   let token = BASE + 100;
   return ({ call }) => {
     switch (call.type) {
       case 'acquire':
         token++;
-        return answered(granted(call.domain, call.requestId, token, call.ttlMs), { revision: token as Revision });
+        return successReply(granted(call.domain, call.requestId, token, call.ttlMs), { revision: token as Revision });
       case 'renew':
-        return answered({ type: 'renew', results: call.leases.map(() => ({ type: 'live', ttlMs: 15_000 })) });
+        return successReply({ type: 'renew', results: call.leases.map(() => ({ type: 'live', ttlMs: 15_000 })) });
       case 'release':
-        return answered({ type: 'release', released: true, ended: undefined });
+        return successReply({ type: 'release', released: true, ended: undefined });
       case 'withdraw':
-        return answered({ type: 'withdraw' });
+        return successReply({ type: 'withdraw' });
       case 'get':
-        return answered(domainAnswer(call.domain));
+        return successReply(domainAnswer(call.domain));
       case 'verify':
       case 'list':
       case 'forceRelease':
@@ -218,7 +218,7 @@ export function generous(): (arrived: { readonly call: Call }) => Reply {
       case 'changeMembers':
       case 'getStatus':
       case 'getStateHash':
-        return refused('INTERNAL');
+        return errorReply('INTERNAL');
     }
   };
 }
@@ -257,9 +257,9 @@ export function clientWorld(options: Partial<ConnectOptions> = {}): {
   const time = new FakeTime();
   const net = new FakeNet();
   const watches = new FakeWatches();
-  net.answer = generous();
+  net.respond = grantEverything();
   const settings = { endpoints: ['a:1', 'b:1', 'c:1'], holder: 'tester', ...options };
-  return { time, net, watches, client: createClient(settings, time.surroundings, net.open, watches.open) };
+  return { time, net, watches, client: createClient(settings, time.runtime, net.open, watches.open) };
 }
 
 /** Advances time until the promise settles. Throws if that takes longer than `ms`. */

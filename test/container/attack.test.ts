@@ -55,14 +55,14 @@ afterAll(async () => {
 });
 
 /** Waits until one of the other two nodes is the leader and has granted a lease to both workers. */
-async function untilSucceeded(old: GetStatusAnswer): Promise<void> {
+async function untilReplaced(old: GetStatusAnswer): Promise<void> {
   const next = await cluster.untilLeader(others(old.node));
   expect(next.term).toBeGreaterThan(old.term);
   await load.untilGrantedAbove(next.lastRevision);
 }
 
 /** Waits until all three nodes follow one leader and apply its new grants to both workers. */
-async function untilWhole(): Promise<void> {
+async function untilHealthy(): Promise<void> {
   const { lastRevision } = await cluster.untilLeader();
   await load.untilGrantedAbove(lastRevision);
   for (const node of NODES)
@@ -93,7 +93,7 @@ async function write(lease: object, incarnation: string | undefined): Promise<un
 describe('under load', () => {
   afterEach(async ({ task }) => {
     if (task.result?.state !== 'pass') return;
-    await Promise.all([untilWhole(), load.untilWritten()]);
+    await Promise.all([untilHealthy(), load.untilWritten()]);
     expect(load.violations()).toEqual([]);
   });
 
@@ -103,11 +103,11 @@ describe('under load', () => {
     while (gaps.length < KILLS) {
       const leader = await cluster.untilLeader();
       const from = now();
-      await cluster.order('kill', leader.node);
+      await cluster.dockerCommand('kill', leader.node);
       expect(await cluster.exitCode(leader.node)).toBe(KILLED);
-      await untilSucceeded(leader);
+      await untilReplaced(leader);
       gaps.push(Math.round(now() - from));
-      await cluster.order('start', leader.node);
+      await cluster.dockerCommand('start', leader.node);
     }
     gaps.sort((a, b) => a - b);
     console.log(
@@ -120,9 +120,9 @@ describe('under load', () => {
     const leader = await cluster.untilLeader();
     const old = await acquire('paused --ttl-ms 8000');
     expect(await write(old, incarnation)).toEqual({ status: 'applied' });
-    await cluster.order('pause', leader.node);
-    const [next] = await Promise.all([acquire('paused --wait-ms 90000'), untilSucceeded(leader)]);
-    await cluster.order('unpause', leader.node);
+    await cluster.dockerCommand('pause', leader.node);
+    const [next] = await Promise.all([acquire('paused --wait-ms 90000'), untilReplaced(leader)]);
+    await cluster.dockerCommand('unpause', leader.node);
     expect(Number(next.token)).toBeGreaterThan(Number(old.token));
     expect(await write(next, incarnation)).toEqual({ status: 'applied' });
     expect(await write(old, incarnation)).toEqual({ status: 'stale' });
@@ -138,11 +138,11 @@ describe('under load', () => {
         () => false,
       );
     await until('the leader to be ready', () => probe('/readyz'));
-    await docker('network', 'disconnect', network.name, network.full(leader.node));
-    await untilSucceeded(leader);
+    await docker('network', 'disconnect', network.name, network.fullName(leader.node));
+    await untilReplaced(leader);
     await until('the old leader not to be ready', async () => !(await probe('/readyz')));
     expect(await probe('/livez')).toBe(true);
-    await docker('network', 'connect', network.name, network.full(leader.node));
+    await docker('network', 'connect', network.name, network.fullName(leader.node));
     await network.locate(leader.node);
   });
 
@@ -155,9 +155,9 @@ describe('under load', () => {
       if (PACKETS_MISSING !== undefined) context.skip(PACKETS_MISSING);
       const leader = await cluster.untilLeader();
       const peers = await Promise.all(others(leader.node).map((node) => network.locate(node)));
-      await using cut = await drop(network.full(leader.node), hook, `ip ${field} { ${peers.join(', ')} }`);
+      await using cut = await drop(network.fullName(leader.node), hook, `ip ${field} { ${peers.join(', ')} }`);
       await cluster.untilStatus(leader.node, 'to step down', ({ role }) => role !== 'leader');
-      await untilSucceeded(leader);
+      await untilReplaced(leader);
       expect(await cut.count()).toBeGreaterThan(0);
     },
   );
@@ -165,7 +165,7 @@ describe('under load', () => {
   it("the leader's packets take 40 ± 10 ms each way, then one in ten is lost too", async (context) => {
     if (PACKETS_MISSING !== undefined) context.skip(PACKETS_MISSING);
     const { node } = await cluster.untilLeader();
-    const delayed = await delay(network.full(node), 40, 10);
+    const delayed = await delay(network.fullName(node), 40, 10);
     context.onTestFinished(async () => {
       await delayed[Symbol.asyncDispose]();
     });
@@ -174,9 +174,9 @@ describe('under load', () => {
       await cluster.untilStatus(node, 'to answer', () => true);
       expect(now() - from).toBeGreaterThan(55);
     }
-    await using loss = await drop(network.full(node), 'input', 'iifname != lo numgen random mod 10 == 0');
+    await using loss = await drop(network.fullName(node), 'input', 'iifname != lo numgen random mod 10 == 0');
     await until('100 lost packets', async () => {
-      await untilWhole();
+      await untilHealthy();
       return (await loss.count()) >= 100;
     });
   });
@@ -196,13 +196,13 @@ describe('under load', () => {
       );
     });
     await cluster.freeVolume();
-    await untilWhole();
+    await untilHealthy();
     await cluster.fillVolume(0);
     expect(await cluster.exitCode(SMALL)).toBe(74);
     expect(cluster.log(SMALL)).toMatch(/no space left/i);
     await load.untilGrantedAbove((await cluster.untilLeader(others(SMALL))).lastRevision);
     await cluster.freeVolume();
-    await cluster.order('start', SMALL);
+    await cluster.dockerCommand('start', SMALL);
   });
 
   it.for([
@@ -214,11 +214,11 @@ describe('under load', () => {
       const { token } = await acquire(`${command} --ttl-ms 300000`);
       const addresses = () => Promise.all(NODES.map(async (node) => ({ node, address: await network.locate(node) })));
       const before = await addresses();
-      await cluster.order(command, ...NODES);
+      await cluster.dockerCommand(command, ...NODES);
       for (const node of NODES) expect(await cluster.exitCode(node)).toBe(code);
       // The engine gives out the lowest address that is free.
       for (const { node } of [...before].sort((a, b) => b.address.localeCompare(a.address)))
-        await cluster.order('start', node);
+        await cluster.dockerCommand('start', node);
       expect(await addresses()).not.toEqual(before);
       await cluster.untilLeader();
       await cluster.exec('n1', `fencepost verify ${command} ${token}`);
@@ -236,9 +236,9 @@ describe('under load', () => {
     await cluster.exec('n1', printed());
     expect([lost, undefined]).not.toContain(seat(await cluster.untilLeader()));
     // Without n1, a grant is possible only if the replacement node votes.
-    await cluster.order('kill', 'n1');
+    await cluster.dockerCommand('kill', 'n1');
     await load.untilGrantedAbove((await cluster.untilLeader(others('n1'))).lastRevision);
-    await cluster.order('start', 'n1');
+    await cluster.dockerCommand('start', 'n1');
   });
 });
 

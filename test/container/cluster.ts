@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import type { Answer, Call, GetStatusAnswer } from '../../src/base/api.js';
-import { StockChannels } from '../chaos/stock-channel.js';
+import { PlainGrpcChannels } from '../chaos/stock-channel.js';
 import { until } from '../process/cluster.js';
 import { docker, inspect } from './engine.js';
 import type { Network } from './network.js';
@@ -28,16 +28,16 @@ export class ContainerCluster {
   /** Client addresses for programs on the host. Empty until {@link start} has run. */
   readonly outside: string[] = [];
   readonly #network: Network;
-  readonly #channels = new StockChannels(this.outside);
+  readonly #channels = new PlainGrpcChannels(this.outside);
 
   constructor(network: Network) {
     this.#network = network;
-    this.inside = NODES.map((node) => `${network.full(node)}:7101`);
+    this.inside = NODES.map((node) => `${network.fullName(node)}:7101`);
   }
 
   /** Starts the containers and waits until the cluster has bootstrapped and elected a leader. */
   async start(): Promise<void> {
-    const volume = this.#network.full(SMALL);
+    const volume = this.#network.fullName(SMALL);
     const tmpfs = ['type=tmpfs', 'device=tmpfs', 'o=size=128m,uid=65532,gid=65532'];
     await docker('volume', 'create', ...tmpfs.flatMap((option) => ['--opt', option]), volume);
     // A tmpfs is emptied when the last container that mounts it stops, so a second container keeps it mounted.
@@ -47,27 +47,27 @@ export class ContainerCluster {
       .withBindMounts([{ source: volume, target: DATA }])
       .start();
     await Promise.all(NODES.map((node) => this.#create(node)));
-    for (const node of NODES) this.outside.push(await this.#network.entrance(node, 7101));
+    for (const node of NODES) this.outside.push(await this.#network.proxyTo(node, 7101));
     await this.untilLeader();
   }
 
   /** Runs a `docker` command on the containers of these nodes. */
-  async order(command: 'kill' | 'stop' | 'start' | 'pause' | 'unpause', ...nodes: string[]): Promise<void> {
-    await docker(command, ...nodes.map((node) => this.#network.full(node)));
+  async dockerCommand(command: 'kill' | 'stop' | 'start' | 'pause' | 'unpause', ...nodes: string[]): Promise<void> {
+    await docker(command, ...nodes.map((node) => this.#network.fullName(node)));
     if (command === 'start') await Promise.all(nodes.map((node) => this.#network.locate(node)));
   }
 
   /** Waits for a node's container to exit and returns the exit code. */
   async exitCode(node: string): Promise<number> {
-    const container = this.#network.full(node);
+    const container = this.#network.fullName(node);
     await until(`${node} to end`, async () => (await inspect(container, '.State.Status')) === 'exited');
     return Number(await inspect(container, '.State.ExitCode'));
   }
 
   /** Deletes a node's container and volume, and starts a new one with the same settings. */
   async recreateEmpty(node: string): Promise<void> {
-    await docker('rm', '--force', this.#network.full(node));
-    await docker('volume', 'rm', this.#network.full(node));
+    await docker('rm', '--force', this.#network.fullName(node));
+    await docker('volume', 'rm', this.#network.fullName(node));
     await this.#create(node);
     await this.#network.locate(node);
   }
@@ -87,12 +87,12 @@ export class ContainerCluster {
 
   /** Runs a command line in a container of the network and returns its standard output. */
   exec(node: string, line: string): Promise<string> {
-    return docker('exec', this.#network.full(node), ...line.split(' '));
+    return docker('exec', this.#network.fullName(node), ...line.split(' '));
   }
 
   /** Returns everything that a node's container has written to standard error since it was created. */
   log(node: string): string {
-    return spawnSync('docker', ['logs', this.#network.full(node)], { encoding: 'utf8', maxBuffer: 2 ** 28 }).stderr;
+    return spawnSync('docker', ['logs', this.#network.fullName(node)], { encoding: 'utf8', maxBuffer: 2 ** 28 }).stderr;
   }
 
   /** Sends one call to one node. Returns undefined if the call fails or takes more than two seconds. */
@@ -128,15 +128,15 @@ export class ContainerCluster {
   ): Promise<GetStatusAnswer> {
     let found: GetStatusAnswer | undefined;
     let seen: GetStatusAnswer[] = [];
-    const look = async (): Promise<boolean> => {
+    const poll = async (): Promise<boolean> => {
       const answers = await Promise.all(nodes.map((node) => this.ask(node, { type: 'getStatus' })));
       seen = answers.filter((status) => status !== undefined);
       if (seen.length === nodes.length) found = pick(seen);
       return found !== undefined;
     };
-    const story = (): string =>
+    const diagnostics = (): string =>
       [JSON.stringify(seen), ...NODES.map((node) => this.log(node).slice(-2_000))].join('\n---\n');
-    await until(what, look, undefined, story);
+    await until(what, poll, undefined, diagnostics);
     if (found === undefined) throw new Error(what);
     return found;
   }
@@ -147,18 +147,18 @@ export class ContainerCluster {
       .withEnvironment({
         FENCEPOST_CLUSTER: 'attacked',
         FENCEPOST_NODE_ID: node,
-        FENCEPOST_MEMBERS: NODES.map((each) => `${each}=${this.#network.full(each)}:7201`).join(','),
+        FENCEPOST_MEMBERS: NODES.map((each) => `${each}=${this.#network.fullName(each)}:7201`).join(','),
         FENCEPOST_FORM: 'true',
         FENCEPOST_INSECURE: 'true',
         FENCEPOST_DISK_FLOOR_BYTES: String(FLOOR_BYTES),
         FENCEPOST_ENDPOINTS: this.inside.join(','),
       })
-      .withBindMounts([{ source: this.#network.full(node), target: DATA }])
+      .withBindMounts([{ source: this.#network.fullName(node), target: DATA }])
       .withDroppedCapabilities('ALL')
       .start();
   }
 
   async #asNeighbour(script: string): Promise<void> {
-    await docker('exec', '--workdir', DATA, this.#network.full('neighbour'), 'node', '--eval', script);
+    await docker('exec', '--workdir', DATA, this.#network.fullName('neighbour'), 'node', '--eval', script);
   }
 }

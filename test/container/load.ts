@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { Program } from '../chaos/children.js';
 import { now } from '../chaos/clock.js';
 import type { Applied, ClientEvent } from '../chaos/events.js';
-import { type Counts, Judge } from '../chaos/judge.js';
-import type { ResourceOrder, WorkerOrder } from '../chaos/orders.js';
+import { type Counts, ChaosChecker } from '../chaos/judge.js';
+import type { ResourceConfig, WorkerConfig } from '../chaos/orders.js';
 import { Tail } from '../chaos/tail.js';
 import { until } from '../process/cluster.js';
 import { bundle } from '../process/talking-child.js';
@@ -32,7 +32,7 @@ export class Load {
   /** The resource's URL for programs on the host. Empty until {@link start} has run. */
   resource = '';
   readonly #network: Network;
-  readonly #judge = new Judge();
+  readonly #checker = new ChaosChecker();
   readonly #tail = new Tail<ClientEvent | Applied>(this.home);
   /** For each worker, the highest token that it was granted. */
   readonly #granted = new Map<string, number>();
@@ -46,7 +46,7 @@ export class Load {
   }
 
   get counts(): Counts {
-    return this.#judge.counts;
+    return this.#checker.counts;
   }
 
   async start(cluster: ContainerCluster): Promise<void> {
@@ -56,24 +56,24 @@ export class Load {
       host: '0.0.0.0',
       port: RESOURCE_PORT,
       directory: join(this.home, 'resource'),
-      notebook: this.#tail.open('resource'),
+      eventLog: this.#tail.open('resource'),
       package: PACKAGE,
     });
-    this.resource = `http://${await this.#network.entrance('resource', RESOURCE_PORT)}`;
+    this.resource = `http://${await this.#network.proxyTo('resource', RESOURCE_PORT)}`;
     const common = (name: string) => ({
       name,
       seed: randomInt(2 ** 32),
-      notebook: this.#tail.open(name),
+      eventLog: this.#tail.open(name),
       holders: 4,
       callers: 3,
     });
     await this.#runInside('inside', programs, 'worker.mjs', {
       ...common('inside'),
       endpoints: cluster.inside,
-      resource: `http://${this.#network.full('resource')}:${RESOURCE_PORT}`,
+      resource: `http://${this.#network.fullName('resource')}:${RESOURCE_PORT}`,
       package: PACKAGE,
     });
-    const order = (): WorkerOrder => ({
+    const order = (): WorkerConfig => ({
       ...common('outside'),
       endpoints: cluster.outside,
       resource: this.resource,
@@ -97,18 +97,18 @@ export class Load {
   violations(): string[] {
     this.#read();
     // No domain is treated as finished yet. Searching its history would block this process and so the TCP proxies.
-    this.#judge.look(-Infinity);
-    return [...this.#judge.violations, ...(this.#outside?.violations ?? [])];
+    this.#checker.check(-Infinity);
+    return [...this.#checker.violations, ...(this.#outside?.violations ?? [])];
   }
 
   /** Lets the workers finish their operations, then checks the whole history of every domain. */
   async finish(): Promise<void> {
-    const inside = this.#network.full('inside');
+    const inside = this.#network.fullName('inside');
     await Promise.all([this.#outside?.end(END_SECONDS * 1_000), docker('stop', '-t', String(END_SECONDS), inside)]);
     const code = await inspect(inside, '.State.ExitCode');
-    if (code !== '0') this.#judge.violations.add(`the worker in the container exited with ${code}`);
+    if (code !== '0') this.#checker.violations.add(`the worker in the container exited with ${code}`);
     this.#read();
-    this.#judge.look(Infinity);
+    this.#checker.check(Infinity);
   }
 
   /** Stops the worker on the host. The containers are removed with their network. */
@@ -128,14 +128,14 @@ export class Load {
 
   #read(): void {
     for (const event of this.#tail.read()) {
-      this.#judge.add(event);
+      this.#checker.add(event);
       if (event.type === 'wrote' && event.status === 'applied') raise(this.#wroteAt, event.handle, event.from);
       if (event.type === 'ended' && event.answer?.type === 'acquire' && event.answer.outcome.type === 'granted')
         raise(this.#granted, event.op, event.answer.outcome.lease.token);
     }
   }
 
-  async #runInside(name: string, programs: string, file: string, order: WorkerOrder | ResourceOrder): Promise<void> {
+  async #runInside(name: string, programs: string, file: string, order: WorkerConfig | ResourceConfig): Promise<void> {
     // From this path the bundle resolves the image's packages and proto files.
     const target = `${PACKAGE}/node_modules/.programs`;
     const container = this.#network.container(name);

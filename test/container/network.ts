@@ -23,7 +23,7 @@ export class Network implements AsyncDisposable {
   /** The host's address on this network. */
   #gateway = '';
   readonly #addresses = new Map<string, string>();
-  readonly #entrances: TcpProxy[] = [];
+  readonly #proxies: TcpProxy[] = [];
 
   async create(): Promise<void> {
     await docker('network', 'create', '--internal', this.name);
@@ -32,18 +32,18 @@ export class Network implements AsyncDisposable {
   }
 
   /** Returns the full name of a container or volume, which the engine and the other containers use. */
-  full(name: string): string {
+  fullName(name: string): string {
     return `${this.name}-${name}`;
   }
 
   /** Prepares a container of the image under test, without starting it. */
   container(name: string): ReturnType<typeof containerOn> {
-    return containerOn(this.name, IMAGE, this.full(name));
+    return containerOn(this.name, IMAGE, this.fullName(name));
   }
 
   /** Looks up a container's address and points its proxies there. Every start or reconnect may change the address. */
   async locate(name: string): Promise<string> {
-    const address = await inspect(this.full(name), `(index .NetworkSettings.Networks "${this.name}").IPAddress`);
+    const address = await inspect(this.fullName(name), `(index .NetworkSettings.Networks "${this.name}").IPAddress`);
     if (!isIPv4(address)) throw new Error(`${name} has no address: it has exited or is disconnected`);
     this.#addresses.set(name, address);
     return address;
@@ -53,7 +53,7 @@ export class Network implements AsyncDisposable {
    * Starts a proxy to a port of a running container and returns the proxy's loopback address. The engine does not
    * publish the ports of an internal network.
    */
-  async entrance(name: string, port: number): Promise<string> {
+  async proxyTo(name: string, port: number): Promise<string> {
     const first = await this.locate(name);
     // The local address disappears with the network. A later connect then fails instead of taking the default route.
     const proxy = await TcpProxy.start(() => ({
@@ -61,13 +61,13 @@ export class Network implements AsyncDisposable {
       port,
       localAddress: this.#gateway,
     }));
-    this.#entrances.push(proxy);
+    this.#proxies.push(proxy);
     return proxy.address;
   }
 
   /** Removes the network, its containers and their volumes. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#entrances.map((proxy) => proxy.close()));
+    await Promise.all(this.#proxies.map((proxy) => proxy.close()));
     sweep(this.name);
   }
 }

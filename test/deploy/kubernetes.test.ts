@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { fillFolder } from '../../src/cli/cert/folder.js';
+import { writeCertificates } from '../../src/cli/cert/folder.js';
 import { environmentName, FIELD_NAMES } from '../../src/node/config/fields.js';
 import { loadConfig } from '../../src/node/config/load.js';
 import { createLog } from '../../src/node/log.js';
@@ -126,7 +126,7 @@ describe.each(PODS)('the node of %s', (name) => {
   it('takes the certificates of a secret that was made from its folder of `fencepost cert`', async () => {
     const secrets = await mkdtemp(join(tmpdir(), 'fencepost-secrets-'));
     onTestFinished(() => rm(secrets, { recursive: true }));
-    await fillFolder(secrets, [{ name, hosts: [`${name}.fencepost`] }], []);
+    await writeCertificates(secrets, [{ name, hosts: [`${name}.fencepost`] }], []);
     const config = loadConfig({ file: undefined, environment: environmentOf(name, secrets), flags: {} });
     const { client, peer } = loadTls(config, createLog('error', { node: name }));
     expect(client).toBeDefined();

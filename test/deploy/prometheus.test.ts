@@ -40,7 +40,7 @@ describe('/metrics of a node that has granted a lease', () => {
       peerCaFile: `${certs}/n1/peer-ca.pem`,
     });
     cluster.start(node);
-    await cluster.answered(node, acquireOf('secret-name', { ttlMs: 600_000 }));
+    await cluster.callUntilSuccess(node, acquireOf('secret-name', { ttlMs: 600_000 }));
     await until('the event loop to be measured', async () => {
       const response = await fetch(`http://${node.httpAddress}/metrics`);
       contentType = response.headers.get('content-type');

@@ -1,6 +1,6 @@
 /** The conformance suite checks stale outcomes, and the test file of each store checks its tenures and fences. */
 import { expect, it } from 'vitest';
-import { judge } from '../../src/guard/core/request-leases.js';
+import { checkRequestLeases } from '../../src/guard/core/request-leases.js';
 import { fencingHeaders, fieldsOf } from '../../src/guard/http/headers.js';
 import { memoryFence } from '../../src/guard/memory.js';
 import { viaJson } from './json.js';
@@ -24,5 +24,5 @@ it('tenures and fences of the in-process guard survive JSON.stringify and keep t
 
 it('the leases that a request presents survive JSON.stringify', async () => {
   const headers = Object.fromEntries(new Headers(fencingHeaders(LEASE)));
-  expect(viaJson(await judge(fieldsOf(headers), ['d'], undefined))).toMatchObject({ leases: [{ token }] });
+  expect(viaJson(await checkRequestLeases(fieldsOf(headers), ['d'], undefined))).toMatchObject({ leases: [{ token }] });
 });

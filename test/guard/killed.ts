@@ -9,7 +9,7 @@ export function builtModule(path: string): string {
 }
 
 /** Runs the module `script` with these arguments, and kills it when it has written to its standard output. */
-export async function killedInside(script: string, ...args: string[]): Promise<void> {
+export async function killMidOperation(script: string, ...args: string[]): Promise<void> {
   const child = spawn(process.execPath, ['--input-type=module', '-e', script, ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import type { Between, GuardedStore, GuardSubject } from '../../src/guard/conformance/index.js';
 import { levelFence, type LevelFence, type LevelWork } from '../../src/guard/leveldb.js';
-import { builtModule, killedInside } from './killed.js';
+import { builtModule, killMidOperation } from './killed.js';
 import { describeConformance } from './suite.js';
 
 const CRASH = `
@@ -76,7 +76,7 @@ class LevelStore implements GuardedStore {
   async writeAndCrash(...[lease, item, value]: Parameters<NonNullable<GuardedStore['writeAndCrash']>>) {
     await this.#db.close();
     const text = JSON.stringify({ ...lease, token: lease.token.toString() });
-    await killedInside(CRASH, this.#directory, text, rowOf(lease.domain, item), value);
+    await killMidOperation(CRASH, this.#directory, text, rowOf(lease.domain, item), value);
     await this.restart();
   }
 

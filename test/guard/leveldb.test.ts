@@ -5,7 +5,7 @@ import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type FencedLease, levelFence, type LevelFence } from '../../src/guard/leveldb.js';
 import { viaJson } from './json.js';
-import { builtModule, killedInside } from './killed.js';
+import { builtModule, killMidOperation } from './killed.js';
 
 const PROD = { cluster: 'prod', incarnation: 'a'.repeat(32) };
 const RESTORED = { cluster: 'prod', incarnation: 'b'.repeat(32) };
@@ -233,7 +233,7 @@ describe('one step or none', () => {
         process.stdout.write('checked');
         await new Promise(() => setInterval(() => {}, 1000));
       });`;
-    await killedInside(script, directory);
+    await killMidOperation(script, directory);
     await reopen();
     expect(await db.get('x')).toBe('a');
     expect((await fence.fence('orders/eu'))?.token).toBe(5n);

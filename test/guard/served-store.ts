@@ -17,7 +17,7 @@ export interface Change {
 }
 
 /** The store of a service, together with its guard. */
-export interface ServedStore {
+export interface BackingStore {
   open(lease: FencedLease): Promise<Outcome<unknown>>;
   run(leases: readonly FencedLease[], change: Change): Promise<Outcome<unknown>>;
   read(domain: string, item: string): Promise<string | undefined>;
@@ -35,7 +35,7 @@ function rowOf(domain: string, item: string): string {
   return `${domain} ${item}`;
 }
 
-export function memoryStore(): ServedStore {
+export function memoryStore(): BackingStore {
   const rows = new Map<string, string>();
   const guard = memoryFence(rows);
   return {
@@ -55,7 +55,7 @@ export function memoryStore(): ServedStore {
   };
 }
 
-export async function levelStore(directory: string): Promise<ServedStore> {
+export async function levelStore(directory: string): Promise<BackingStore> {
   const db = new ClassicLevel(directory);
   await db.open();
   const guard = levelFence(db);
@@ -77,11 +77,11 @@ export async function levelStore(directory: string): Promise<ServedStore> {
 }
 
 /** Creates a LevelDB store in a temporary directory, which {@link discard} deletes. */
-export async function freshLevelStore(): Promise<ServedStore> {
+export async function freshLevelStore(): Promise<BackingStore> {
   return levelStore(await mkdtemp(join(tmpdir(), 'fencepost-conformance-')));
 }
 
-export async function discard(store: ServedStore): Promise<void> {
+export async function discard(store: BackingStore): Promise<void> {
   await store.close();
   if (store.directory !== undefined) await rm(store.directory, { recursive: true, force: true });
 }

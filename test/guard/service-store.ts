@@ -2,11 +2,11 @@
 import type { Between, GuardedStore } from '../../src/guard/conformance/index.js';
 import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
 import type { HttpService } from './http/frameworks.js';
-import { builtModule, killedInside } from './killed.js';
-import { discard, levelStore, type ServedStore } from './served-store.js';
+import { builtModule, killMidOperation } from './killed.js';
+import { discard, levelStore, type BackingStore } from './served-store.js';
 
 /** A running service and its client. An address is a URL path with a query. */
-export interface Reached extends AsyncDisposable {
+export interface RunningService extends AsyncDisposable {
   /** Makes a fenced call with these leases. */
   call(leases: readonly FencedLease[], address: string): Promise<Outcome<unknown>>;
   /** Makes a call without a lease. Throws if the service rejects it. */
@@ -15,13 +15,13 @@ export interface Reached extends AsyncDisposable {
 
 /** A protocol over which the service is called: HTTP or gRPC. */
 export interface Transport {
-  start(service: HttpService): Promise<Reached>;
+  start(service: HttpService): Promise<RunningService>;
   /** A program for {@link killMidOperation}: a service on LevelDB that hangs inside its guarded work. */
   readonly crash: string;
 }
 
 /** The common start of the `crash` programs. */
-export const CRASH_BEGINS = `
+export const CRASH_PRELUDE = `
   import { ClassicLevel } from 'classic-level';
   import { levelFence } from '${builtModule('guard/leveldb.js')}';
   const [directory, text, item, value] = process.argv.slice(1);
@@ -35,21 +35,21 @@ type Query = Readonly<Record<string, string>>;
 export class ServiceStore implements GuardedStore {
   readonly maxJump = 631_152_000_000_000n;
   readonly #transport: Transport;
-  readonly #refusesEarly: boolean;
+  readonly #rejectsEarly: boolean;
   /** The `between` hook of each write in flight, keyed by the request's `gate` parameter. The service awaits it. */
   readonly #gates = new Map<string, Between>();
-  #store: ServedStore;
-  #service: Reached | undefined;
+  #store: BackingStore;
+  #service: RunningService | undefined;
   #numbers = 0;
 
-  private constructor(transport: Transport, store: ServedStore, refusesEarly: boolean) {
+  private constructor(transport: Transport, store: BackingStore, rejectsEarly: boolean) {
     this.#transport = transport;
     this.#store = store;
-    this.#refusesEarly = refusesEarly;
+    this.#rejectsEarly = rejectsEarly;
   }
 
-  static async create(transport: Transport, store: ServedStore, refusesEarly: boolean): Promise<ServiceStore> {
-    const created = new ServiceStore(transport, store, refusesEarly);
+  static async create(transport: Transport, store: BackingStore, rejectsEarly: boolean): Promise<ServiceStore> {
+    const created = new ServiceStore(transport, store, rejectsEarly);
     await created.#listen();
     return created;
   }
@@ -90,7 +90,7 @@ export class ServiceStore implements GuardedStore {
   async writeAndCrash(lease: FencedLease, item: string, value: string): Promise<void> {
     await this.#end();
     const text = JSON.stringify({ ...lease, token: lease.token.toString() });
-    await killedInside(this.#transport.crash, this.#store.directory ?? '', text, item, value);
+    await killMidOperation(this.#transport.crash, this.#store.directory ?? '', text, item, value);
     await this.#begin();
   }
 
@@ -116,15 +116,15 @@ export class ServiceStore implements GuardedStore {
   }
 
   async writeWithoutLease(domain: string, item: string, value: string): Promise<void> {
-    await this.#reached.plainly(addressOf('/write', [domain], { item, value }));
+    await this.#runningService.plainly(addressOf('/write', [domain], { item, value }));
   }
 
   #post(path: string, leases: readonly FencedLease[], query: Query): Promise<Outcome<unknown>> {
     const domains = leases.map(({ domain }) => domain);
-    return this.#reached.call(leases, addressOf(path, domains, query));
+    return this.#runningService.call(leases, addressOf(path, domains, query));
   }
 
-  get #reached(): Reached {
+  get #runningService(): RunningService {
     if (this.#service === undefined) throw new Error('the service is not running');
     return this.#service;
   }
@@ -145,7 +145,7 @@ export class ServiceStore implements GuardedStore {
     const service: HttpService = {
       domains: ({ searchParams }) => searchParams.getAll('domain'),
       handle: (url, leases) => this.#handle(url, leases),
-      ...(this.#refusesEarly ? { guard: this.#store } : {}),
+      ...(this.#rejectsEarly ? { guard: this.#store } : {}),
     };
     this.#service = await this.#transport.start(service);
   }

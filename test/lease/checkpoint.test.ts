@@ -9,7 +9,7 @@ function checkpoint(lease: Lease, leftMs: number): Command {
   return { type: 'checkpoint', leases: [{ domain: lease.domain, token: lease.token, leftMs }] };
 }
 function voided(lease: Lease): Command {
-  return { type: 'void', leases: [{ domain: lease.domain, token: lease.token }] };
+  return { type: 'clearCheckpoint', leases: [{ domain: lease.domain, token: lease.token }] };
 }
 function current(state: State): Lease {
   const lease = leaseOf(state, domain('a'));

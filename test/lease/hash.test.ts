@@ -4,7 +4,7 @@ import { allRecords } from '../../src/lease/records.js';
 import { type State, summaryOf } from '../../src/lease/state.js';
 import type {
   CoolDown,
-  CountingName,
+  Semaphore,
   FinishedRequest,
   Lease,
   StateRecord,
@@ -45,9 +45,9 @@ const inCoolDown =
     return { type: 'coolDown', domain: coolDown.domain, coolDown };
   };
 const inCounting =
-  (more: Partial<CountingName>) =>
+  (more: Partial<Semaphore>) =>
   (record: StateRecord): StateRecord =>
-    record.type === 'counting' ? { ...record, counting: { ...record.counting, ...more } } : record;
+    record.type === 'semaphore' ? { ...record, semaphore: { ...record.semaphore, ...more } } : record;
 const inFinished =
   (more: Partial<FinishedRequest>) =>
   (record: StateRecord): StateRecord => {
@@ -132,22 +132,22 @@ describe('the hash of a state', () => {
   it('changes with the number of slots of a counting name, and with the name', () => {
     expect(hashOf(inCounting({ slots: 3 }))).not.toBe(hashOf());
     const named = (name: string): string => {
-      const counting: StateRecord = {
-        type: 'counting',
+      const semaphore: StateRecord = {
+        type: 'semaphore',
         domain: domain(name),
-        counting: { name: domain(name), slots: 2, principal: 'client' },
+        semaphore: { name: domain(name), slots: 2, principal: 'client' },
       };
-      return hashState(createState(summaryOf(state), HISTORY, state.revision, [counting]));
+      return hashState(createState(summaryOf(state), HISTORY, state.revision, [semaphore]));
     };
     expect(named('x')).not.toBe(named('y'));
   });
 
   it('tells the same fields of a waiter and of a lease apart', () => {
     const only = (type: StateRecord['type']): string => {
-      const some = records.filter((one) => one.type === type || one.type === 'counting');
+      const some = records.filter((one) => one.type === type || one.type === 'semaphore');
       return hashState(createState(summaryOf(state), HISTORY, state.revision, some));
     };
-    const kinds = (['domain', 'waiter', 'coolDown', 'counting', 'finished'] as const).map(only);
+    const kinds = (['domain', 'waiter', 'coolDown', 'semaphore', 'finished'] as const).map(only);
     expect(new Set(kinds).size).toBe(5);
   });
 
@@ -177,7 +177,7 @@ describe('the hash of a state', () => {
     { limits: { ...limits, queue: 999 } },
     { limits: { ...limits, leasesPerPrincipal: 999 } },
     { limits: { ...limits, waitersPerPrincipal: 999 } },
-    { limits: { ...limits, countingNames: 999 } },
+    { limits: { ...limits, semaphores: 999 } },
     { limits: { ...limits, prefixes: [] } },
     { limits: { ...limits, prefixes: [{ ...quota, prefix: 'c' }] } },
     { limits: { ...limits, prefixes: [{ ...quota, leases: 8 }] } },

@@ -42,7 +42,7 @@ const replica = createReplica(
   {
     genesis,
     hard: { term: 0, vote: undefined },
-    anchor: start,
+    compactionPoint: start,
     entries: [],
     snapshot: { ...start, configuration, configurationIndex: 0 },
     summary: { forgotten: ZERO_REVISION, holding: false, limits: genesis.limits },
@@ -61,7 +61,8 @@ function run(...events: Event[]): void {
     const next: Event[] = [];
     for (const effect of replica.step({ nowMs, unixMs: 1_796_000_000_000 + nowMs }, inbox)) {
       if (effect.type === 'persist') next.push({ type: 'written', seq: effect.write.seq });
-      else if (effect.type === 'cut') next.push({ type: 'cutWritten', index: effect.cut.meta.index });
+      else if (effect.type === 'saveSnapshot')
+        next.push({ type: 'snapshotWritten', index: effect.snapshot.meta.index });
       else if (effect.type === 'answer') results.set(effect.id, effect.result);
     }
     inbox = next;

@@ -10,7 +10,7 @@ import { type State, summaryOf } from '../../src/lease/state.js';
 import type {
   Applied,
   CoolDown,
-  CountingName,
+  Semaphore,
   FinishedRequest,
   Lease,
   RecordKey,
@@ -176,13 +176,13 @@ export interface Contents {
   readonly leases: Lease[];
   readonly waiters: Waiter[];
   readonly coolDowns: CoolDown[];
-  readonly counting: CountingName[];
+  readonly semaphore: Semaphore[];
   readonly finished: FinishedRequest[];
 }
 
 /** The contents of records. */
 export function contents(records: Iterable<StateRecord>): Contents {
-  const found: Contents = { leases: [], waiters: [], coolDowns: [], counting: [], finished: [] };
+  const found: Contents = { leases: [], waiters: [], coolDowns: [], semaphore: [], finished: [] };
   for (const record of records) {
     switch (record.type) {
       case 'domain':
@@ -194,8 +194,8 @@ export function contents(records: Iterable<StateRecord>): Contents {
       case 'coolDown':
         found.coolDowns.push(record.coolDown);
         break;
-      case 'counting':
-        found.counting.push(record.counting);
+      case 'semaphore':
+        found.semaphore.push(record.semaphore);
         break;
       case 'finished':
         found.finished.push(...record.requests);
@@ -205,12 +205,12 @@ export function contents(records: Iterable<StateRecord>): Contents {
 }
 
 /** Sorts each list by its unique key. */
-export function inOrder({ leases, waiters, coolDowns, counting, finished }: Contents): Contents {
+export function inOrder({ leases, waiters, coolDowns, semaphore, finished }: Contents): Contents {
   return {
     leases: leases.toSorted((left, right) => left.token - right.token || byText(left.domain, right.domain)),
     waiters: waiters.toSorted((left, right) => left.queuedAt - right.queuedAt),
     coolDowns: coolDowns.toSorted((left, right) => byText(left.domain, right.domain)),
-    counting: counting.toSorted((left, right) => byText(left.name, right.name)),
+    semaphore: semaphore.toSorted((left, right) => byText(left.name, right.name)),
     finished: finished.toSorted(
       (left, right) => left.finishedAt - right.finishedAt || byText(left.requestId, right.requestId),
     ),
@@ -233,7 +233,7 @@ export function createTable(state: State): Table {
 }
 
 /** Saves a snapshot of `state` to `table`, as the store does. Throws if it removes a record that does not exist. */
-export function cut(table: Table, state: State): StateChanges {
+export function saveSnapshot(table: Table, state: State): StateChanges {
   const changes = takeChanges(state);
   for (const key of changes.remove) {
     if (!table.records.delete(keyText(key))) throw new Error(`the snapshot removes the missing record ${keyText(key)}`);
@@ -254,7 +254,7 @@ export function keyText(key: RecordKey): string {
   switch (key.type) {
     case 'domain':
     case 'coolDown':
-    case 'counting':
+    case 'semaphore':
       return `${key.type} ${key.domain}`;
     case 'waiter':
       return `waiter ${key.queuedAt}`;

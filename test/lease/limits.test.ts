@@ -9,7 +9,7 @@ import { hashState } from '../support/hash-state.js';
 import {
   acquire,
   createTable,
-  cut,
+  saveSnapshot,
   domain,
   emptyState,
   granted,
@@ -41,8 +41,8 @@ describe('a change of limits', () => {
       after: { ...after, leasesPerPrincipal: 9 },
     });
     // What no operator sets is as it was.
-    const { finishedRequests, countingNames } = STATE_LIMITS;
-    expect(state.limits).toMatchObject({ finishedRequests: before.finishedRequests, countingNames });
+    const { finishedRequests, semaphores } = STATE_LIMITS;
+    expect(state.limits).toMatchObject({ finishedRequests: before.finishedRequests, semaphores });
     expect(before.finishedRequests).not.toBe(finishedRequests);
   });
 
@@ -96,7 +96,7 @@ describe('a change of limits', () => {
     granted(state, 'old/a', 9);
     // Loaded anew it counts the same.
     const table = createTable(emptyState());
-    cut(table, state);
+    saveSnapshot(table, state);
     expect(state.counts.prefixes.get('eu/')).toEqual({ leases: 4, waiters: 1 });
   });
 
@@ -104,13 +104,13 @@ describe('a change of limits', () => {
     const state = emptyState();
     const table = createTable(state);
     granted(state, 'a', 1);
-    const earlier = cut(table, state);
+    const earlier = saveSnapshot(table, state);
     const hash = hashState(state);
     const before = { ...state.limits };
     next(state, change({ waitersPerPrincipal: 4 }));
     expect(changedBytes(state)).toBeGreaterThan(0);
     expect(earlier.summary.limits).toEqual(before);
-    cut(table, state);
+    saveSnapshot(table, state);
     const again = load(table);
     expect(again.limits).toEqual({ ...before, waitersPerPrincipal: 4 });
     expect(hashState(again)).toBe(hashState(state));

@@ -22,7 +22,7 @@ function closed(name: string, since = rev(2)): StateRecord {
   return { type: 'coolDown', domain: domain(name), coolDown: { domain: domain(name), since, ms: 5 } };
 }
 function counts(name: string, slots: number): StateRecord {
-  return { type: 'counting', domain: domain(name), counting: { name: domain(name), slots, principal: 'client' } };
+  return { type: 'semaphore', domain: domain(name), semaphore: { name: domain(name), slots, principal: 'client' } };
 }
 function over(request: number, finishedAt: Revision, more: Partial<FinishedRequest> = {}): StateRecord {
   const fixed = { reason: 'withdrawn', by: '', note: '', owner: '', asked: undefined, token: undefined } as const;
@@ -138,7 +138,7 @@ describe('a state made of records', () => {
     ['a negative limit', /its limit queue is -1/, { queue: -1 }],
     ['half a lease', /its limit leasesPerPrincipal is 0.5/, { leasesPerPrincipal: 0.5 }],
     ['no number', /its limit waitersPerPrincipal is NaN/, { waitersPerPrincipal: Number.NaN }],
-    ['no end', /its limit countingNames is Infinity/, { countingNames: Number.POSITIVE_INFINITY }],
+    ['no end', /its limit countingNames is Infinity/, { semaphores: Number.POSITIVE_INFINITY }],
     ['two quotas of one prefix', /two quotas have the same prefix/, { prefixes: [prefix, { ...prefix, leases: 2 }] }],
     ['a wrong quota of a prefix', /its limit of leases for prefix a is -1/, { prefixes: [{ ...prefix, leases: -1 }] }],
     ['a quota of slots', /the quota prefix gpu# must be segments of/, { prefixes: [{ ...prefix, prefix: 'gpu#' }] }],
@@ -151,7 +151,7 @@ describe('a state made of records', () => {
   });
 
   it('keeps what exceeds a limit that was lower when it was loaded than when it came', () => {
-    const limited = summary({ limits: { queue: 1, leasesPerPrincipal: 0, waitersPerPrincipal: 0, countingNames: 0 } });
+    const limited = summary({ limits: { queue: 1, leasesPerPrincipal: 0, waitersPerPrincipal: 0, semaphores: 0 } });
     const records = [counts('gpu', 2), held('gpu#0', 1), waits('a', 2, rev(3)), waits('a', 3, rev(4))];
     const state = createState(limited, HISTORY, rev(9), records);
     expect(state.counts.principals.get('client')).toEqual({ leases: 1, waiters: 2 });

@@ -10,7 +10,7 @@ import { hashState } from '../support/hash-state.js';
 import {
   contents,
   createTable,
-  cut,
+  saveSnapshot,
   emptyState,
   HISTORY,
   inOrder,
@@ -117,12 +117,12 @@ describe('the records, over random commands', () => {
           expect(next(b, command, 0)).toEqual(expected);
           sinceCut.push(command);
           if (cutA) {
-            cut(tableA, a);
+            saveSnapshot(tableA, a);
             expect(changedBytes(a)).toBe(0);
             expect(hashState(load(tableA))).toBe(hashState(a));
           }
           if (cutB === 0) {
-            cut(tableB, b);
+            saveSnapshot(tableB, b);
             sinceCut = [];
           }
           if (restart === 0) {
@@ -131,10 +131,10 @@ describe('the records, over random commands', () => {
           }
           expect(hashState(b)).toBe(hashState(a));
         }
-        cut(tableA, a);
-        cut(tableB, b);
-        const { leases, waiters, coolDowns, counting } = inOrder(model);
-        expect(contents(tableA.records.values())).toMatchObject({ leases, waiters, coolDowns, counting });
+        saveSnapshot(tableA, a);
+        saveSnapshot(tableB, b);
+        const { leases, waiters, coolDowns, semaphore } = inOrder(model);
+        expect(contents(tableA.records.values())).toMatchObject({ leases, waiters, coolDowns, semaphore });
         expect(hashState(load(tableB))).toBe(hashState(load(tableA)));
       }),
       { numRuns: 60 },

@@ -5,11 +5,11 @@
 import type { EndedView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
-import type { Command, CommandOf, LeaseKey, Passing } from '../../src/lease/commands.js';
+import type { Command, CommandOf, LeaseKey, SkipList } from '../../src/lease/commands.js';
 import type {
-  Asked,
+  AcquireTerms,
   CoolDown,
-  CountingName,
+  Semaphore,
   FinishedRequest,
   Lease,
   Result,
@@ -27,7 +27,7 @@ export class Model {
   /** All queues in one list, in order of arrival. */
   waiters: Waiter[] = [];
   coolDowns: CoolDown[] = [];
-  counting: CountingName[] = [];
+  semaphore: Semaphore[] = [];
   finished: FinishedRequest[] = [];
   forgotten = ZERO_REVISION;
   holding: boolean;
@@ -75,7 +75,7 @@ export class Model {
       case 'checkpoint':
         for (const key of command.leases) this.mark(key, key.leftMs);
         return DONE;
-      case 'void':
+      case 'clearCheckpoint':
         for (const key of command.leases) this.mark(key, undefined);
         return DONE;
       case 'endHold':
@@ -108,15 +108,15 @@ export class Model {
     if (counts === undefined ? slots > 1 && inUse : counts !== slots) return this.refused(name, 'slots_differ');
     if (place === undefined) return this.join(command);
     const begins = counts === undefined && slots > 1;
-    const { countingNames: limit } = this.limits;
+    const { semaphores: limit } = this.limits;
     const { principal } = command;
-    const left = limit - this.counting.length;
-    const own = this.counting.filter((one) => one.principal === principal).length;
-    if (begins && left <= 0) return { type: 'overQuota', of: 'this cluster', what: 'counting names', limit };
-    if (begins && own >= left) return { type: 'overQuota', of: principal, what: 'counting names', limit: own };
+    const left = limit - this.semaphore.length;
+    const own = this.semaphore.filter((one) => one.principal === principal).length;
+    if (begins && left <= 0) return { type: 'overQuota', of: 'this cluster', what: 'semaphores', limit };
+    if (begins && own >= left) return { type: 'overQuota', of: principal, what: 'semaphores', limit: own };
     const refusal = this.overLeases(command) ?? this.overPrefix('leases', this.leases, command);
     if (refusal !== undefined) return refusal;
-    if (begins) this.counting.push({ name, slots, principal });
+    if (begins) this.semaphore.push({ name, slots, principal });
     return { type: 'granted', lease: this.grant(place, command, command.atUnixMs) };
   }
 
@@ -220,7 +220,7 @@ export class Model {
   }
 
   /** Grants the freed domains to their waiters, except those in any of the skip lists. */
-  private handOver(freed: readonly Domain[], lists: readonly Passing[], atUnixMs: number): void {
+  private handOver(freed: readonly Domain[], lists: readonly SkipList[], atUnixMs: number): void {
     if (this.holding) return;
     for (const name of freed) {
       for (const place of this.free(name, 1)) {
@@ -285,7 +285,7 @@ export class Model {
   }
 
   private slotsOf(name: Domain): number | undefined {
-    return this.counting.find((one) => one.name === name)?.slots;
+    return this.semaphore.find((one) => one.name === name)?.slots;
   }
 
   /** The domain `name`, or its slots in order. A semaphore that does not exist yet has the requested slot count. */
@@ -353,7 +353,7 @@ export class Model {
     this.remember(waiter, reason, undefined, { ttlMs, holder, coolDownMs, slots });
   }
 
-  private asked({ domain, ttlMs, holder, coolDownMs }: Lease): Asked {
+  private asked({ domain, ttlMs, holder, coolDownMs }: Lease): AcquireTerms {
     return { ttlMs, holder, coolDownMs, slots: this.slotsOf(bare(domain)) ?? 1 };
   }
 
@@ -361,7 +361,7 @@ export class Model {
     { requestId, domain, owner }: { readonly requestId: RequestId; readonly domain: Domain; readonly owner: string },
     reason: Reason,
     token: Revision | undefined,
-    asked: Asked | undefined,
+    asked: AcquireTerms | undefined,
     by = '',
     note = '',
   ): void {
@@ -381,7 +381,7 @@ export class Model {
 
 function differenceOf(
   known: { readonly owner: string; readonly domain: Domain },
-  asked: Asked | undefined,
+  asked: AcquireTerms | undefined,
   command: CommandOf<'acquire'>,
 ): string | undefined {
   if (known.owner !== '' && known.owner !== command.owner) return 'owner';

@@ -12,7 +12,7 @@ export const SMALL_LIMITS: Partial<StateLimits> = {
   queue: 3,
   leasesPerPrincipal: 5,
   waitersPerPrincipal: 4,
-  countingNames: 5,
+  semaphores: 5,
   prefixes: [
     { prefix: 'd/3', leases: 2, waiters: 2 },
     { prefix: 'd/', leases: 7, waiters: 6 },
@@ -55,7 +55,11 @@ export type Operation =
     }
   | { readonly type: 'release'; readonly pick: LeasePick; readonly owner: number }
   | { readonly type: 'forceRelease'; readonly pick: LeasePick }
-  | { readonly type: 'expire' | 'checkpoint' | 'void'; readonly picks: readonly LeasePick[]; readonly term: number }
+  | {
+      readonly type: 'expire' | 'checkpoint' | 'clearCheckpoint';
+      readonly picks: readonly LeasePick[];
+      readonly term: number;
+    }
   | { readonly type: 'endWait'; readonly picks: readonly RequestPick[]; readonly term: number }
   | { readonly type: 'endCoolDown'; readonly picks: readonly LeasePick[]; readonly term: number }
   | { readonly type: 'endHold'; readonly term: number }
@@ -133,7 +137,7 @@ export const operation: fc.Arbitrary<Operation> = fc.oneof(
   {
     weight: 5,
     arbitrary: fc.record({
-      type: fc.constantFrom('expire' as const, 'expire' as const, 'checkpoint' as const, 'void' as const),
+      type: fc.constantFrom('expire' as const, 'expire' as const, 'checkpoint' as const, 'clearCheckpoint' as const),
       picks: leasePicks,
       term,
     }),
@@ -195,8 +199,8 @@ export function commandOf(operation: Operation, model: Model): Command | undefin
         type: 'checkpoint',
         leases: operation.picks.map((one) => ({ ...leaseOf(one, model), leftMs: 100 + one.back })),
       };
-    case 'void':
-      return { type: 'void', leases: operation.picks.map((one) => leaseOf(one, model)) };
+    case 'clearCheckpoint':
+      return { type: 'clearCheckpoint', leases: operation.picks.map((one) => leaseOf(one, model)) };
     case 'limits':
       return { type: 'limits', change: operation.change, by: 'ann' };
     case 'endHold':

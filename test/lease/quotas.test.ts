@@ -6,7 +6,7 @@ import { count } from '../../src/lease/quotas.js';
 import {
   acquire,
   createTable,
-  cut,
+  saveSnapshot,
   domain,
   emptyState,
   endWait,
@@ -187,7 +187,7 @@ describe('the counts', () => {
     );
     expect(state.counts.prefixes.get('')).toEqual({ leases: 3, waiters: 3 });
     const table = createTable(state);
-    cut(table, state);
+    saveSnapshot(table, state);
     expect(load(table).counts).toEqual(state.counts);
     next(state, expire(slots));
     next(state, release(a));

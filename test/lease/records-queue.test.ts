@@ -6,7 +6,7 @@ import type { State } from '../../src/lease/state.js';
 import { hashState } from '../support/hash-state.js';
 import {
   createTable,
-  cut,
+  saveSnapshot,
   domain,
   emptyState,
   endCoolDown,
@@ -53,7 +53,7 @@ describe('a cut', () => {
   it('is loaded as the same state: queues in their order, slots taken, domains closed', () => {
     const state = full();
     const table = createTable(state);
-    cut(table, state);
+    saveSnapshot(table, state);
     const again = load(table);
     expect(hashState(again)).toBe(hashState(state));
     expect(queueOf(again, domain('a'))).toEqual(queueOf(state, domain('a')));
@@ -70,7 +70,7 @@ describe('a cut', () => {
   it('removes the waiters and cool-downs that the one before has, and no others', () => {
     const state = full();
     const table = createTable(state);
-    cut(table, state);
+    saveSnapshot(table, state);
     next(state, endWait([5]));
     next(state, endCoolDown([{ domain: domain('b'), since: rev(5) }]));
     // Queued and gone, closed and opened between two cuts: in no record.
@@ -78,7 +78,7 @@ describe('a cut', () => {
     next(state, withdraw('a', 20));
     const { closed } = next(state, expire([granted(state, 'c', 21, { coolDownMs: 1 })]));
     next(state, endCoolDown(closed));
-    const { put, remove } = cut(table, state);
+    const { put, remove } = saveSnapshot(table, state);
     expect(remove.map(keyText).sort()).toEqual(['coolDown b', `waiter ${rev(6)}`, `waiter ${rev(7)}`]);
     // The waiter of b holds it now.
     expect(put.filter(({ type }) => type !== 'finished').map(keyText)).toEqual(['domain b']);
@@ -88,12 +88,12 @@ describe('a cut', () => {
   it('removes after a restart what the cut before the restart has', () => {
     const before = full();
     const table = createTable(before);
-    cut(table, before);
+    saveSnapshot(table, before);
     const state = load(table);
     const [first] = queueOf(state, domain('a'));
     next(state, withdraw('a', 5, 'CN=b'));
     next(state, endCoolDown([{ domain: domain('gpu#0'), since: rev(5) }]));
-    const { remove } = cut(table, state);
+    const { remove } = saveSnapshot(table, state);
     expect(first?.requestId).toBe(id(5));
     expect(remove.map(keyText).sort()).toEqual(['coolDown gpu#0', `waiter ${rev(6)}`]);
     expect(hashState(load(table))).toBe(hashState(state));
@@ -102,10 +102,10 @@ describe('a cut', () => {
   it('puts a domain that was closed again with its new revision', () => {
     const state = full();
     const table = createTable(state);
-    cut(table, state);
+    saveSnapshot(table, state);
     next(state, endCoolDown([{ domain: domain('gpu#0'), since: rev(5) }]));
     next(state, expire([granted(state, 'gpu', 30, { slots: 2, coolDownMs: 9 })]));
-    const { put, remove } = cut(table, state);
+    const { put, remove } = saveSnapshot(table, state);
     expect(remove).toEqual([]);
     expect(put).toContainEqual({
       type: 'coolDown',
@@ -118,9 +118,9 @@ describe('a cut', () => {
     const state = emptyState({ keep: 1 });
     const table = createTable(state);
     next(state, release(granted(state, 'gpu', 1, { slots: 2 })));
-    cut(table, state);
+    saveSnapshot(table, state);
     for (let i = 0; i < 9; i++) next(state, release(granted(state, 'other', 100 + i)));
-    cut(table, state);
+    saveSnapshot(table, state);
     expect([...table.records.keys()].filter((key) => !key.startsWith('finished'))).toEqual(['counting gpu']);
     expect(slotsOf(load(table), domain('gpu'))).toBe(2);
   });

@@ -11,7 +11,7 @@ import {
   HISTORY,
   acquire,
   createTable,
-  cut,
+  saveSnapshot,
   domain,
   emptyState,
   expire,
@@ -91,12 +91,12 @@ describe('a cut', () => {
     const table = createTable(state);
     next(state, withdraw('a', 1));
     next(state, withdraw('a', 2));
-    cut(table, state);
+    saveSnapshot(table, state);
     next(state, withdraw('a', 3));
     next(state, withdraw('a', 4));
-    expect(cut(table, state).remove).toEqual([]);
+    expect(saveSnapshot(table, state).remove).toEqual([]);
     for (let i = 5; i <= 9; i++) next(state, withdraw('a', i));
-    const { put, remove } = cut(table, state);
+    const { put, remove } = saveSnapshot(table, state);
     expect(remove.map(keyText)).toEqual([`finished ${rev(2)}`, `finished ${rev(4)}`]);
     expect(put).toEqual([batch(over(7, rev(7)), over(8, rev(8)), over(9, rev(9)))]);
   });
@@ -116,11 +116,11 @@ describe('a cut', () => {
     const table = createTable(state);
     granted(state, 'a', 1);
     others(state, 3, 100);
-    cut(table, state);
+    saveSnapshot(table, state);
     const restarted = load(table);
     next(restarted, withdraw('a', 1));
     others(restarted, 3, 200);
-    expect(cut(table, restarted).remove.map(keyText)).toEqual(['domain a', `finished ${rev(7)}`]);
+    expect(saveSnapshot(table, restarted).remove.map(keyText)).toEqual(['domain a', `finished ${rev(7)}`]);
   });
 });
 

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { at, createFifo, from, push, shift } from '../../src/lease/fifo.js';
 import { findRequest } from '../../src/lease/lookup.js';
-import { createRequests, hold, remember } from '../../src/lease/requests.js';
+import { createRequests, markHolding, markFinished } from '../../src/lease/requests.js';
 import type { FinishedRequest } from '../../src/lease/types.js';
 import {
-  cut,
+  saveSnapshot,
   createTable,
   domain,
   emptyState,
@@ -53,21 +53,21 @@ describe('the table of requests', () => {
 
   it('takes no request twice', () => {
     const table = createRequests(ZERO_REVISION);
-    remember(table, over(1, rev(1)));
+    markFinished(table, over(1, rev(1)));
     expect(() => {
-      remember(table, over(1, rev(2)));
+      markFinished(table, over(1, rev(2)));
     }).toThrow(/finishes a second time/);
     expect(() => {
-      hold(table, id(1), domain('a'));
+      markHolding(table, id(1), domain('a'));
     }).toThrow(/granted a second time/);
   });
 
   it('takes no request that is older than the newest, because eviction goes by the order', () => {
     const table = createRequests(ZERO_REVISION);
-    remember(table, over(1, rev(2)));
-    remember(table, over(2, rev(2)));
+    markFinished(table, over(1, rev(2)));
+    markFinished(table, over(2, rev(2)));
     expect(() => {
-      remember(table, over(3, rev(1)));
+      markFinished(table, over(3, rev(1)));
     }).toThrow(/before the newest/);
   });
 });
@@ -122,12 +122,12 @@ describe('eviction', () => {
       state.changes.batches.ring.length,
     ];
     others(state, 1_000, 0);
-    cut(table, state);
+    saveSnapshot(table, state);
     const before = sizes();
     const lengthBefore = table.records.size;
     for (let round = 1; round < 60; round++) {
       others(state, 1_000, round * 1_000);
-      cut(table, state);
+      saveSnapshot(table, state);
     }
     expect(sizes()).toEqual(before);
     expect(table.records.size).toBe(lengthBefore);

@@ -1,12 +1,12 @@
 /** Semaphores: n slots with one queue. The first grant fixes n permanently. */
 import { describe, expect, it } from 'vitest';
-import { findRequest, leaseInTheWay, leaseOf, position, queueOf, slotsOf } from '../../src/lease/lookup.js';
+import { findRequest, blockingLease, leaseOf, position, queueOf, slotsOf } from '../../src/lease/lookup.js';
 import type { State } from '../../src/lease/state.js';
 import type { Lease } from '../../src/lease/types.js';
 import {
   acquire,
   createTable,
-  cut,
+  saveSnapshot,
   domain,
   emptyState,
   endCoolDown,
@@ -64,7 +64,7 @@ describe('an acquire of one of several slots', () => {
     expect(waiter).toMatchObject({ domain: 'gpu', slots: 3 });
     expect(queueOf(state, GPU)).toEqual([waiter]);
     next(state, release(leases[0], '', [4]));
-    expect(leaseInTheWay(state, GPU)).toEqual(leases[1]);
+    expect(blockingLease(state, GPU)).toEqual(leases[1]);
   });
 
   it('with a known id is answered with its slot', () => {
@@ -239,14 +239,14 @@ describe('a name whose slots are all closed', () => {
 
 describe('the limit of counting names', () => {
   const ANN = { ...THREE, principal: 'ann' };
-  const over = { type: 'overQuota', of: 'this cluster', what: 'counting names', limit: 4 };
+  const over = { type: 'overQuota', of: 'this cluster', what: 'semaphores', limit: 4 };
   const annHas = (limit: number): object => ({ ...over, of: 'ann', limit });
   const begin = (state: State, name: string, request: number, principal: string): void => {
     next(state, release(granted(state, name, request, { ...THREE, principal })));
   };
 
   it('refuses one more name, and nothing else', () => {
-    const state = emptyState({ limits: { countingNames: 4 } });
+    const state = emptyState({ limits: { semaphores: 4 } });
     for (const [at, principal] of ['ann', 'ann', 'bob', 'cid'].entries()) begin(state, `n${at}`, at, principal);
     const command = acquire(state, 'more', 10, { ...THREE, principal: 'dee', waitMs: 9 });
     expect(next(state, command)).toEqual({ result: over, ...NOTHING });
@@ -256,7 +256,7 @@ describe('the limit of counting names', () => {
   });
 
   it('leaves to others at least as many as one principal has begun', () => {
-    const state = emptyState({ limits: { countingNames: 4 } });
+    const state = emptyState({ limits: { semaphores: 4 } });
     begin(state, 'a', 1, 'ann');
     begin(state, 'b', 2, 'ann');
     expect(next(state, acquire(state, 'c', 3, { ...ANN, waitMs: 9 }))).toEqual({ result: annHas(2), ...NOTHING });
@@ -268,11 +268,11 @@ describe('the limit of counting names', () => {
   });
 
   it('is the same after a restart', () => {
-    const state = emptyState({ limits: { countingNames: 4 } });
+    const state = emptyState({ limits: { semaphores: 4 } });
     const table = createTable(state);
     begin(state, 'a', 1, 'ann');
     begin(state, 'b', 2, 'ann');
-    cut(table, state);
+    saveSnapshot(table, state);
     const loaded = load(table);
     expect(loaded.counts).toEqual(state.counts);
     expect(resultOf(loaded, acquire(loaded, 'c', 3, ANN))).toEqual(annHas(2));

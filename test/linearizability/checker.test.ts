@@ -1,8 +1,8 @@
 /** Tests the generic search with the textbook model of a register. */
 import { describe, expect, it } from 'vitest';
-import { type Model, search, type Timed } from './checker.js';
+import { type Model, search, type Interval } from './checker.js';
 
-interface Access extends Timed {
+interface Access extends Interval {
   readonly type: 'read' | 'write' | 'swap';
   readonly value: number;
   /** The value that a swap replaced. */

@@ -10,7 +10,7 @@
  */
 
 /** The time interval of an operation, on one monotonic clock. */
-export interface Timed {
+export interface Interval {
   readonly invokedAt: number;
   /** Undefined if the outcome is unknown. Such an operation takes effect at any time after its invocation, or never. */
   readonly returnedAt: number | undefined;
@@ -34,7 +34,7 @@ export interface Model<State, Op> {
 }
 
 /** The result of a search. */
-export type Found<State, Op> =
+export type SearchResult<State, Op> =
   | { readonly type: 'linearizable' }
   /** No order exists. The longest attempt took `done` operations and was blocked at `operation` in `state`. */
   | { readonly type: 'impossible'; readonly state: State; readonly operation: Op; readonly done: number }
@@ -42,11 +42,11 @@ export type Found<State, Op> =
   | { readonly type: 'unknown' };
 
 /** Searches for a linearization of `operations`. `budget` limits the number of calls to the model. */
-export function search<State, Op extends Timed>(
+export function search<State, Op extends Interval>(
   model: Model<State, Op>,
   operations: readonly Op[],
   budget: number,
-): Found<State, Op> {
+): SearchResult<State, Op> {
   const open = new OpenOperations(operations);
   const seen = new Set<string>();
   const frames: Frame<State>[] = [];
@@ -57,13 +57,13 @@ export function search<State, Op extends Timed>(
     const { state, taken } = next;
     const mark = open.done.length;
     if (taken !== undefined) open.take(taken);
-    const ways: Way<State>[] = [];
+    const moves: Move<State>[] = [];
     for (let index = open.first; open.canBeNext(index); index = open.after(index)) {
       steps++;
       const operation = at(operations, index);
       const after = model.apply(state, operation);
       if (after === undefined) continue;
-      if (after !== state) ways.push({ state: after, taken: index });
+      if (after !== state) moves.push({ state: after, taken: index });
       else if (operation.returnedAt !== undefined) open.take(index);
     }
     const blocked = open.nextToReturn;
@@ -75,18 +75,18 @@ export function search<State, Op extends Timed>(
       if (best === undefined || open.done.length >= best.done) {
         best = { state, operation: at(operations, blocked), done: open.done.length };
       }
-      for (const after of model.internal(state, open.latest)) ways.push({ state: after, taken: undefined });
+      for (const after of model.internal(state, open.latest)) moves.push({ state: after, taken: undefined });
       steps++;
-    } else ways.length = 0;
-    frames.push({ mark, ways, tried: 0 });
-    next = nextWay(frames, open);
+    } else moves.length = 0;
+    frames.push({ mark, moves, tried: 0 });
+    next = nextMove(frames, open);
   }
   if (best === undefined) return { type: 'linearizable' };
   return { type: 'impossible', ...best };
 }
 
 /** One move of the search: the operation with the index `taken`, or an internal step of the model. */
-interface Way<State> {
+interface Move<State> {
   readonly state: State;
   readonly taken: number | undefined;
 }
@@ -94,14 +94,14 @@ interface Way<State> {
 interface Frame<State> {
   /** How many operations were done before this position. */
   readonly mark: number;
-  readonly ways: readonly Way<State>[];
+  readonly moves: readonly Move<State>[];
   tried: number;
 }
 
-function nextWay<State>(frames: Frame<State>[], open: OpenOperations): Way<State> | undefined {
+function nextMove<State>(frames: Frame<State>[], open: OpenOperations): Move<State> | undefined {
   for (let frame = frames.at(-1); frame !== undefined; frame = frames.at(-1)) {
-    const way = frame.ways[frame.tried++];
-    if (way !== undefined) return way;
+    const move = frame.moves[frame.tried++];
+    if (move !== undefined) return move;
     open.putBack(frame.mark);
     frames.pop();
   }
@@ -112,13 +112,13 @@ function nextWay<State>(frames: Frame<State>[], open: OpenOperations): Way<State
 class OpenOperations {
   /** Indices in the order in which they were taken. */
   readonly done: number[] = [];
-  readonly #operations: readonly Timed[];
+  readonly #operations: readonly Interval[];
   readonly #byInvocation: Links;
   readonly #byReturn: Links;
   #high = 0;
   #low = 0;
 
-  constructor(operations: readonly Timed[]) {
+  constructor(operations: readonly Interval[]) {
     this.#operations = operations;
     const indices = operations.map((_, index) => index);
     const invokedAt = (index: number): number => at(operations, index).invokedAt;
@@ -185,8 +185,8 @@ class OpenOperations {
   }
 
   #toggle(index: number): void {
-    this.#high ^= mixed(index, 0x9e3779b9);
-    this.#low ^= mixed(index, 0x85ebca6b);
+    this.#high ^= hash32(index, 0x9e3779b9);
+    this.#low ^= hash32(index, 0x85ebca6b);
   }
 }
 
@@ -225,7 +225,7 @@ class Links {
 }
 
 /** Hashes a number to 32 bits with the finaliser of MurmurHash3. */
-function mixed(value: number, seed: number): number {
+function hash32(value: number, seed: number): number {
   let bits = (value + 1) ^ seed;
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);

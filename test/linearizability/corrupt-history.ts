@@ -9,25 +9,25 @@ type Change = (operation: Operation, all: readonly Operation[]) => Operation | u
 
 /** The corruptions by name. Each returns the changed operation, or undefined if it does not apply to the operation. */
 export const CORRUPTIONS = {
-  'a grant of another token': acquireTold((outcome) =>
+  'a grant of another token': changeAcquireOutcome((outcome) =>
     outcome.type === 'granted'
       ? { ...outcome, lease: { ...outcome.lease, token: plus(outcome.lease.token, 1) } }
       : undefined,
   ),
-  'granted becomes held': acquireTold((outcome) =>
+  'granted becomes held': changeAcquireOutcome((outcome) =>
     outcome.type === 'granted' ? notGranted('held', outcome.lease) : undefined,
   ),
-  'held becomes granted': acquireTold((outcome) =>
+  'held becomes granted': changeAcquireOutcome((outcome) =>
     outcome.type === 'notGranted' && outcome.current !== undefined
       ? { type: 'granted', lease: outcome.current }
       : undefined,
   ),
-  'a lease with another holder': viewed((lease) => ({ ...lease, holder: `${lease.holder}!` })),
-  'a lease with another time of its grant': viewed((lease) => ({
+  'a lease with another holder': changeLeaseView((lease) => ({ ...lease, holder: `${lease.holder}!` })),
+  'a lease with another time of its grant': changeLeaseView((lease) => ({
     ...lease,
     grantedAtUnixMs: lease.grantedAtUnixMs + 1,
   })),
-  'a domain shown free': told('get', (answer) =>
+  'a domain shown free': changeResponse('get', (answer) =>
     answer.lease === undefined ? undefined : { ...answer, lease: undefined },
   ),
   'a domain shown held': (operation, all) => {
@@ -35,35 +35,37 @@ export const CORRUPTIONS = {
     if (operation.outcome.type !== 'answer' || lease === undefined) return undefined;
     const { answer } = operation.outcome;
     if (answer.type !== 'get' || answer.lease !== undefined) return undefined;
-    return withAnswer(operation, { ...answer, lease });
+    return withResponse(operation, { ...answer, lease });
   },
-  'live becomes ended': stated((state, token, operation) =>
+  'live becomes ended': changeLeaseState((state, token, operation) =>
     state.type === 'live' ? { type: 'ended', ended: endedNow(operation, token) } : undefined,
   ),
-  'ended becomes live': stated((state) => (state.type === 'ended' ? { type: 'live', ttlMs: 1_000 } : undefined)),
-  'another reason': endOf((ended) => ({ ...ended, reason: ended.reason === 'expired' ? 'released' : 'expired' })),
-  'another live token beside an end': endOf((ended) => ({
+  'ended becomes live': changeLeaseState((state) =>
+    state.type === 'ended' ? { type: 'live', ttlMs: 1_000 } : undefined,
+  ),
+  'another reason': changeEnd((ended) => ({ ...ended, reason: ended.reason === 'expired' ? 'released' : 'expired' })),
+  'another live token beside an end': changeEnd((ended) => ({
     ...ended,
     currentToken: ended.currentToken === 0 ? plus(ended.lease?.token ?? ZERO_REVISION, 1) : ZERO_REVISION,
   })),
-  'released becomes not released': told('release', (answer, operation) =>
+  'released becomes not released': changeResponse('release', (answer, operation) =>
     answer.released && operation.call.type === 'release'
       ? { ...answer, released: false, ended: endedNow(operation, operation.call.lease.token) }
       : undefined,
   ),
-  'not released becomes released': told('release', (answer) =>
+  'not released becomes released': changeResponse('release', (answer) =>
     answer.released ? undefined : { ...answer, released: true, ended: undefined },
   ),
-  'a force-release that did it': told('forceRelease', (answer) =>
+  'a force-release that did it': changeResponse('forceRelease', (answer) =>
     answer.released ? undefined : { ...answer, released: true },
   ),
-  'a force-release that did not': told('forceRelease', (answer) =>
+  'a force-release that did not': changeResponse('forceRelease', (answer) =>
     answer.released ? { ...answer, released: false } : undefined,
   ),
-  'a revision before': revised(-20),
-  'a revision after': revised(20),
-  'an answer two seconds early': moved(-2_000),
-  'an answer two seconds late': moved(2_000),
+  'a revision before': shiftRevision(-20),
+  'a revision after': shiftRevision(20),
+  'an answer two seconds early': shiftTime(-2_000),
+  'an answer two seconds late': shiftTime(2_000),
   'a grant that says it was not done': (operation) =>
     operation.call.type === 'acquire' && isGrant(operation)
       ? { ...operation, outcome: { type: 'not-done' } }
@@ -89,59 +91,65 @@ export function corrupt(
   return undefined;
 }
 
-function withAnswer(operation: Operation, answer: Answer): Operation {
+function withResponse(operation: Operation, answer: Answer): Operation {
   if (operation.outcome.type !== 'answer') return operation;
   return { ...operation, outcome: { ...operation.outcome, answer } };
 }
 
-function told<Type extends Answer['type']>(
+function changeResponse<Type extends Answer['type']>(
   type: Type,
   change: (answer: Extract<Answer, { type: Type }>, operation: Operation) => Answer | undefined,
 ): Change {
   return (operation) => {
     if (operation.outcome.type !== 'answer' || operation.outcome.answer.type !== type) return undefined;
     const answer = change(operation.outcome.answer as Extract<Answer, { type: Type }>, operation);
-    return answer && withAnswer(operation, answer);
+    return answer && withResponse(operation, answer);
   };
 }
 
-function acquireTold(change: (outcome: AcquireAnswer['outcome']) => AcquireAnswer['outcome'] | undefined): Change {
-  return told('acquire', (answer) => {
+function changeAcquireOutcome(
+  change: (outcome: AcquireAnswer['outcome']) => AcquireAnswer['outcome'] | undefined,
+): Change {
+  return changeResponse('acquire', (answer) => {
     const outcome = change(answer.outcome);
     return outcome && { ...answer, outcome };
   });
 }
 
-function stated(change: (state: LeaseState, token: Revision, operation: Operation) => LeaseState | undefined): Change {
+function changeLeaseState(
+  change: (state: LeaseState, token: Revision, operation: Operation) => LeaseState | undefined,
+): Change {
   return (operation) => {
     const { call, outcome } = operation;
     if (outcome.type !== 'answer') return undefined;
     const { answer } = outcome;
     if (call.type === 'verify' && answer.type === 'verify') {
       const state = change(answer.outcome, call.lease.token, operation);
-      return state && withAnswer(operation, { ...answer, outcome: state });
+      return state && withResponse(operation, { ...answer, outcome: state });
     }
     const [result] = answer.type === 'renew' ? answer.results : [];
     const [lease] = call.type === 'renew' ? call.leases : [];
     const state = result && lease && change(result, lease.token, operation);
-    return state && withAnswer(operation, { type: 'renew', results: [state] });
+    return state && withResponse(operation, { type: 'renew', results: [state] });
   };
 }
 
-function endOf(change: (ended: EndedView) => EndedView): Change {
-  const inState = stated((state) => (state.type === 'ended' ? { ...state, ended: change(state.ended) } : undefined));
-  const inAcquire = acquireTold((outcome) =>
+function changeEnd(change: (ended: EndedView) => EndedView): Change {
+  const inState = changeLeaseState((state) =>
+    state.type === 'ended' ? { ...state, ended: change(state.ended) } : undefined,
+  );
+  const inAcquire = changeAcquireOutcome((outcome) =>
     outcome.type === 'ended' && outcome.ended.lease !== undefined
       ? { ...outcome, ended: change(outcome.ended) }
       : undefined,
   );
-  const inRelease = told('release', (answer) => answer.ended && { ...answer, ended: change(answer.ended) });
+  const inRelease = changeResponse('release', (answer) => answer.ended && { ...answer, ended: change(answer.ended) });
   return (operation, all) => inState(operation, all) ?? inAcquire(operation, all) ?? inRelease(operation, all);
 }
 
-function viewed(change: (lease: LeaseView) => LeaseView): Change {
-  const inGet = told('get', (answer) => answer.lease && { ...answer, lease: change(answer.lease) });
-  const inAcquire = acquireTold((outcome) => {
+function changeLeaseView(change: (lease: LeaseView) => LeaseView): Change {
+  const inGet = changeResponse('get', (answer) => answer.lease && { ...answer, lease: change(answer.lease) });
+  const inAcquire = changeAcquireOutcome((outcome) => {
     if (outcome.type === 'granted') return { ...outcome, lease: change(outcome.lease) };
     return outcome.type === 'notGranted' && outcome.current !== undefined
       ? { ...outcome, current: change(outcome.current) }
@@ -150,14 +158,14 @@ function viewed(change: (lease: LeaseView) => LeaseView): Change {
   return (operation, all) => inGet(operation, all) ?? inAcquire(operation, all);
 }
 
-function revised(by: number): Change {
+function shiftRevision(by: number): Change {
   return (operation) =>
     operation.outcome.type === 'answer'
       ? { ...operation, outcome: { ...operation.outcome, revision: plus(operation.outcome.revision, by) } }
       : undefined;
 }
 
-function moved(byMs: number): Change {
+function shiftTime(byMs: number): Change {
   return (operation) =>
     operation.returnedAt === undefined
       ? undefined

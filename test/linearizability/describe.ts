@@ -1,16 +1,16 @@
 /** Formats operations for violation messages. */
 import type { Answer, EndedView, LeaseState } from '../../src/base/api.js';
-import type { JudgedCall, Operation } from './operations.js';
+import type { CheckedCall, Operation } from './operations.js';
 
 /** Returns one line, such as `c1 [12, 15] acquire orders 4f… -> granted 17 (at 18)`. */
 export function describe(operation: Operation): string {
   const { client, call, invokedAt, returnedAt, outcome } = operation;
   const returned = outcome.type === 'answer' && returnedAt !== undefined ? round(returnedAt) : '…';
-  const told = outcome.type === 'answer' ? `${answerText(outcome.answer)} (at ${outcome.revision})` : outcome.type;
-  return `${client} [${round(invokedAt)}, ${returned}] ${callText(call)} -> ${told}`;
+  const result = outcome.type === 'answer' ? `${responseText(outcome.answer)} (at ${outcome.revision})` : outcome.type;
+  return `${client} [${round(invokedAt)}, ${returned}] ${callText(call)} -> ${result}`;
 }
 
-function callText(call: JudgedCall): string {
+function callText(call: CheckedCall): string {
   switch (call.type) {
     case 'acquire':
     case 'withdraw':
@@ -28,7 +28,7 @@ function callText(call: JudgedCall): string {
   }
 }
 
-function answerText(answer: Answer): string {
+function responseText(answer: Answer): string {
   switch (answer.type) {
     case 'acquire': {
       const { outcome } = answer;

@@ -10,7 +10,7 @@ import {
   held,
   lease,
   recovering,
-  refused,
+  rejected,
   released,
   renewed,
   rev,
@@ -129,8 +129,8 @@ const good: Record<string, readonly Operation[]> = {
   ],
   'calls that were refused do nothing': [
     granted([0, 1], 'a', 5),
-    refused(unanswered.release(2, 5)),
-    refused(unanswered.acquire(2, 'b')),
+    rejected(unanswered.release(2, 5)),
+    rejected(unanswered.acquire(2, 'b')),
     got([10, 11], lease(5, 'a'), 5),
   ],
 };
@@ -215,7 +215,7 @@ const bad: Record<string, readonly [code: string, history: readonly Operation[]]
   'a lease that nobody asked for': ['PHANTOM', [got([0, 1], lease(5, 'x'), 5)]],
   'a lease for a request that was refused': [
     'PHANTOM',
-    [refused(unanswered.acquire(0, 'a')), got([10, 11], lease(5, 'a'), 5)],
+    [rejected(unanswered.acquire(0, 'a')), got([10, 11], lease(5, 'a'), 5)],
   ],
   'a grant to an acquire that was told held, after its return': [
     'PHANTOM',
@@ -263,7 +263,7 @@ describe('histories that do not', () => {
   it.each(Object.entries(bad))('%s', (_, [code, history]) => {
     const verdict = judge(history);
     expect(verdict).toMatchObject({ type: 'violated' });
-    if (verdict.type === 'violated') expect(verdict.faults.join('\n')).toContain(`${code}: `);
+    if (verdict.type === 'violated') expect(verdict.violations.join('\n')).toContain(`${code}: `);
   });
 });
 
@@ -277,12 +277,12 @@ describe('facts of the log', () => {
     expect(judge(history, log(['a', 5]))).toEqual({ type: 'holds' });
   });
   it('say that a request was never granted what a client saw', () => {
-    expect(judge(history, log())).toMatchObject({ type: 'violated', faults: [expect.stringContaining('PHANTOM')] });
+    expect(judge(history, log())).toMatchObject({ type: 'violated', violations: [expect.stringContaining('PHANTOM')] });
   });
   it('say that a request was granted something that nobody sent', () => {
     expect(judge(history, log(['a', 5], ['b', 7]))).toMatchObject({
       type: 'violated',
-      faults: [expect.stringContaining('PHANTOM: the log grants 7 to b')],
+      violations: [expect.stringContaining('PHANTOM: the log grants 7 to b')],
     });
   });
   it('say that a grant nobody was told of stood in the way', () => {

@@ -2,17 +2,23 @@
 import type { Domain } from '../../src/base/ids.js';
 import { search } from './checker.js';
 import { describe } from './describe.js';
-import { leaseModel, type Look } from './lease-model.js';
-import { eachLease, type LogFacts, type Operation } from './operations.js';
-import { checkAcross, checkLine, checkRealTime, checkWithdrawals, isLinearizable } from './revisions.js';
+import { leaseModel, type Read } from './lease-model.js';
+import { splitRenewal, type LogFacts, type Operation } from './operations.js';
+import {
+  checkAcrossDomains,
+  checkStateSequence,
+  checkRealTime,
+  checkWithdrawals,
+  isLinearizable,
+} from './revisions.js';
 import { type Span, spansOf } from './spans.js';
-import { type DomainFacts, gather } from './tenures.js';
-import { domainOf, type Told, toldBy } from './told.js';
+import { type DomainFacts, collectFacts } from './tenures.js';
+import { domainOf, type Observation, observationOf } from './told.js';
 
 /** The result of a check. Each violation starts with a code: ANSWER, LEASE, ONCE, ORDER, PHANTOM, STALE or LINEAR. */
 export type Verdict =
   | { readonly type: 'holds' }
-  | { readonly type: 'violated'; readonly faults: readonly string[] }
+  | { readonly type: 'violated'; readonly violations: readonly string[] }
   /** The search of this domain ran out of steps. This is not a pass. */
   | { readonly type: 'unknown'; readonly domain: Domain };
 
@@ -25,30 +31,33 @@ const DEFAULT_BUDGET = 5_000_000;
  * domain's search.
  */
 export function judge(history: readonly Operation[], log?: LogFacts, budget = DEFAULT_BUDGET): Verdict {
-  const operations = history.flatMap(eachLease).map(toldBy);
-  const domains = [...byDomain(operations)].map(([domain, its]) => ({ domain, facts: gather(its, log) }));
-  const faults = [
+  const operations = history.flatMap(splitRenewal).map(observationOf);
+  const domains = [...byDomain(operations)].map(([domain, domainOperations]) => ({
+    domain,
+    facts: collectFacts(domainOperations, log),
+  }));
+  const violations = [
     ...checkRealTime(operations),
-    ...checkAcross(
+    ...checkAcrossDomains(
       domains.map(({ facts }) => facts),
       log,
     ),
   ];
   let undecided: Domain | undefined;
   for (const { domain, facts } of domains) {
-    const { spans, faults: misfits } = spansOf(facts);
-    const found = [...facts.faults, ...misfits, ...checkLine(spans), ...checkWithdrawals(facts)];
+    const { spans, violations: spanViolations } = spansOf(facts);
+    const found = [...facts.violations, ...spanViolations, ...checkStateSequence(spans), ...checkWithdrawals(facts)];
     // If the history already contradicts itself, the search would only report the same violation less clearly.
-    const verdict = found.length > 0 ? found : inOrder(facts, spans, budget);
+    const verdict = found.length > 0 ? found : checkLinearizable(facts, spans, budget);
     if (verdict === 'unknown') undecided ??= domain;
-    else faults.push(...verdict);
+    else violations.push(...verdict);
   }
-  if (faults.length > 0) return { type: 'violated', faults };
+  if (violations.length > 0) return { type: 'violated', violations };
   return undecided === undefined ? { type: 'holds' } : { type: 'unknown', domain: undecided };
 }
 
-function byDomain(operations: readonly Told[]): Map<Domain, Told[]> {
-  const groups = new Map<Domain, Told[]>();
+function byDomain(operations: readonly Observation[]): Map<Domain, Observation[]> {
+  const groups = new Map<Domain, Observation[]>();
   for (const operation of operations) {
     const domain = domainOf(operation.operation.call);
     const group = groups.get(domain);
@@ -58,14 +67,15 @@ function byDomain(operations: readonly Told[]): Map<Domain, Told[]> {
   return groups;
 }
 
-function inOrder(facts: DomainFacts, spans: readonly Span[], budget: number): string[] | 'unknown' {
-  const looks = spans.flatMap((span): Look[] => {
-    const { invokedAt, returnedAt } = span.told.operation;
-    if (!isLinearizable(span.told.operation)) return [];
-    if (returnedAt === undefined) throw new Error(`a response has no return time: ${describe(span.told.operation)}`);
+function checkLinearizable(facts: DomainFacts, spans: readonly Span[], budget: number): string[] | 'unknown' {
+  const reads = spans.flatMap((span): Read[] => {
+    const { invokedAt, returnedAt } = span.observation.operation;
+    if (!isLinearizable(span.observation.operation)) return [];
+    if (returnedAt === undefined)
+      throw new Error(`a response has no return time: ${describe(span.observation.operation)}`);
     return [{ invokedAt, returnedAt, ...span }];
   });
-  const found = search(leaseModel(facts.tenures), looks, budget);
+  const found = search(leaseModel(facts.tenures), reads, budget);
   if (found.type === 'unknown') return 'unknown';
   if (found.type === 'linearizable') return [];
   const { position } = found.state;
@@ -75,6 +85,6 @@ function inOrder(facts: DomainFacts, spans: readonly Span[], budget: number): st
       ? `the domain is free and ${position >> 1} leases have ended`
       : `token ${tenure.token} is live and cannot have ended yet`;
   return [
-    `LINEAR: after ${found.done} responses, when ${where}, no order explains ${describe(found.operation.told.operation)}`,
+    `LINEAR: after ${found.done} responses, when ${where}, no order explains ${describe(found.operation.observation.operation)}`,
   ];
 }

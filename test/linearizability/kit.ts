@@ -3,7 +3,7 @@ import type { AcquireAnswer, Answer, EndedView, EndReason, LeaseState, LeaseView
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { domainAnswer, notGranted, PLAIN } from '../support/answers.js';
-import type { JudgedCall, Operation } from './operations.js';
+import type { CheckedCall, Operation } from './operations.js';
 
 /** The TTL of every lease. */
 export const TTL_MS = 1_000;
@@ -32,10 +32,10 @@ type AcquireOutcome = AcquireAnswer['outcome'];
 
 /** Calls whose response was lost. They may have taken effect. */
 export const unanswered = {
-  acquire: (sentAt: number, request: string): Operation => open(sentAt, acquireCall(request)),
-  release: (sentAt: number, token: number): Operation => open(sentAt, releaseCall(token)),
-  withdraw: (sentAt: number, request: string): Operation => open(sentAt, withdrawCall(request)),
-  forceRelease: (sentAt: number, token: number): Operation => open(sentAt, forceCall(token)),
+  acquire: (sentAt: number, request: string): Operation => withoutResponse(sentAt, acquireCall(request)),
+  release: (sentAt: number, token: number): Operation => withoutResponse(sentAt, releaseCall(token)),
+  withdraw: (sentAt: number, request: string): Operation => withoutResponse(sentAt, withdrawCall(request)),
+  forceRelease: (sentAt: number, token: number): Operation => withoutResponse(sentAt, forceCall(token)),
 };
 
 /** An Acquire that is granted `token`. In all builders, `at` is the revision of the response. */
@@ -60,33 +60,33 @@ export function acquireEnded(when: When, request: string, end: EndedView, at: nu
 
 /** A Renew. Without `end`, the lease is live. */
 export function renewed(when: When, token: number, at: number, end?: EndedView): Operation {
-  const call: JudgedCall = { type: 'renew', leases: [{ domain: DOMAIN, token: rev(token) }] };
-  return answered(when, call, at, { type: 'renew', results: [stateOf(end)] });
+  const call: CheckedCall = { type: 'renew', leases: [{ domain: DOMAIN, token: rev(token) }] };
+  return completed(when, call, at, { type: 'renew', results: [stateOf(end)] });
 }
 
 /** A Verify. Without `end`, the lease is live. */
 export function verified(when: When, token: number, at: number, end?: EndedView): Operation {
-  const call: JudgedCall = {
+  const call: CheckedCall = {
     type: 'verify',
     lease: { domain: DOMAIN, token: rev(token) },
     freshness: 'linearizable',
   };
-  return answered(when, call, at, { type: 'verify', outcome: stateOf(end) });
+  return completed(when, call, at, { type: 'verify', outcome: stateOf(end) });
 }
 
 /** A Release. Without `end`, the response says that this call or an earlier copy released the lease. */
 export function released(when: When, token: number, at: number, end?: EndedView): Operation {
-  return answered(when, releaseCall(token), at, { type: 'release', released: end === undefined, ended: end });
+  return completed(when, releaseCall(token), at, { type: 'release', released: end === undefined, ended: end });
 }
 
 export function withdrawn(when: When, request: string, at: number): Operation {
-  return answered(when, withdrawCall(request), at, { type: 'withdraw' });
+  return completed(when, withdrawCall(request), at, { type: 'withdraw' });
 }
 
 /** A ForceRelease that ended the lease. With `current`, it ended nothing and reports that token as the live one. */
 export function forced(when: When, token: number, at: number, current?: number): Operation {
   const currentToken = current === undefined ? ZERO_REVISION : rev(current);
-  return answered(when, forceCall(token), at, { type: 'forceRelease', released: current === undefined, currentToken });
+  return completed(when, forceCall(token), at, { type: 'forceRelease', released: current === undefined, currentToken });
 }
 
 /** A Get. If `live` is undefined, the domain is free. */
@@ -96,24 +96,24 @@ export function got(
   at: number,
   freshness: 'linearizable' | 'local' = 'linearizable',
 ): Operation {
-  const call: JudgedCall = { type: 'get', domain: DOMAIN, freshness };
-  return answered(when, call, at, domainAnswer(DOMAIN, live));
+  const call: CheckedCall = { type: 'get', domain: DOMAIN, freshness };
+  return completed(when, call, at, domainAnswer(DOMAIN, live));
 }
 
 /** The same operation, but rejected without any effect. */
-export function refused(operation: Operation): Operation {
+export function rejected(operation: Operation): Operation {
   return { ...operation, outcome: { type: 'not-done' } };
 }
 
 function acquired(when: When, request: string, at: number, outcome: AcquireOutcome): Operation {
-  return answered(when, acquireCall(request), at, { type: 'acquire', requestId: request as RequestId, outcome });
+  return completed(when, acquireCall(request), at, { type: 'acquire', requestId: request as RequestId, outcome });
 }
 
-function answered([invokedAt, returnedAt]: When, call: JudgedCall, at: number, answer: Answer): Operation {
+function completed([invokedAt, returnedAt]: When, call: CheckedCall, at: number, answer: Answer): Operation {
   return { client: 'c', call, invokedAt, returnedAt, outcome: { type: 'answer', answer, revision: rev(at) } };
 }
 
-function open(invokedAt: number, call: JudgedCall): Operation {
+function withoutResponse(invokedAt: number, call: CheckedCall): Operation {
   return { client: 'c', call, invokedAt, returnedAt: undefined, outcome: { type: 'unknown' } };
 }
 
@@ -121,20 +121,20 @@ function stateOf(end: EndedView | undefined): LeaseState {
   return end === undefined ? { type: 'live', ttlMs: TTL_MS } : { type: 'ended', ended: end };
 }
 
-function acquireCall(request: string): JudgedCall {
+function acquireCall(request: string): CheckedCall {
   const { domain, holder, metadata, ttlMs } = lease(1, request);
   const requestId = request as RequestId;
   return { type: 'acquire', domain, requestId, holder, ttlMs, metadata, ...PLAIN, seenRevision: ZERO_REVISION };
 }
 
-function releaseCall(token: number): JudgedCall {
+function releaseCall(token: number): CheckedCall {
   return { type: 'release', lease: { domain: DOMAIN, token: rev(token) } };
 }
 
-function withdrawCall(request: string): JudgedCall {
+function withdrawCall(request: string): CheckedCall {
   return { type: 'withdraw', domain: DOMAIN, requestId: request as RequestId };
 }
 
-function forceCall(token: number): JudgedCall {
+function forceCall(token: number): CheckedCall {
   return { type: 'forceRelease', domain: DOMAIN, token: rev(token), note: 'note' };
 }

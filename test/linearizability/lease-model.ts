@@ -8,12 +8,12 @@
  * it would not say "live". So an expiry must not come before the latest safe deadline of that lease in the history.
  */
 import type { RequestId } from '../../src/base/ids.js';
-import type { Model, Timed } from './checker.js';
+import type { Model, Interval } from './checker.js';
 import type { Span } from './spans.js';
 import type { Tenure } from './tenures.js';
 
 /** A span with the times of its operation. */
-export interface Look extends Span, Timed {
+export interface Read extends Span, Interval {
   readonly returnedAt: number;
 }
 
@@ -22,79 +22,80 @@ export interface DomainState {
   /** The position in the domain's sequence of states; see {@link Span}. */
   readonly position: number;
   /** The outcomes that the search has assumed for undecided requests, as a linked list with the newest first. */
-  readonly fates: Fates | undefined;
+  readonly decisions: Decision | undefined;
 }
 
-interface Fates {
+interface Decision {
   readonly id: RequestId;
   /** The index of the tenure that the request was granted. Undefined if it was withdrawn before any grant. */
   readonly tenure: number | undefined;
-  readonly before: Fates | undefined;
+  readonly before: Decision | undefined;
 }
 
 /** Returns the model of a domain with these tenures. */
-export function leaseModel(tenures: readonly Tenure[]): Model<DomainState, Look> {
+export function leaseModel(tenures: readonly Tenure[]): Model<DomainState, Read> {
   return {
-    initial: { position: 0, fates: undefined },
-    apply(state, look) {
+    initial: { position: 0, decisions: undefined },
+    apply(state, read) {
       const { position } = state;
-      if (position < look.low || position > look.high || (look.free && position % 2 === 1)) return undefined;
-      return look.open === undefined ? state : decided(state, look, look.open.id);
+      if (position < read.low || position > read.high || (read.free && position % 2 === 1)) return undefined;
+      return read.undecided === undefined ? state : applyUndecided(state, read, read.undecided.id);
     },
     internal(state, latest) {
       const tenure = tenures[state.position >> 1];
       if (tenure === undefined) return [];
       return state.position % 2 === 0 ? grants(state, tenure, latest) : ends(state, tenure, latest);
     },
-    key({ position, fates }) {
-      return `${position} ${fatesKey(fates)}`;
+    key({ position, decisions }) {
+      return `${position} ${decisionsKey(decisions)}`;
     },
   };
 }
 
 /** Applies a read that concerns an undecided request. A withdrawal decides that the request gets no further grant. */
-function decided(state: DomainState, { told }: Look, id: RequestId): DomainState | undefined {
-  const fate = fateOf(state.fates, id);
-  if (told.notGranted !== undefined) return fate === undefined ? state : undefined;
-  if (fate === undefined) {
-    return { position: state.position, fates: { id, tenure: undefined, before: state.fates } };
+function applyUndecided(state: DomainState, { observation }: Read, id: RequestId): DomainState | undefined {
+  const decision = decisionOf(state.decisions, id);
+  if (observation.notGranted !== undefined) return decision === undefined ? state : undefined;
+  if (decision === undefined) {
+    return { position: state.position, decisions: { id, tenure: undefined, before: state.decisions } };
   }
-  return fate.tenure === undefined || state.position >= 2 * fate.tenure + 2 ? state : undefined;
+  return decision.tenure === undefined || state.position >= 2 * decision.tenure + 2 ? state : undefined;
 }
 
-function grants({ position, fates }: DomainState, { token, requests }: Tenure, latest: number): DomainState[] {
+function grants({ position, decisions }: DomainState, { token, requests }: Tenure, latest: number): DomainState[] {
   const states: DomainState[] = [];
   for (const request of requests) {
     if (request.grantFrom > latest) continue;
-    if (request.token === token) states.push({ position: position + 1, fates });
-    else if (fateOf(fates, request.id) === undefined) {
-      states.push({ position: position + 1, fates: { id: request.id, tenure: position >> 1, before: fates } });
+    if (request.token === token) states.push({ position: position + 1, decisions });
+    else if (decisionOf(decisions, request.id) === undefined) {
+      states.push({ position: position + 1, decisions: { id: request.id, tenure: position >> 1, before: decisions } });
     }
   }
   return states;
 }
 
-function ends({ position, fates }: DomainState, tenure: Tenure, latest: number): DomainState[] {
+function ends({ position, decisions }: DomainState, tenure: Tenure, latest: number): DomainState[] {
   const withdrawn =
     tenure.withdrawable &&
     tenure.requests.some(
       ({ id, token, withdrawFrom }) =>
-        withdrawFrom <= latest && (token === tenure.token || fateOf(fates, id)?.tenure === position >> 1),
+        withdrawFrom <= latest && (token === tenure.token || decisionOf(decisions, id)?.tenure === position >> 1),
     );
-  return withdrawn || tenure.endFrom <= latest ? [{ position: position + 1, fates }] : [];
+  return withdrawn || tenure.endFrom <= latest ? [{ position: position + 1, decisions }] : [];
 }
 
-function fateOf(fates: Fates | undefined, id: RequestId): Fates | undefined {
-  for (let fate = fates; fate !== undefined; fate = fate.before) if (fate.id === id) return fate;
+function decisionOf(decisions: Decision | undefined, id: RequestId): Decision | undefined {
+  for (let decision = decisions; decision !== undefined; decision = decision.before)
+    if (decision.id === id) return decision;
   return undefined;
 }
 
 /** Returns a key that is sorted by request id, because the order of the decisions does not affect later steps. */
-function fatesKey(fates: Fates | undefined): string {
-  if (fates === undefined) return '';
+function decisionsKey(decisions: Decision | undefined): string {
+  if (decisions === undefined) return '';
   const texts: string[] = [];
-  for (let fate: Fates | undefined = fates; fate !== undefined; fate = fate.before) {
-    texts.push(`${fate.id}=${fate.tenure ?? 'none'}`);
+  for (let decision: Decision | undefined = decisions; decision !== undefined; decision = decision.before) {
+    texts.push(`${decision.id}=${decision.tenure ?? 'none'}`);
   }
   return texts.sort().join(' ');
 }

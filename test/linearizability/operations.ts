@@ -19,7 +19,7 @@ import type { NodeId, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 
 /** The calls that the checker understands. */
-export type JudgedCall = Exclude<
+export type CheckedCall = Exclude<
   ForwardableCall,
   TransferLeadershipCall | ListCall | ChangeLimitsCall | ChangeMembersCall
 >;
@@ -39,7 +39,7 @@ export interface Operation {
   readonly client: string;
   /** The node that was called. */
   readonly node?: NodeId;
-  readonly call: JudgedCall;
+  readonly call: CheckedCall;
   /** A time before the call was sent. */
   readonly invokedAt: number;
   /** A time after the response arrived. It is ignored, and may be undefined, if the call got no response. */
@@ -59,11 +59,11 @@ export interface LogFacts {
 }
 
 /** Splits a Renew into one operation for each lease. Any other operation is returned unchanged. */
-export function eachLease(operation: Operation): readonly Operation[] {
+export function splitRenewal(operation: Operation): readonly Operation[] {
   const { call, outcome } = operation;
   if (call.type !== 'renew' || call.leases.length === 1) return [operation];
   return call.leases.map((lease, index) => {
-    const one: JudgedCall = { type: 'renew', leases: [lease] };
+    const one: CheckedCall = { type: 'renew', leases: [lease] };
     if (outcome.type !== 'answer' || outcome.answer.type !== 'renew') return { ...operation, call: one };
     const results = outcome.answer.results.slice(index, index + 1);
     return { ...operation, call: one, outcome: { ...outcome, answer: { type: 'renew', results } } };

@@ -40,9 +40,9 @@ describe('histories that hold', () => {
 });
 
 /** The share of corrupted histories that the checker must reject. */
-const FOUND = 0.97;
+const DETECTION_RATE = 0.97;
 /** These corruptions may leave a history valid: no other call saw the lease, or the new response was possible too. */
-const MAY_BE_RIGHT: Partial<Record<Corruption, number>> = {
+const LOWER_DETECTION_RATES: Partial<Record<Corruption, number>> = {
   'a grant that says it was not done': 0.75,
   'a domain shown held': 0.85,
 };
@@ -58,13 +58,13 @@ describe('one thing wrong', () => {
     expect(verdicts.length).toBeGreaterThan(10);
     expect(verdicts).not.toContain('unknown');
     const found = verdicts.filter((verdict) => verdict === 'violated').length;
-    expect(found / verdicts.length).toBeGreaterThanOrEqual(MAY_BE_RIGHT[how] ?? FOUND);
+    expect(found / verdicts.length).toBeGreaterThanOrEqual(LOWER_DETECTION_RATES[how] ?? DETECTION_RATE);
   });
 
   it('a leader that ends leases early', () => {
     const early = { ...SHAPE, delayMs: 20, expiry: 0.7 };
     const verdicts = Array.from({ length: 40 }, (_, seed) => judge(randomHistory(seed, early).operations).type);
     const found = verdicts.filter((verdict) => verdict === 'violated').length;
-    expect(found / verdicts.length).toBeGreaterThanOrEqual(FOUND);
+    expect(found / verdicts.length).toBeGreaterThanOrEqual(DETECTION_RATE);
   });
 });

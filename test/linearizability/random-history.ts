@@ -15,7 +15,7 @@ import type { State } from '../../src/lease/state.js';
 import type { Result } from '../../src/lease/types.js';
 import { leaseState, leaseView } from '../../src/replica/requests/views.js';
 import { domainAnswer, notGranted, PLAIN } from '../support/answers.js';
-import type { JudgedCall, Operation, Outcome } from './operations.js';
+import type { CheckedCall, Operation, Outcome } from './operations.js';
 
 const BASE = 1_000_000 as Revision;
 const HISTORY: History = { base: BASE, start: 0 };
@@ -39,32 +39,32 @@ export interface Shape {
 }
 
 /** A history, and the grants in its log for the checker's `LogFacts`. */
-export interface Made {
+export interface RandomHistory {
   readonly operations: readonly Operation[];
   readonly granted: ReadonlyMap<RequestId, Revision>;
 }
 
 /** Generates the history for a seed. */
-export function randomHistory(seed: number, shape: Shape): Made {
-  const world = new World(createRandom(seed), shape);
-  for (let i = 0; i < shape.operations; i++) world.call();
-  return { operations: world.operations, granted: world.granted };
+export function randomHistory(seed: number, shape: Shape): RandomHistory {
+  const generator = new HistoryGenerator(createRandom(seed), shape);
+  for (let i = 0; i < shape.operations; i++) generator.call();
+  return { operations: generator.operations, granted: generator.granted };
 }
 
-interface Known {
+interface SentRequest {
   readonly domain: Domain;
   readonly requestId: RequestId;
   readonly seenRevision: Revision;
   readonly ttlMs: number;
 }
 
-class World {
+class HistoryGenerator {
   readonly operations: Operation[] = [];
   readonly granted = new Map<RequestId, Revision>();
   readonly #random: Random;
   readonly #shape: Shape;
   readonly #state: State;
-  readonly #requests: Known[] = [];
+  readonly #requests: SentRequest[] = [];
   readonly #leases: LeaseRef[] = [];
   /** When the leader expires each lease, by token. */
   readonly #deadlines = new Map<Revision, number>();
@@ -96,22 +96,22 @@ class World {
       this.#record(call, invokedAt, { type: fate % 2 === 0 ? 'unknown' : 'not-done' });
       return;
     }
-    let outcome = this.#answer(call);
+    let outcome = this.#outcomeOf(call);
     if (twice) {
       // The call is forwarded to a second leader after the first has applied it. The second leader responds.
       this.#now += this.#upTo(this.#shape.delayMs);
       this.#expire();
-      outcome = this.#answer(call);
+      outcome = this.#outcomeOf(call);
     }
     this.#record(call, lost ? invokedAt - this.#upTo(3_000) : invokedAt, lost ? { type: 'unknown' } : outcome);
   }
 
-  #record(call: JudgedCall, invokedAt: number, outcome: Outcome): void {
+  #record(call: CheckedCall, invokedAt: number, outcome: Outcome): void {
     const returnedAt = outcome.type === 'answer' ? this.#now + this.#upTo(this.#shape.delayMs) : undefined;
     this.operations.push({ client: `c${this.#upTo(9)}`, call, invokedAt, returnedAt, outcome });
   }
 
-  #draw(): JudgedCall {
+  #draw(): CheckedCall {
     const kind = this.#upTo(99);
     const domain = `d${this.#upTo(this.#shape.domains - 1)}` as Domain;
     const lease = this.#pick(this.#leases);
@@ -124,7 +124,7 @@ class World {
     return kind < 84 ? { type: 'verify', lease, freshness } : { type: 'get', domain, freshness };
   }
 
-  #acquire(domain: Domain, again: boolean): JudgedCall {
+  #acquire(domain: Domain, again: boolean): CheckedCall {
     let known = again ? this.#pick(this.#requests) : undefined;
     if (known === undefined) {
       known = {
@@ -139,7 +139,7 @@ class World {
     return { type: 'acquire', ...known, holder: `of ${known.requestId}`, metadata: [], ...PLAIN };
   }
 
-  #withdraw(domain: Domain): JudgedCall {
+  #withdraw(domain: Domain): CheckedCall {
     const known = this.#upTo(4) === 0 ? undefined : this.#pick(this.#requests);
     return { type: 'withdraw', domain: known?.domain ?? domain, requestId: known?.requestId ?? this.#newId() };
   }
@@ -148,14 +148,14 @@ class World {
     return `r${this.#requests.length}-${this.#upTo(1_000_000)}` as RequestId;
   }
 
-  #answer(call: JudgedCall): Outcome {
-    const answer = this.#answerTo(call);
+  #outcomeOf(call: CheckedCall): Outcome {
+    const answer = this.#responseTo(call);
     if (answer === undefined) return { type: 'unknown' };
     return { type: 'answer', answer, revision: this.#state.revision };
   }
 
   /** Applies the call and returns its response, or undefined for an error. */
-  #answerTo(call: JudgedCall): Answer | undefined {
+  #responseTo(call: CheckedCall): Answer | undefined {
     switch (call.type) {
       case 'renew':
         for (const lease of call.leases) this.#confirm(lease.domain, lease.token);
@@ -171,11 +171,11 @@ class World {
       case 'release':
       case 'withdraw':
       case 'forceRelease':
-        return answerOf(this.#apply(commandOf(call)));
+        return responseOf(this.#apply(commandOf(call)));
     }
   }
 
-  #acquired(call: Extract<JudgedCall, { type: 'acquire' }>, result: Result): Answer | undefined {
+  #acquired(call: Extract<CheckedCall, { type: 'acquire' }>, result: Result): Answer | undefined {
     if (result.type === 'granted') {
       const { token } = result.lease;
       if (!this.granted.has(call.requestId)) this.#leases.push({ domain: call.domain, token });
@@ -208,8 +208,8 @@ class World {
     }
   }
 
-  #upTo(greatest: number): number {
-    return nextInt(this.#random, 0, greatest);
+  #upTo(max: number): number {
+    return nextInt(this.#random, 0, max);
   }
 
   /** Picks a random element, usually one of the newest. */
@@ -219,7 +219,7 @@ class World {
   }
 }
 
-type Ending = Extract<JudgedCall, { type: 'release' | 'withdraw' | 'forceRelease' }>;
+type Ending = Extract<CheckedCall, { type: 'release' | 'withdraw' | 'forceRelease' }>;
 
 function commandOf(call: Ending): Command {
   if (call.type === 'release') return { type: 'release', ...call.lease, ...ENDING, owner: '' };
@@ -227,7 +227,7 @@ function commandOf(call: Ending): Command {
   return { ...call, ...ENDING, by: 'operator' };
 }
 
-function answerOf(result: Result): Answer | undefined {
+function responseOf(result: Result): Answer | undefined {
   if (result.type === 'released') {
     return { type: 'release', released: result.released, ended: result.released ? undefined : result.ended };
   }

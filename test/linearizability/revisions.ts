@@ -11,7 +11,7 @@ import { describe } from './describe.js';
 import type { LogFacts, Operation } from './operations.js';
 import { revisionOf, type Span } from './spans.js';
 import type { DomainFacts } from './tenures.js';
-import type { Told } from './told.js';
+import type { Observation } from './told.js';
 
 /**
  * Returns true if the response must reflect every call that returned before this call was sent. A `queued` response
@@ -25,65 +25,69 @@ export function isLinearizable({ call, outcome }: Operation): boolean {
 }
 
 /** Checks the revisions of all responses against real time, and the tokens against the revisions. */
-export function checkRealTime(operations: readonly Told[]): string[] {
-  const faults: string[] = [];
+export function checkRealTime(operations: readonly Observation[]): string[] {
+  const violations: string[] = [];
   const returned = operations.flatMap(({ operation: { outcome, returnedAt } }) =>
     outcome.type === 'answer' && returnedAt !== undefined ? [{ at: returnedAt, revision: outcome.revision }] : [],
   );
   returned.sort((left, right) => left.at - right.at);
   /** For each request, the highest revision that had been returned before it was first sent. */
-  const toldBefore = new Map<RequestId, number>();
-  let told = 0;
+  const revisionBefore = new Map<RequestId, number>();
+  let observed = 0;
   let next = 0;
-  for (const said of operations.toSorted((left, right) => left.operation.invokedAt - right.operation.invokedAt)) {
-    const { operation, over, current = 0, grantedTo } = said;
+  for (const observation of operations.toSorted(
+    (left, right) => left.operation.invokedAt - right.operation.invokedAt,
+  )) {
+    const { operation, endedToken, current = 0, grantedTo } = observation;
     for (let other = returned[next]; other !== undefined && other.at < operation.invokedAt; other = returned[++next]) {
-      told = Math.max(told, other.revision);
+      observed = Math.max(observed, other.revision);
     }
     const { call, outcome } = operation;
-    if (call.type === 'acquire' && !toldBefore.has(call.requestId)) toldBefore.set(call.requestId, told);
+    if (call.type === 'acquire' && !revisionBefore.has(call.requestId)) revisionBefore.set(call.requestId, observed);
     if (outcome.type !== 'answer') continue;
-    if (isLinearizable(operation) && outcome.revision < told) {
-      faults.push(`STALE: revision ${told} was returned before ${describe(operation)} was sent`);
+    if (isLinearizable(operation) && outcome.revision < observed) {
+      violations.push(`STALE: revision ${observed} was returned before ${describe(operation)} was sent`);
     }
-    const token = over ?? current;
-    const before = grantedTo === undefined ? undefined : toldBefore.get(grantedTo);
+    const token = endedToken ?? current;
+    const before = grantedTo === undefined ? undefined : revisionBefore.get(grantedTo);
     if (before !== undefined && token <= before) {
-      faults.push(`ORDER: revision ${before} was returned before the request of ${describe(operation)} was first sent`);
+      violations.push(
+        `ORDER: revision ${before} was returned before the request of ${describe(operation)} was first sent`,
+      );
     }
     if (current > outcome.revision || (grantedTo !== undefined && token > outcome.revision)) {
-      faults.push(`ORDER: a token is higher than the response's revision in ${describe(operation)}`);
+      violations.push(`ORDER: a token is higher than the response's revision in ${describe(operation)}`);
     }
   }
-  return faults;
+  return violations;
 }
 
 /**
  * Checks that no request was granted in two domains, and that the log has no grant without a request. Two domains may
  * share a token, because one entry can end leases in several domains and grant each to its next waiter.
  */
-export function checkAcross(domains: readonly DomainFacts[], log: LogFacts | undefined): string[] {
-  const faults: string[] = [];
+export function checkAcrossDomains(domains: readonly DomainFacts[], log: LogFacts | undefined): string[] {
+  const violations: string[] = [];
   const granted = new Set<RequestId>();
   const known = new Set<RequestId>();
   for (const { requests } of domains) {
     for (const { id, token } of requests.values()) {
       known.add(id);
       if (token === undefined) continue;
-      if (granted.has(id)) faults.push(`ONCE: request ${id} was granted in two domains`);
+      if (granted.has(id)) violations.push(`ONCE: request ${id} was granted in two domains`);
       granted.add(id);
     }
   }
   for (const [id, token] of log?.granted ?? []) {
     if (!known.has(id))
-      faults.push(`PHANTOM: the log grants ${token} to ${id}, but no recorded call can have caused that grant`);
+      violations.push(`PHANTOM: the log grants ${token} to ${id}, but no recorded call can have caused that grant`);
   }
-  return faults;
+  return violations;
 }
 
 /** Checks that the responses about a domain, in revision order, fit one sequence of states. */
-export function checkLine(spans: readonly Span[]): string[] {
-  const ordered = spans.toSorted((left, right) => revisionOf(left.told) - revisionOf(right.told));
+export function checkStateSequence(spans: readonly Span[]): string[] {
+  const ordered = spans.toSorted((left, right) => revisionOf(left.observation) - revisionOf(right.observation));
   let position = 0;
   for (let first = 0; first < ordered.length;) {
     const group: Span[] = [];
@@ -91,7 +95,7 @@ export function checkLine(spans: readonly Span[]): string[] {
     if (start === undefined) break;
     // Responses with the same revision describe the same state.
     for (let span = ordered[first]; span !== undefined; span = ordered[first]) {
-      if (revisionOf(span.told) !== revisionOf(start.told)) break;
+      if (revisionOf(span.observation) !== revisionOf(start.observation)) break;
       group.push(span);
       first++;
     }
@@ -99,32 +103,32 @@ export function checkLine(spans: readonly Span[]): string[] {
     if (group.some(({ free }) => free) && position % 2 === 1) position++;
     const bad = group.find(({ high }) => position > high);
     if (bad !== undefined) {
-      return [`ORDER: ${describe(bad.told.operation)} shows an older state than its revision implies`];
+      return [`ORDER: ${describe(bad.observation.operation)} shows an older state than its revision implies`];
     }
   }
   return [];
 }
 
 /** Checks that a request is reported as withdrawn only after a withdrawal, and is never reported as open afterwards. */
-export function checkWithdrawals({ requests, told }: DomainFacts): string[] {
-  const faults: string[] = [];
+export function checkWithdrawals({ requests, observed }: DomainFacts): string[] {
+  const violations: string[] = [];
   const lastOpen = new Map<RequestId, number>();
-  for (const said of told) {
-    const { notGranted } = said;
+  for (const observation of observed) {
+    const { notGranted } = observation;
     if (notGranted !== undefined) {
-      lastOpen.set(notGranted, Math.max(lastOpen.get(notGranted) ?? 0, revisionOf(said)));
+      lastOpen.set(notGranted, Math.max(lastOpen.get(notGranted) ?? 0, revisionOf(observation)));
     }
   }
-  for (const said of told) {
-    const { operation, withdrawn } = said;
+  for (const observation of observed) {
+    const { operation, withdrawn } = observation;
     const request = withdrawn === undefined ? undefined : requests.get(withdrawn);
     if (request === undefined) continue;
-    if (said.left !== true && request.withdrawFrom > (operation.returnedAt ?? Infinity)) {
-      faults.push(`LEASE: no call had withdrawn the request of ${describe(operation)}`);
+    if (observation.left !== true && request.withdrawFrom > (operation.returnedAt ?? Infinity)) {
+      violations.push(`LEASE: no call had withdrawn the request of ${describe(operation)}`);
     }
-    if (revisionOf(said) < (lastOpen.get(request.id) ?? 0)) {
-      faults.push(`LEASE: a request was reported as not withdrawn after ${describe(operation)}`);
+    if (revisionOf(observation) < (lastOpen.get(request.id) ?? 0)) {
+      violations.push(`LEASE: a request was reported as not withdrawn after ${describe(operation)}`);
     }
   }
-  return faults;
+  return violations;
 }

@@ -11,13 +11,13 @@ import type { Revision } from '../../src/base/revision.js';
 import { safeDeadline } from '../scenario/harness/lease-oracle.js';
 import { describe } from './describe.js';
 import type { LogFacts } from './operations.js';
-import { type End, tokenOf, type Told } from './told.js';
+import { type End, tokenOf, type Observation } from './told.js';
 
 /** The known facts about one request id. */
 export interface Request {
   readonly id: RequestId;
   /** Its Acquire calls, except those with the outcome `not-done`. They may differ in their metadata. */
-  readonly asked: AcquireCall[];
+  readonly requested: AcquireCall[];
   /** The token that it was granted. Undefined if no grant is known. */
   token: Revision | undefined;
   /** The earliest time at which one of its calls can have caused a grant. Infinity if none can. */
@@ -42,11 +42,11 @@ export interface DomainFacts {
   readonly tenures: readonly Tenure[];
   readonly requests: ReadonlyMap<RequestId, Request>;
   /** The operations that got a response. */
-  readonly told: readonly Told[];
-  readonly faults: readonly string[];
+  readonly observed: readonly Observation[];
+  readonly violations: readonly string[];
 }
 
-interface Draft {
+interface TenureDraft {
   readonly token: Revision;
   request: Request | undefined;
   view: LeaseView | undefined;
@@ -64,23 +64,23 @@ interface Draft {
 const REAL_ENDS: ReadonlySet<EndReason> = new Set(['expired', 'released', 'withdrawn', 'force_released']);
 
 /** Collects the facts from the operations of one domain. */
-export function gather(operations: readonly Told[], log: LogFacts | undefined): DomainFacts {
-  const gatherer = new Gatherer();
-  const told = operations.filter(({ operation }) => operation.outcome.type === 'answer');
-  for (const said of operations) gatherer.asked(said);
-  for (const said of told) gatherer.told(said);
-  if (log !== undefined) gatherer.log(log);
-  for (const said of operations) gatherer.mayEnd(said);
-  return { tenures: gatherer.tenures(log), requests: gatherer.requests, told, faults: gatherer.faults };
+export function collectFacts(operations: readonly Observation[], log: LogFacts | undefined): DomainFacts {
+  const collector = new FactCollector();
+  const observed = operations.filter(({ operation }) => operation.outcome.type === 'answer');
+  for (const observation of operations) collector.requested(observation);
+  for (const observation of observed) collector.observed(observation);
+  if (log !== undefined) collector.log(log);
+  for (const observation of operations) collector.mayEnd(observation);
+  return { tenures: collector.tenures(log), requests: collector.requests, observed, violations: collector.violations };
 }
 
-class Gatherer {
+class FactCollector {
   readonly requests = new Map<RequestId, Request>();
-  readonly faults: string[] = [];
-  readonly #drafts = new Map<Revision, Draft>();
+  readonly violations: string[] = [];
+  readonly #drafts = new Map<Revision, TenureDraft>();
 
   /** Records a request, and the earliest times at which it can have been granted or withdrawn. */
-  asked({ operation, grantedTo, waits }: Told): void {
+  requested({ operation, grantedTo, waits }: Observation): void {
     const { call, invokedAt, outcome } = operation;
     if ((call.type !== 'acquire' && call.type !== 'withdraw') || outcome.type === 'not-done') return;
     const request = this.#request(call.requestId);
@@ -88,38 +88,39 @@ class Gatherer {
       request.withdrawFrom = Math.min(request.withdrawFrom, invokedAt);
       return;
     }
-    request.asked.push(call);
+    request.requested.push(call);
     // A call that did not wait and returned no lease cannot have caused a grant.
     if (outcome.type === 'unknown' || grantedTo !== undefined || waits === true) {
       request.grantFrom = Math.min(request.grantFrom, invokedAt);
     }
   }
 
-  told(said: Told): void {
-    const { operation, current, view, ttlMs, over, end, grantedTo, confirms, fault } = said;
-    if (fault !== undefined) {
-      this.#fault(`ANSWER: ${describe(operation)} ${fault}`);
+  observed(observation: Observation): void {
+    const { operation, current, view, ttlMs, endedToken, end, grantedTo, confirms, problem } = observation;
+    if (problem !== undefined) {
+      this.#report(`ANSWER: ${describe(operation)} ${problem}`);
       return;
     }
     if (current !== undefined && current > 0) {
       const draft = this.#draft(current);
-      this.#ttl(draft, view?.ttlMs ?? ttlMs, said);
-      if (view !== undefined) this.#view(draft, view, said);
+      this.#ttl(draft, view?.ttlMs ?? ttlMs, observation);
+      if (view !== undefined) this.#view(draft, view, observation);
       if (confirms === true) {
         const safeUntil = operation.safeUntil ?? safeDeadline(operation.invokedAt, draft.ttlMs ?? 0);
         draft.safeUntil = Math.max(draft.safeUntil, safeUntil);
       }
-      if (grantedTo !== undefined && over === undefined) this.#bind(draft, this.#request(grantedTo));
+      if (grantedTo !== undefined && endedToken === undefined) this.#bind(draft, this.#request(grantedTo));
     }
-    if (over === undefined || end === undefined || !(REAL_ENDS.has(end.reason) || grantedTo !== undefined)) return;
-    const draft = this.#draft(over);
+    if (endedToken === undefined || end === undefined || !(REAL_ENDS.has(end.reason) || grantedTo !== undefined))
+      return;
+    const draft = this.#draft(endedToken);
     if (grantedTo !== undefined) this.#bind(draft, this.#request(grantedTo));
-    if (REAL_ENDS.has(end.reason)) this.#end(draft, end, said);
+    if (REAL_ENDS.has(end.reason)) this.#end(draft, end, observation);
     if (operation.call.type === 'forceRelease') draft.forced++;
   }
 
   /** Records the earliest time at which a call can have ended a lease. */
-  mayEnd({ operation, over, end }: Told): void {
+  mayEnd({ operation, endedToken, end }: Observation): void {
     const { call, invokedAt, outcome } = operation;
     if (outcome.type === 'not-done') return;
     const token = tokenOf(call);
@@ -131,7 +132,7 @@ class Gatherer {
       const can = unknown || end?.reason === 'released' || end?.reason === 'unspecified';
       if (can) draft.releaseFrom = Math.min(draft.releaseFrom, invokedAt);
     } else if (call.type === 'forceRelease') {
-      if (over !== undefined) draft.forceFrom = invokedAt;
+      if (endedToken !== undefined) draft.forceFrom = invokedAt;
       else if (unknown && draft.forced === 0) draft.forceFrom = Math.min(draft.forceFrom, invokedAt);
     }
   }
@@ -153,17 +154,17 @@ class Gatherer {
     return drafts.map((draft) => this.#tenure(draft, open));
   }
 
-  #tenure(draft: Draft, open: readonly Request[]): Tenure {
+  #tenure(draft: TenureDraft, open: readonly Request[]): Tenure {
     const { token, request, end, forced, safeUntil, releaseFrom, forceFrom } = draft;
     const requests = request === undefined ? open.filter((each) => fits(draft, each)) : [request];
-    if (requests.length === 0) this.#fault(`PHANTOM: token ${token} was granted, but no request matches it`);
+    if (requests.length === 0) this.#report(`PHANTOM: token ${token} was granted, but no request matches it`);
     if (request?.grantFrom === Infinity) {
-      this.#fault(`PHANTOM: token ${token} was granted to ${request.id}, but none of its calls can have caused that`);
+      this.#report(`PHANTOM: token ${token} was granted to ${request.id}, but none of its calls can have caused that`);
     }
-    if (request !== undefined && request.asked.length > 0 && !fits(draft, request)) {
-      this.#fault(`LEASE: the lease with token ${token} does not match request ${request.id}`);
+    if (request !== undefined && request.requested.length > 0 && !fits(draft, request)) {
+      this.#report(`LEASE: the lease with token ${token} does not match request ${request.id}`);
     }
-    if (forced > 1) this.#fault(`LEASE: token ${token} was force-released ${forced} times`);
+    if (forced > 1) this.#report(`LEASE: token ${token} was force-released ${forced} times`);
     const from: Partial<Record<EndReason, number>> = {
       expired: safeUntil,
       released: releaseFrom,
@@ -180,13 +181,13 @@ class Gatherer {
   #request(id: RequestId): Request {
     let request = this.requests.get(id);
     if (request === undefined) {
-      request = { id, asked: [], token: undefined, grantFrom: Infinity, withdrawFrom: Infinity };
+      request = { id, requested: [], token: undefined, grantFrom: Infinity, withdrawFrom: Infinity };
       this.requests.set(id, request);
     }
     return request;
   }
 
-  #draft(token: Revision): Draft {
+  #draft(token: Revision): TenureDraft {
     let draft = this.#drafts.get(token);
     if (draft === undefined) {
       draft = {
@@ -205,47 +206,47 @@ class Gatherer {
     return draft;
   }
 
-  #bind(draft: Draft, request: Request): void {
+  #bind(draft: TenureDraft, request: Request): void {
     if (draft.request !== undefined && draft.request !== request) {
-      this.#fault(`LEASE: token ${draft.token} was granted to ${draft.request.id} and to ${request.id}`);
+      this.#report(`LEASE: token ${draft.token} was granted to ${draft.request.id} and to ${request.id}`);
     }
     if (request.token !== undefined && request.token !== draft.token) {
-      this.#fault(`ONCE: request ${request.id} was granted ${request.token} and ${draft.token}`);
+      this.#report(`ONCE: request ${request.id} was granted ${request.token} and ${draft.token}`);
     }
     draft.request = request;
     request.token = draft.token;
   }
 
-  #view(draft: Draft, view: LeaseView, said: Told): void {
+  #view(draft: TenureDraft, view: LeaseView, observation: Observation): void {
     if (draft.view === undefined) draft.view = view;
     else if (!sameLease(draft.view, view)) {
-      this.#fault(`LEASE: token ${draft.token} had different lease fields before: ${describe(said.operation)}`);
+      this.#report(`LEASE: token ${draft.token} had different lease fields before: ${describe(observation.operation)}`);
     }
   }
 
-  #ttl(draft: Draft, ttlMs: number | undefined, said: Told): void {
+  #ttl(draft: TenureDraft, ttlMs: number | undefined, observation: Observation): void {
     if (ttlMs !== undefined && draft.ttlMs !== undefined && draft.ttlMs !== ttlMs) {
-      this.#fault(`LEASE: token ${draft.token} had a different TTL before: ${describe(said.operation)}`);
+      this.#report(`LEASE: token ${draft.token} had a different TTL before: ${describe(observation.operation)}`);
     }
     draft.ttlMs ??= ttlMs;
   }
 
-  #end(draft: Draft, end: End, said: Told): void {
+  #end(draft: TenureDraft, end: End, observation: Observation): void {
     const { end: known } = draft;
     if (known !== undefined && !sameEnd(known, end)) {
-      this.#fault(`LEASE: token ${draft.token} had a different end before: ${describe(said.operation)}`);
+      this.#report(`LEASE: token ${draft.token} had a different end before: ${describe(observation.operation)}`);
     }
     draft.end = known?.by === undefined ? end : known;
   }
 
-  #fault(text: string): void {
-    this.faults.push(text);
+  #report(text: string): void {
+    this.violations.push(text);
   }
 }
 
 /** Returns true if the lease's TTL, holder and metadata match one of the request's calls, as far as they are known. */
-function fits({ view, ttlMs }: Draft, { asked }: Request): boolean {
-  return asked.some(
+function fits({ view, ttlMs }: TenureDraft, { requested }: Request): boolean {
+  return requested.some(
     (call) =>
       (ttlMs === undefined || ttlMs === call.ttlMs) &&
       (view === undefined || (view.holder === call.holder && sameMetadata(view.metadata, call.metadata))),

@@ -2,7 +2,7 @@
 import type { AcquireAnswer, Answer, EndedView, EndReason, LeaseState, LeaseView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
-import type { JudgedCall, Operation } from './operations.js';
+import type { CheckedCall, Operation } from './operations.js';
 
 /** How a lease ended, as far as a response reports it. */
 export interface End {
@@ -16,7 +16,7 @@ export interface End {
  * An operation and the facts in its response. An operation without a response has no facts. All facts hold at the one
  * moment at which the responding node read its state.
  */
-export interface Told {
+export interface Observation {
   readonly operation: Operation;
   /** The token of the live lease, or 0 if the domain is free. Undefined if the response does not say. */
   readonly current?: Revision;
@@ -25,7 +25,7 @@ export interface Told {
   /** The TTL of the lease `current`, if the response has no full `view`. */
   readonly ttlMs?: number;
   /** The token of a lease that has ended or never existed. `end.reason` says which. */
-  readonly over?: Revision;
+  readonly endedToken?: Revision;
   readonly end?: End;
   /** The request that was granted `endedToken`, or `current` if there is no `endedToken`. */
   readonly grantedTo?: RequestId;
@@ -45,11 +45,11 @@ export interface Told {
   /** The caller holds `current`, and counts its safe deadline from this call. */
   readonly confirms?: true;
   /** Describes how the response fails to match the call. */
-  readonly fault?: string;
+  readonly problem?: string;
 }
 
 /** Returns the domain of a call. Throws for a Renew that does not name exactly one lease. */
-export function domainOf(call: JudgedCall): Domain {
+export function domainOf(call: CheckedCall): Domain {
   switch (call.type) {
     case 'renew': {
       const [first] = call.leases;
@@ -68,7 +68,7 @@ export function domainOf(call: JudgedCall): Domain {
 }
 
 /** Returns the token that a call names, if any. */
-export function tokenOf(call: JudgedCall): Revision | undefined {
+export function tokenOf(call: CheckedCall): Revision | undefined {
   switch (call.type) {
     case 'renew':
       return call.leases[0]?.token;
@@ -85,19 +85,19 @@ export function tokenOf(call: JudgedCall): Revision | undefined {
 }
 
 /** Extracts the facts from the operation's response. */
-export function toldBy(operation: Operation): Told {
+export function observationOf(operation: Operation): Observation {
   if (operation.outcome.type !== 'answer') return { operation };
-  const told = { operation, ...read(operation.call, operation.outcome.answer) };
-  const { view } = told;
+  const observation = { operation, ...read(operation.call, operation.outcome.answer) };
+  const { view } = observation;
   if (view !== undefined && view.domain !== domainOf(operation.call)) {
-    return { operation, fault: `reports a lease of another domain, ${view.domain}` };
+    return { operation, problem: `reports a lease of another domain, ${view.domain}` };
   }
-  return told;
+  return observation;
 }
 
-type Said = Omit<Told, 'operation'>;
+type ResponseFacts = Omit<Observation, 'operation'>;
 
-function read(call: JudgedCall, answer: Answer): Said {
+function read(call: CheckedCall, answer: Answer): ResponseFacts {
   switch (answer.type) {
     case 'acquire':
       if (call.type === 'acquire' && answer.requestId === call.requestId) return acquired(call.requestId, answer);
@@ -105,8 +105,8 @@ function read(call: JudgedCall, answer: Answer): Said {
     case 'renew': {
       const [result] = answer.results;
       if (call.type !== 'renew' || result === undefined || answer.results.length > 1) break;
-      const said = state(call, result);
-      return result.type === 'live' ? { confirms: true, ...said } : said;
+      const facts = state(call, result);
+      return result.type === 'live' ? { confirms: true, ...facts } : facts;
     }
     case 'verify':
       if (call.type === 'verify') return state(call, answer.outcome);
@@ -114,8 +114,11 @@ function read(call: JudgedCall, answer: Answer): Said {
     case 'release':
       if (call.type !== 'release') break;
       if (answer.released)
-        return { ...over(call.lease.token, 'released'), ...(answer.ended && { fault: 'also reports another end' }) };
-      return answer.ended === undefined ? { fault: 'does not say how the lease ended' } : ended(call, answer.ended);
+        return {
+          ...endedWith(call.lease.token, 'released'),
+          ...(answer.ended && { problem: 'also reports another end' }),
+        };
+      return answer.ended === undefined ? { problem: 'does not say how the lease ended' } : ended(call, answer.ended);
     case 'withdraw':
       if (call.type === 'withdraw') return { withdrawn: call.requestId };
       break;
@@ -124,10 +127,10 @@ function read(call: JudgedCall, answer: Answer): Said {
       return answer.lease === undefined ? { current: ZERO_REVISION } : live(answer.lease);
     case 'forceRelease':
       if (call.type !== 'forceRelease') break;
-      if (answer.currentToken === call.token) return { fault: 'reports that the lease is still live' };
+      if (answer.currentToken === call.token) return { problem: 'reports that the lease is still live' };
       if (!answer.released) return { current: answer.currentToken };
       // The response says nothing about the current lease, because a waiter may hold the domain by now.
-      return over(call.token, 'force_released');
+      return endedWith(call.token, 'force_released');
     case 'list':
     case 'changeLimits':
     case 'changeMembers':
@@ -135,63 +138,63 @@ function read(call: JudgedCall, answer: Answer): Said {
     case 'getStatus':
     case 'getStateHash':
   }
-  return { fault: 'has a response that does not match the call' };
+  return { problem: 'has a response that does not match the call' };
 }
 
-function acquired(requestId: RequestId, { outcome }: AcquireAnswer): Said {
+function acquired(requestId: RequestId, { outcome }: AcquireAnswer): ResponseFacts {
   switch (outcome.type) {
     case 'granted':
       return { grantedTo: requestId, confirms: true, ...live(outcome.lease) };
     case 'queued':
-      return { ...inTheWay(outcome.current), notGranted: requestId, waits: true };
+      return { ...currentLease(outcome.current), notGranted: requestId, waits: true };
     case 'notGranted':
       if (outcome.reason === 'recovering') return { recovering: true, notGranted: requestId };
       if (outcome.current === undefined && outcome.reason === 'held')
-        return { fault: 'does not name the lease that holds the domain' };
+        return { problem: 'does not name the lease that holds the domain' };
       if (outcome.reason === 'wait_over')
-        return { ...inTheWay(outcome.current), withdrawn: requestId, left: true, waits: true };
-      return { notGranted: requestId, ...inTheWay(outcome.current) };
+        return { ...currentLease(outcome.current), withdrawn: requestId, left: true, waits: true };
+      return { notGranted: requestId, ...currentLease(outcome.current) };
     case 'ended': {
       const { lease, reason, currentToken } = outcome.ended;
-      if (lease !== undefined) return { ...end(outcome.ended), over: lease.token, grantedTo: requestId };
+      if (lease !== undefined) return { ...end(outcome.ended), endedToken: lease.token, grantedTo: requestId };
       if (reason === 'left_queue') return { withdrawn: requestId, left: true, waits: true, current: currentToken };
       return reason === 'withdrawn'
         ? { withdrawn: requestId, current: currentToken }
-        : { fault: 'does not name the lease that ended' };
+        : { problem: 'does not name the lease that ended' };
     }
   }
 }
 
 /** A domain with waiters can be free: during a cool-down, or while it awaits the next call of a waiter. */
-function inTheWay(current: LeaseView | undefined): Said {
+function currentLease(current: LeaseView | undefined): ResponseFacts {
   return current === undefined ? { current: ZERO_REVISION } : live(current);
 }
 
-function live(view: LeaseView): Said {
+function live(view: LeaseView): ResponseFacts {
   return { current: view.token, view };
 }
 
-function state(call: JudgedCall, result: LeaseState): Said {
+function state(call: CheckedCall, result: LeaseState): ResponseFacts {
   const token = tokenOf(call);
   if (result.type === 'ended' || token === undefined) {
-    return result.type === 'ended' ? ended(call, result.ended) : { fault: 'names no lease' };
+    return result.type === 'ended' ? ended(call, result.ended) : { problem: 'names no lease' };
   }
   return { current: token, ttlMs: result.ttlMs };
 }
 
-function ended(call: JudgedCall, view: EndedView): Said {
+function ended(call: CheckedCall, view: EndedView): ResponseFacts {
   const token = tokenOf(call);
   if (token === undefined || view.lease?.token !== token || view.lease.domain !== domainOf(call)) {
-    return { fault: 'reports the end of another lease' };
+    return { problem: 'reports the end of another lease' };
   }
-  if (view.currentToken === token) return { fault: 'reports the lease as both ended and live' };
-  return { over: token, ...end(view) };
+  if (view.currentToken === token) return { problem: 'reports the lease as both ended and live' };
+  return { endedToken: token, ...end(view) };
 }
 
-function end({ reason, by, note, currentToken }: EndedView): Said {
+function end({ reason, by, note, currentToken }: EndedView): ResponseFacts {
   return { end: { reason, by, note }, current: currentToken };
 }
 
-function over(token: Revision, reason: EndReason): Said {
-  return { over: token, end: { reason, by: undefined, note: undefined } };
+function endedWith(token: Revision, reason: EndReason): ResponseFacts {
+  return { endedToken: token, end: { reason, by: undefined, note: undefined } };
 }

@@ -19,7 +19,7 @@ async function violation(title: string, defines: Defines, optimize?: '-O2'): Pro
   return violated;
 }
 
-const wholes: readonly (readonly [bounds: string, defines: Defines])[] = FULL
+const completeModels: readonly (readonly [bounds: string, defines: Defines])[] = FULL
   ? [
       ['log 5, terms 3', { LOG: 5, TERMS: 3 }],
       ['log 4, terms 2, TTL of 4', { LOG: 4, TERMS: 2, TTL: 4 }],
@@ -31,7 +31,7 @@ const wholes: readonly (readonly [bounds: string, defines: Defines])[] = FULL
     ];
 
 /** Each mutant removes one rule from the model. The bounds are the smallest that show the violation. */
-const removals: readonly (readonly [rule: string, fails: string, defines: Defines])[] = [
+const mutants: readonly (readonly [rule: string, fails: string, defines: Defines])[] = [
   ['NO_ROUND', 'NoEarlyExpiry', { LOG: 4, TERMS: 2 }],
   ['ROUND_UNDER_WAY_COUNTS', 'NoEarlyExpiry', { LOG: 4, TERMS: 2 }],
   ['NO_VOID', 'NoEarlyExpiry', { LOG: 5, TERMS: 2 }],
@@ -68,14 +68,14 @@ const events: readonly (readonly [event: string, defines: Defines])[] = [
 ];
 
 describe('in every order of events', () => {
-  it.for(wholes)('the guarantees hold: %s', { timeout: TIMEOUT }, async ([bounds, defines], context) => {
+  it.for(completeModels)('the guarantees hold: %s', { timeout: TIMEOUT }, async ([bounds, defines], context) => {
     needTools(context);
     expect(await violation(bounds, defines, '-O2')).toBeUndefined();
   });
 });
 
 describe('in some order of events', () => {
-  it.for(removals)('%s breaks %s', { timeout: TIMEOUT }, async ([rule, fails, defines], context) => {
+  it.for(mutants)('%s breaks %s', { timeout: TIMEOUT }, async ([rule, fails, defines], context) => {
     needTools(context);
     expect(await violation(rule, { ...defines, [rule]: true })).toBe(fails);
   });

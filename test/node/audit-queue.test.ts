@@ -18,7 +18,7 @@ function setUp() {
       written.push(text);
       done = end;
     },
-    soon: (work) => soon.push(work),
+    defer: (work) => soon.push(work),
   });
   return {
     queue,
@@ -132,8 +132,8 @@ describe('audit lines', () => {
     setup.runSoon();
     setup.queue.add('b', false);
     setup.queue.add('c', false);
-    expect(setup.queue.rest()).toBe('b\nc\n');
-    expect(setup.queue.rest()).toBe('');
+    expect(setup.queue.takeRemaining()).toBe('b\nc\n');
+    expect(setup.queue.takeRemaining()).toBe('');
     setup.end();
     expect(setup.written).toEqual(['a\n']);
   });

@@ -2,7 +2,7 @@
 import { createConnection } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/client/index.js';
-import { startLoneNode } from '../../src/node/embedded.js';
+import { startEmbeddedNode } from '../../src/node/embedded.js';
 import { createMemoryDisk, type MemoryStore, openMemoryStore } from '../../src/testing/memory-store.js';
 
 function listens(port: number): Promise<boolean> {
@@ -20,7 +20,7 @@ describe('a lone node', () => {
   it('tells of a failed write once, answers nothing more, and rejects its stop', async () => {
     let store: MemoryStore | undefined;
     const failures: Error[] = [];
-    const node = await startLoneNode({
+    const node = await startEmbeddedNode({
       cluster: 'test',
       createStore: (genesis) => (store = openMemoryStore(createMemoryDisk(genesis))),
       failed: (error) => failures.push(error),
@@ -36,7 +36,7 @@ describe('a lone node', () => {
   });
 
   it('that cannot store its record does not start', async () => {
-    const start = startLoneNode({
+    const start = startEmbeddedNode({
       cluster: 'test',
       createStore: () => {
         throw new Error('no memory');

@@ -41,7 +41,7 @@ class TestNode {
     const log = createLog('info', {}, { write: (line) => (this.log += line) });
     const node = new Node({ ...this.config, ...more }, 'test', log, ends, {
       ...systemPorts,
-      runs: (replica, dispatch) => {
+      onReplicaStarted: (replica, dispatch) => {
         this.replica = replica;
         this.#dispatch = dispatch;
       },
@@ -76,7 +76,7 @@ class TestNode {
 
   /** In force here. */
   get members(): string {
-    const configuration = this.replica?.context.shownMembers;
+    const configuration = this.replica?.context.reportedMembers;
     if (configuration === undefined) return '';
     const { voters, outgoing, learners } = configuration;
     return [...voters, ...outgoing, ...learners.map(({ node }) => ({ node: `(${node})` }))]

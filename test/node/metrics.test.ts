@@ -41,7 +41,7 @@ describe('metrics of consensus', () => {
       has_leader: 1,
       term: 1,
     });
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     await cluster.run(4_000);
     expect(await scrape()).toMatchObject({ 'role{role="leader"}': 0, 'role{role="candidate"}': 1, has_leader: 0 });
     cluster.heal();
@@ -70,7 +70,7 @@ describe('metrics of consensus', () => {
       const samples = await scrape();
       return followers.map((name) => samples[`member_lag_entries{member="${name}"}`]);
     };
-    cluster.cut(leader, followers[0]);
+    cluster.partition(leader, followers[0]);
     for (const domain of ['a', 'b', 'c']) await granted(cluster, leader, acquireOf(domain));
     expect(await lags()).toEqual([3, 0]);
     cluster.heal();

@@ -21,10 +21,10 @@ async function monitored(cluster: MemoryCluster, name: string) {
     waitingFor: [],
     stopping: false,
   }));
-  monitor.runs(cluster.replica(name).context);
+  monitor.attach(cluster.replica(name).context);
   const dispatchTo = cluster.dispatchTo.bind(cluster);
   cluster.dispatchTo = (node, event) => {
-    if (node.member.node === name) monitor.heard(event);
+    if (node.member.node === name) monitor.observe(event);
     dispatchTo(node, event);
   };
   await monitor.listen();
@@ -38,7 +38,7 @@ describe('/readyz', () => {
     const page = await monitored(cluster, followers[0]);
     const { context } = cluster.replica(followers[0]);
     await cluster.run(100);
-    cluster.cut(leader, followers[0]);
+    cluster.partition(leader, followers[0]);
     for (let at = 0; at < 1_500; at++) cluster.call(leader, acquireOf(`d/${at}`, { ttlMs: 60_000 }));
     await cluster.run(2_000);
     expect(await page('/readyz')).toMatch(/^503 quorum: /);

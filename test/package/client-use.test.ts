@@ -120,7 +120,7 @@ describe.each(['pipelined', 'unary'] as const)('a %s client with one address', (
     // Shorter than gRPC's keepalive, which would replace the connection too late.
     const client = clientOf({ endpoints: [balancer.address], transport, callTimeoutMs: 18_000 });
     const lease = await client.acquire(`balanced/${transport}`, LONG);
-    hung.cut();
+    hung.partition();
     backend = healthy;
     expect(await client.renew(lease.domain, lease.token)).toMatchObject({ current: true });
   });

@@ -10,7 +10,7 @@ import { POSTGRES, PostgresServer } from '../servers/postgres.js';
 import { REDIS_MISSING, RedisServer } from '../servers/redis.js';
 import { S3Fake } from '../servers/s3-fake.js';
 import { SQLITE } from '../servers/sqlite.js';
-import { type Need, type Stage, STAGES } from '../support/guard-readme-stages.js';
+import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../support/guard-readme-stages.js';
 import { MailServer } from '../support/mail-server.js';
 import { freePorts } from '../support/ports.js';
 import { snippetsIn, UserProject } from '../support/snippets.js';
@@ -31,7 +31,10 @@ const AWS = "region: 'local', credentials: { accessKeyId: 'test', secretAccessKe
 const GIVEN = `const lease = { domain: 'orders/eu', token: 1_796_000_000_000_040n, cluster: 'prod', incarnation: '${'a'.repeat(32)}' };\n`;
 /** The JavaScript and TypeScript blocks. Other blocks are blanked, which keeps the line numbers. */
 const scripts = PAGES.flatMap(({ page, text }) =>
-  snippetsIn(text.replace(/^```(?!ts\n|js\n)\S+\n.*?^```$/gms, (all) => all.replace(/.+/g, ''))).map((snippet) => ({ ...snippet, page })),
+  snippetsIn(text.replace(/^```(?!ts\n|js\n)\S+\n.*?^```$/gms, (all) => all.replace(/.+/g, ''))).map((snippet) => ({
+    ...snippet,
+    page,
+  })),
 );
 const [postgres] = POSTGRES;
 const [sqlite] = SQLITE;
@@ -48,7 +51,7 @@ const missing: Readonly<Record<Need, string | undefined>> = {
 };
 
 /** Wraps a block in a function, because blocks contain `return`. */
-function programOf(code: string, { given, show }: Stage): string {
+function programOf(code: string, { given, show }: ExampleSetup): string {
   if (code.includes('declare const')) return code;
   const [imports, rest] = [/^import .*\n/gm, /^(?!import ).*\n/gm].map((lines) => (code.match(lines) ?? []).join(''));
   return (
@@ -70,7 +73,7 @@ describe("the guards' pages and the README", () => {
   const faults = new Map<string, readonly string[]>();
   const staged = scripts.map((snippet) => ({
     ...snippet,
-    stage: STAGES.find(({ block }) => snippet.code.includes(block)),
+    stage: EXAMPLE_SETUPS.find(({ block }) => snippet.code.includes(block)),
   }));
 
   beforeAll(async () => {
@@ -94,7 +97,7 @@ describe("the guards' pages and the README", () => {
     );
     await writeFile(join(express, 'package.json'), JSON.stringify({ name: 'express', main, types }));
     const codes = staged.flatMap(({ code, stage }) => (stage === undefined ? [] : [programOf(code, stage)]));
-    for (const [at, found] of (await project.faults(codes)).entries()) faults.set(codes[at] ?? '', found);
+    for (const [at, found] of (await project.typeErrors(codes)).entries()) faults.set(codes[at] ?? '', found);
     await Promise.all([startPostgres(), startMariadb(), startRedis(), startS3(), startDynamo()]);
   }, 180_000);
   afterAll(async () => {
@@ -159,11 +162,9 @@ describe("the guards' pages and the README", () => {
   }
 
   it('has every block that this test knows, once', () => {
-    const found = STAGES.map(({ block }) => scripts.filter(({ code }) => code.includes(block)).length);
-    expect(found).toEqual(STAGES.map(() => 1));
-    expect(staged.filter(({ stage }) => stage === undefined).map(({ page, line }) => `${page}:${line}`)).toEqual(
-      [],
-    );
+    const found = EXAMPLE_SETUPS.map(({ block }) => scripts.filter(({ code }) => code.includes(block)).length);
+    expect(found).toEqual(EXAMPLE_SETUPS.map(() => 1));
+    expect(staged.filter(({ stage }) => stage === undefined).map(({ page, line }) => `${page}:${line}`)).toEqual([]);
   });
 
   for (const { code, page, line, stage } of staged) {

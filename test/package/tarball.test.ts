@@ -49,7 +49,7 @@ beforeAll(async () => {
   server = await startTestServer();
   project = await UserProject.installed();
   const all = [...snippets, ...MISTAKES].map(({ code }) => code).concat(RIGHT, TYPED);
-  for (const [at, found] of (await project.faults(all)).entries()) faults.set(all[at] ?? '', found);
+  for (const [at, found] of (await project.typeErrors(all)).entries()) faults.set(all[at] ?? '', found);
 }, 300_000);
 
 afterAll(async () => {

@@ -138,7 +138,7 @@ describe('disks that are not what they should be', () => {
       const stalled = (): boolean => one.log.includes('unresponsive, and replaced by a newer process');
       await until('the copy is refused', () => clone.log.includes(alarm) || stalled());
       expect(one.log.includes(alarm) && !stalled(), one.log).toBe(false);
-      const { answer } = await cluster.answered(one, acquireOf('beside-a-clone'));
+      const { answer } = await cluster.callUntilSuccess(one, acquireOf('beside-a-clone'));
       expect(answer.outcome.type).toBe('granted');
     } finally {
       await cluster.kill(clone);

@@ -9,7 +9,7 @@ import type { Reading } from '../../src/client/clock.js';
 import { type Client, connect, type Lease, LeaseLostError } from '../../src/client/index.js';
 import { safeMs } from '../../src/client/lease/deadline.js';
 import { ProcessCluster, until } from './cluster.js';
-import { HolderStage, type Written } from './holder-process.js';
+import { HolderTestbed, type Written } from './holder-process.js';
 import { WatchedClient } from './watched-client.js';
 
 const TTL_MS = 3_000;
@@ -24,10 +24,10 @@ function elapsedMs(from: Reading, to: Reading): number {
 /** No test here harms a node, so all of them share one cluster. */
 describe.concurrent('a holder that hears nothing', () => {
   let cluster: ProcessCluster;
-  let stage: HolderStage;
+  let stage: HolderTestbed;
   let rival: Client;
   beforeAll(async () => {
-    [cluster, stage] = await Promise.all([ProcessCluster.started(), HolderStage.create()]);
+    [cluster, stage] = await Promise.all([ProcessCluster.started(), HolderTestbed.create()]);
     rival = connect({ endpoints: addresses(), holder: 'rival' });
   });
   afterAll(async () => {
@@ -49,24 +49,26 @@ describe.concurrent('a holder that hears nothing', () => {
     await using holder = await WatchedClient.of(cluster.nodes);
     const lease = await holder.client.acquire('silent', { ttlMs: TTL_MS });
     const looksBefore: number[] = [];
-    lease.signal.addEventListener('abort', () => looksBefore.push(holder.looks.length));
+    lease.signal.addEventListener('abort', () => looksBefore.push(holder.clockReads.length));
     const renewed = (): boolean => holder.callsOf('renew').some(({ reply }) => reply?.type === 'answer');
     await until('a renewal', () => renewed() || lease.signal.aborted);
-    holder.cut();
+    holder.partition();
     await until('the loss', () => lease.signal.aborted);
     expect(lease.signal.reason).toMatchObject({ code: 'LEASE_LOST', domain: 'silent', ended: undefined });
     expect(lease.signal.reason).toBeInstanceOf(LeaseLostError);
     // The machine decides when the clocks are read. The client decides only when the reading is scheduled.
     expect(looksBefore).toHaveLength(1);
     const since = holder.confirmedAt(lease);
-    const over = holder.looks.slice(0, looksBefore[0]).find(({ read }) => elapsedMs(since, read) >= safeMs(TTL_MS));
+    const over = holder.clockReads
+      .slice(0, looksBefore[0])
+      .find(({ read }) => elapsedMs(since, read) >= safeMs(TTL_MS));
     expect(over?.plannedMs).toBeLessThanOrEqual(since.monotonicMs + TTL_MS);
   });
 
   it('is not the holder any more when another is told that it is, however late the machine lets it look', async () => {
     await using holder = await WatchedClient.of(cluster.nodes);
     const lease = await holder.client.acquire('passed-on', { ttlMs: TTL_MS });
-    holder.cut();
+    holder.partition();
     const next = await rival.acquire('passed-on', { waitMs: WAIT_MS });
     // This check is synchronous, so no timer of the client has run since the grant.
     expect(lease.isHeld()).toBe(false);
@@ -109,7 +111,7 @@ describe.concurrent('a holder that hears nothing', () => {
   });
 
   it('from a peer that accepts and stays silent moves on to another', async () => {
-    await using client = await WatchedClient.of(cluster.nodes, { chance: 0 });
+    await using client = await WatchedClient.of(cluster.nodes, { fixedRandom: 0 });
     const [first] = client.proxies;
     first?.silence();
     const lease = await client.client.acquire('elsewhere');

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Client, connect, type Lease } from '../../src/client/index.js';
 import { ProcessCluster, until } from './cluster.js';
-import { type HolderProcess, HolderStage } from './holder-process.js';
+import { type HolderProcess, HolderTestbed } from './holder-process.js';
 import { WatchedClient } from './watched-client.js';
 
 const HOUR_MS = 3_600_000;
@@ -100,7 +100,7 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
   it('back again and again while the network is silent never makes it hold for too long', async () => {
     await using watched = await WatchedClient.of(cluster.nodes);
     const lease = await watched.client.acquire('again', { ttlMs: SHORT_MS });
-    watched.cut();
+    watched.partition();
     const next = rival.acquire('again', { ttlMs: LONG_MS, waitMs: WAIT_MS }).then((granted) => ({
       granted,
       // This check is synchronous, so no timer of the client has run since the grant.
@@ -140,9 +140,9 @@ function clockFrom(file: string): Readonly<Record<string, string>> {
 }
 
 describe.skipIf(FAKETIME === undefined)('a wall clock that jumps under a whole process (needs libfaketime)', () => {
-  let stage: HolderStage;
+  let stage: HolderTestbed;
   beforeAll(async () => {
-    stage = await HolderStage.create();
+    stage = await HolderTestbed.create();
   });
   afterAll(async () => {
     await stage[Symbol.asyncDispose]();

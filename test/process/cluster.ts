@@ -197,10 +197,10 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /** Like {@link call}, but retries until the call succeeds. Use it only for calls that are safe to repeat. */
-  async answered<T extends Call>(node: ProcessNode, call: T): Promise<Reply<T>> {
+  async callUntilSuccess<T extends Call>(node: ProcessNode, call: T): Promise<Reply<T>> {
     let reply: Reply<T> | undefined;
     let last: unknown;
-    const answers = async (): Promise<boolean> => {
+    const responds = async (): Promise<boolean> => {
       try {
         reply = await this.call(node, call, 30_000);
       } catch (error) {
@@ -208,7 +208,7 @@ export class ProcessCluster implements AsyncDisposable {
       }
       return reply !== undefined;
     };
-    await until(`${node.name} to respond to ${call.type}`, answers, LIMIT_MS, () => `${String(last)}\n${this.logs()}`);
+    await until(`${node.name} to respond to ${call.type}`, responds, LIMIT_MS, () => `${String(last)}\n${this.logs()}`);
     if (reply === undefined) throw new Error('no response');
     return reply;
   }

@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ProcessCluster, until } from './cluster.js';
 
-interface News {
+interface Report {
   readonly type: 'held' | 'pause' | 'done';
   readonly token?: string;
   readonly status?: string;
@@ -20,25 +20,25 @@ interface News {
 /** A worker process and the reports that it has printed. */
 class Worker {
   readonly child: ChildProcess;
-  readonly news: News[] = [];
+  readonly reports: Report[] = [];
 
   constructor(program: string, order: Readonly<Record<string, unknown>>) {
     const args = [join(import.meta.dirname, program), JSON.stringify(order)];
     this.child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
     if (this.child.stdout === null) throw new Error('no output');
-    createInterface({ input: this.child.stdout }).on('line', (line) => this.news.push(JSON.parse(line) as News));
+    createInterface({ input: this.child.stdout }).on('line', (line) => this.reports.push(JSON.parse(line) as Report));
   }
 
-  async said(type: News['type']): Promise<News> {
-    await until(`${type}, after ${JSON.stringify(this.news)}`, () => {
+  async waitFor(type: Report['type']): Promise<Report> {
+    await until(`${type}, after ${JSON.stringify(this.reports)}`, () => {
       if (this.child.exitCode !== null && !this.find(type)) throw new Error(`exited without reporting ${type}`);
       return this.find(type) !== undefined;
     });
     return this.find(type) ?? { type };
   }
 
-  find(type: News['type']): News | undefined {
-    return this.news.find((each) => each.type === type);
+  find(type: Report['type']): Report | undefined {
+    return this.reports.find((each) => each.type === type);
   }
 
   go(): void {
@@ -98,14 +98,14 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
      */
     const paused = async (guard: string, pauseAt: string) => {
       const first = started(guard, pauseAt);
-      await first.said('pause');
+      await first.waitFor('pause');
       first.child.kill('SIGSTOP');
       const second = started(guard, 'never');
-      const successor = await second.said('done');
+      const successor = await second.waitFor('done');
       const between = await stock.read();
       first.child.kill('SIGCONT');
       first.go();
-      const late = await first.said('done');
+      const late = await first.waitFor('done');
       const after = await stock.read();
       const tokens = { first: first.find('held')?.token, second: second.find('held')?.token };
       expect(BigInt(tokens.second ?? 0)).toBeGreaterThan(BigInt(tokens.first ?? 0));

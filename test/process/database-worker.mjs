@@ -14,7 +14,7 @@ export const read = 'select qty from stock where id = 1';
 export const order = JSON.parse(process.argv[2] ?? '');
 
 const lines = createInterface({ input: process.stdin });
-const say = (/** @type {object} */ news) => process.stdout.write(`${JSON.stringify(news)}\n`);
+const say = (/** @type {object} */ update) => process.stdout.write(`${JSON.stringify(update)}\n`);
 
 /**
  * Waits for the test if `at` is the requested pause point.

@@ -2,26 +2,26 @@
 import { existsSync } from 'node:fs';
 import type * as library from '../../src/client/index.js';
 import { now } from '../chaos/clock.js';
-import { orderOf } from '../chaos/orders.js';
-import type { HolderNews, HolderOrder, HolderTask, Written } from './holder-process.js';
+import { readChildConfig } from '../chaos/orders.js';
+import type { HolderReport, HolderConfig, HolderTask, Written } from './holder-process.js';
 
 /** The interval between two checks of the lease. */
-const LOOK_MS = 5;
+const POLL_MS = 5;
 
-const order = orderOf() as HolderOrder;
+const config = readChildConfig() as HolderConfig;
 // An orphan must not outlive its test.
 process.on('disconnect', () => process.exit());
 
-const { connect } = (await import(`${order.package}/dist/client/index.js`)) as typeof library;
-const client = connect({ endpoints: order.endpoints, holder: `process ${process.pid}` });
+const { connect } = (await import(`${config.package}/dist/client/index.js`)) as typeof library;
+const client = connect({ endpoints: config.endpoints, holder: `process ${process.pid}` });
 say({ type: 'asking' });
-const { domain, ttlMs, waitMs, coolDownMs } = order;
+const { domain, ttlMs, waitMs, coolDownMs } = config;
 const lease = await client.acquire(domain, { ttlMs, waitMs, coolDownMs });
 const written = await write('open');
 // Read the clock before reporting `held`, because the test may pause this process as soon as the report arrives.
 let last = now();
 say({ type: 'held', token: lease.token.toString(), written });
-look();
+poll();
 process.on('message', (task: HolderTask) => {
   switch (task.type) {
     case 'block': {
@@ -36,9 +36,9 @@ process.on('message', (task: HolderTask) => {
   }
 });
 
-function look(): void {
+function poll(): void {
   check();
-  setTimeout(look, LOOK_MS);
+  setTimeout(poll, POLL_MS);
 }
 
 /**
@@ -64,12 +64,12 @@ function check(): void {
 }
 
 async function write(path: 'open' | 'write'): Promise<Written> {
-  if (order.resource === '') return 'none';
+  if (config.resource === '') return 'none';
   const { token, cluster, incarnation } = lease;
   const body = JSON.stringify({ domain, token: token.toString(), cluster, incarnation });
   // Each write uses a new connection, because the server would close a kept-alive one during a long pause.
   const headers = { connection: 'close' };
-  const response = await fetch(`${order.resource}/${path}`, { method: 'POST', headers, body });
+  const response = await fetch(`${config.resource}/${path}`, { method: 'POST', headers, body });
   if (!response.ok) throw new Error(await response.text());
   return ((await response.json()) as { status: Written }).status;
 }
@@ -79,6 +79,6 @@ function sleep(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
-function say(news: HolderNews): void {
-  process.send?.(news);
+function say(report: HolderReport): void {
+  process.send?.(report);
 }

@@ -3,14 +3,14 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Program } from '../chaos/children.js';
-import type { ResourceOrder } from '../chaos/orders.js';
+import type { ResourceConfig } from '../chaos/orders.js';
 import { freePorts } from '../support/ports.js';
-import { bundle, TalkingChild } from './talking-child.js';
+import { bundle, IpcChild } from './talking-child.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
 /** The holder's start options. */
-export interface HolderOrder {
+export interface HolderConfig {
   readonly package: string;
   readonly endpoints: readonly string[];
   readonly domain: string;
@@ -25,7 +25,7 @@ export interface HolderOrder {
 export type Written = 'applied' | 'stale' | 'rejected' | 'none';
 
 /** A message from the holder to the test. */
-export type HolderNews =
+export type HolderReport =
   | { readonly type: 'asking' }
   /** The holder has the lease and has opened its tenure at the resource. */
   | { readonly type: 'held'; readonly token: string; readonly written: Written }
@@ -49,10 +49,10 @@ export type HolderTask =
   | { readonly type: 'look' };
 
 /** A running holder. */
-export type HolderProcess = TalkingChild<HolderNews, HolderTask>;
+export type HolderProcess = IpcChild<HolderReport, HolderTask>;
 
 /** The bundled programs, a running resource and a scratch folder. Use with `await using`. */
-export class HolderStage implements AsyncDisposable {
+export class HolderTestbed implements AsyncDisposable {
   readonly home: string;
   readonly resource: string;
   readonly #programs: string;
@@ -64,21 +64,21 @@ export class HolderStage implements AsyncDisposable {
     this.#programs = programs;
     this.resource = `http://127.0.0.1:${port}`;
     const file = join(home, 'applied.jsonl');
-    const order: ResourceOrder = {
+    const order: ResourceConfig = {
       host: '127.0.0.1',
       port,
       directory: join(home, 'resource'),
-      notebook: file,
+      eventLog: file,
       package: ROOT,
     };
     this.#resource = new Program('resource', join(programs, 'resource.mjs'), () => order, join(home, 'resource.log'));
   }
 
-  static async create(): Promise<HolderStage> {
+  static async create(): Promise<HolderTestbed> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-holder-'));
     const programs = await bundle('holder', 'holder-child.ts', '../chaos/resource.ts');
     const [port = 0] = await freePorts(1);
-    const stage = new HolderStage(home, programs, port);
+    const stage = new HolderTestbed(home, programs, port);
     await mkdir(join(home, 'resource'));
     await stage.#resource.start();
     return stage;
@@ -86,11 +86,11 @@ export class HolderStage implements AsyncDisposable {
 
   /** Starts a holder, which requests its lease immediately. */
   start(
-    order: Pick<HolderOrder, 'endpoints' | 'domain'> & Partial<HolderOrder>,
+    order: Pick<HolderConfig, 'endpoints' | 'domain'> & Partial<HolderConfig>,
     environment: Readonly<Record<string, string>> = {},
   ): HolderProcess {
     const whole = { package: ROOT, ttlMs: 3_000, waitMs: 0, coolDownMs: 0, resource: this.resource, ...order };
-    const holder: HolderProcess = new TalkingChild(join(this.#programs, 'holder-child.mjs'), whole, environment);
+    const holder: HolderProcess = new IpcChild(join(this.#programs, 'holder-child.mjs'), whole, environment);
     this.#holders.push(holder);
     return holder;
   }

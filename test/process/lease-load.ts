@@ -25,7 +25,7 @@ export class LeaseLoad {
   readonly kept = new Map<Domain, Revision>();
   grants = 0;
   /** The highest acknowledged token of each domain. */
-  readonly #greatest = new Map<Domain, Revision>();
+  readonly #highest = new Map<Domain, Revision>();
   readonly #cluster: ProcessCluster;
   readonly #running: Promise<void>[] = [];
   #stop = false;
@@ -82,7 +82,7 @@ export class LeaseLoad {
 
   /** Acquires the last 300 domains again, unless they are kept. Each must get a higher token. Call it at the end. */
   async takeAllAgain(): Promise<void> {
-    for (const domain of [...this.#greatest.keys()].slice(-300)) {
+    for (const domain of [...this.#highest.keys()].slice(-300)) {
       if (!this.kept.has(domain)) await this.#acquire(domain);
     }
   }
@@ -126,10 +126,10 @@ export class LeaseLoad {
       return undefined;
     }
     const { token } = outcome.lease;
-    const before = this.#greatest.get(domain);
+    const before = this.#highest.get(domain);
     if (before !== undefined && token <= before)
       this.violations.push(`${domain} was granted with ${token} after ${before}`);
-    this.#greatest.set(domain, token);
+    this.#highest.set(domain, token);
     this.kept.set(domain, token);
     this.grants++;
     if (token > this.#seen) this.#seen = token;

@@ -132,7 +132,7 @@ describe('a live lease', () => {
     await using watched = await WatchedClient.of(cluster.nodes);
     // This call opens the connection, so that only the acquire is in flight when responses are blocked.
     await watched.client.get('once');
-    watched.loseAnswers();
+    watched.blockResponses();
     const asked = watched.client.acquire('once', { ttlMs: 30_000 });
     let granted: bigint | undefined;
     await until('the grant', async () => (granted = (await admin.get('once')).lease?.token) !== undefined);
@@ -151,7 +151,7 @@ describe('a live lease', () => {
     const [again] = attempts;
     if (again === undefined) throw new Error('an attempt expected');
     for (const node of cluster.nodes) {
-      const { answer } = await cluster.answered(node, again.call);
+      const { answer } = await cluster.callUntilSuccess(node, again.call);
       expect(answer.outcome).toMatchObject({
         type: 'ended',
         ended: { reason: 'released', lease: { domain: 'once', token: Number(granted) } },
@@ -164,7 +164,7 @@ describe('a live lease', () => {
     await cluster.untilLeader();
     await using watched = await WatchedClient.of(cluster.nodes);
     const old = await watched.client.acquire('again', { ttlMs: 30_000 });
-    watched.loseAnswers();
+    watched.blockResponses();
     const releasing = old.release();
     const next = await admin.acquire('again', { ttlMs: 30_000, waitMs: WAIT_MS });
     const since = performance.now();
@@ -196,7 +196,7 @@ describe('a live lease', () => {
 
   async function releasedAt(node: ProcessNode, { domain, token }: Lease): Promise<boolean> {
     const lease: LeaseRef = { domain: domain as Domain, token: Number(token) as Revision };
-    return (await cluster.answered(node, { type: 'release', lease })).answer.released;
+    return (await cluster.callUntilSuccess(node, { type: 'release', lease })).answer.released;
   }
 });
 

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FencedDatabase } from '../guard/postgres/database.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { ProcessCluster, until } from './cluster.js';
-import type { SetOrder } from './guards/set-child.js';
-import { bundle, TalkingChild } from './talking-child.js';
+import type { SetWorkerConfig } from './guards/set-child.js';
+import { bundle, IpcChild } from './talking-child.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const NAMES = ['a', 'b', 'c'];
@@ -56,7 +56,7 @@ describe(kind?.name ?? POSTGRES.map(({ name }) => name).join('; '), () => {
         create table answer (element text, status text)`);
       const workers = new Map(
         NAMES.map((name) => {
-          const order: SetOrder = {
+          const order: SetWorkerConfig = {
             name,
             package: ROOT,
             endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress),
@@ -64,7 +64,7 @@ describe(kind?.name ?? POSTGRES.map(({ name }) => name).join('; '), () => {
             ttlMs: 3_000,
             guarded,
           };
-          return [name, new TalkingChild<never, never>(join(programs, 'set-child.mjs'), order)];
+          return [name, new IpcChild<never, never>(join(programs, 'set-child.mjs'), order)];
         }),
       );
       try {

@@ -24,7 +24,7 @@ export class Work implements AsyncDisposable {
   readonly #client: Client;
   readonly #kept: Lease[] = [];
   readonly #workers: Promise<void>[];
-  readonly #faults: string[] = [];
+  readonly #errors: string[] = [];
   #grants = 0;
   #stop = false;
 
@@ -40,10 +40,10 @@ export class Work implements AsyncDisposable {
   }
 
   /** Waits for more grants, then asserts that no lease was lost, no call failed and every token increased. */
-  async expectWell(): Promise<void> {
+  async expectHealthy(): Promise<void> {
     const before = this.#grants;
-    await until('further grants', () => this.#grants > before + 8 || this.#faults.length > 0);
-    expect(this.#faults).toEqual([]);
+    await until('further grants', () => this.#grants > before + 8 || this.#errors.length > 0);
+    expect(this.#errors).toEqual([]);
     expect(this.#kept.filter((lease) => !lease.isHeld()).map(({ domain }) => domain)).toEqual([]);
     const states = await Promise.all(this.#kept.map(({ domain, token }) => this.#client.renew(domain, token)));
     expect(states.filter(({ current }) => !current)).toEqual([]);
@@ -60,12 +60,12 @@ export class Work implements AsyncDisposable {
     while (!this.#stop) {
       try {
         const lease = await this.#client.acquire(domain);
-        if (lease.token <= last) this.#faults.push(`${domain} was granted with ${lease.token} after ${last}`);
+        if (lease.token <= last) this.#errors.push(`${domain} was granted with ${lease.token} after ${last}`);
         last = lease.token;
         this.#grants++;
         await lease.release();
       } catch (error) {
-        this.#faults.push(`${domain}: ${String(error)}`);
+        this.#errors.push(`${domain}: ${String(error)}`);
       }
     }
   }

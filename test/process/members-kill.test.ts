@@ -59,7 +59,7 @@ it('a disk is replaced although the leader is killed after each step', async () 
   expect(members.map((each) => [each.node, each.voter, isNew(each)])).toEqual(
     cluster.nodes.map((node) => [node.name, true, node === lost]),
   );
-  await work.expectWell();
+  await work.expectHealthy();
 });
 
 it('one member takes the place of another although the leader is killed after each step', async () => {
@@ -81,7 +81,7 @@ it('one member takes the place of another although the leader is killed after ea
   const promote = ['promote', n4.name];
   await killAt(cluster, promote, 'n4 to vote', (members) => members.some((each) => isN4(each) && each.voter));
   await member(cluster.nodes, ...promote);
-  await work.expectWell();
+  await work.expectHealthy();
   const leaving = await cluster.untilLeader();
   const remove = ['remove', leaving.name];
   await killAt(cluster, remove, 'the leader to be gone', (members) =>
@@ -90,5 +90,5 @@ it('one member takes the place of another although the leader is killed after ea
   await member(cluster.others(leaving), ...remove);
   const shown = JSON.parse(await member(cluster.others(leaving), 'list', '--json')) as { readonly node: string }[];
   expect(shown.map(({ node }) => node)).toEqual(cluster.others(leaving).map(({ name }) => name));
-  await work.expectWell();
+  await work.expectHealthy();
 });

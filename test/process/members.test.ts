@@ -31,7 +31,7 @@ it('each disk of three is lost and replaced in turn, that of the leader first', 
     ]);
     expect(members.filter((now) => before.every(({ directory }) => directory !== now.directory))).toHaveLength(1);
     expect(alarms).toEqual([]);
-    await work.expectWell();
+    await work.expectHealthy();
   }
 });
 
@@ -55,7 +55,7 @@ it('three grow to five and shrink to three others, the leader among those who go
     cluster.start(node);
     await adding;
     await member([node, ...initial], 'promote', node.name);
-    await work.expectWell();
+    await work.expectHealthy();
   }
   await cluster.untilAllServe();
   const leader = await cluster.untilLeader();
@@ -66,10 +66,10 @@ it('three grow to five and shrink to three others, the leader among those who go
     await until('it to say that it is no member', async () =>
       (await cluster.status(node)).alarms.join().includes('is not a member'),
     );
-    await work.expectWell();
+    await work.expectHealthy();
     await cluster.kill(node);
   }
-  await work.expectWell();
+  await work.expectHealthy();
   const left = cluster.nodes.filter(({ child }) => child !== undefined);
   const shown = JSON.parse(await member(left, 'list', '--json')) as { readonly node: string }[];
   expect(shown.map(({ node }) => node)).toEqual(left.map(({ name }) => name));

@@ -11,8 +11,8 @@ import { FencedDatabase } from '../guard/postgres/database.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { MailServer } from '../support/mail-server.js';
 import { ProcessCluster, until } from './cluster.js';
-import type { OutboxNews, OutboxOrder, OutboxTask } from './guards/outbox-child.js';
-import { bundle, TalkingChild } from './talking-child.js';
+import type { OutboxReport, OutboxConfig, OutboxTask } from './guards/outbox-child.js';
+import { bundle, IpcChild } from './talking-child.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
@@ -23,7 +23,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     let db: FencedDatabase;
     let programs: string;
     let mails: MailServer;
-    const children: TalkingChild<OutboxNews, OutboxTask>[] = [];
+    const children: IpcChild<OutboxReport, OutboxTask>[] = [];
 
     beforeAll(async () => {
       [cluster, db, programs] = await Promise.all([
@@ -49,8 +49,8 @@ describe.each(POSTGRES)('$name', (kind) => {
       await mails[Symbol.asyncDispose]();
     });
 
-    const start = (role: OutboxOrder['role'], name: string, guarded = true) => {
-      const order: OutboxOrder = {
+    const start = (role: OutboxConfig['role'], name: string, guarded = true) => {
+      const order: OutboxConfig = {
         role,
         name,
         package: ROOT,
@@ -61,7 +61,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         url: mails.url,
         guarded,
       };
-      const child = new TalkingChild<OutboxNews, OutboxTask>(join(programs, 'outbox-child.mjs'), order);
+      const child = new IpcChild<OutboxReport, OutboxTask>(join(programs, 'outbox-child.mjs'), order);
       children.push(child);
       return child;
     };
@@ -128,11 +128,11 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(BigInt((await second.next('leads')).token)).toBeGreaterThan(BigInt(token));
       await until('the mail again', () => mails.arrivals.length === 2);
       // The first dispatcher finds the mail server's response waiting when it resumes.
-      mails.letGo('first');
+      mails.release('first');
       first.signal('SIGCONT');
       expect(await first.next('refused')).toMatchObject({ status: 'stale' });
       expect(await db.one('select attempts from fencing.outbox')).toBe(2);
-      mails.letGo('second');
+      mails.release('second');
       await emptied();
       expect(mails.texts).toEqual(['order 8 is packed']);
     });

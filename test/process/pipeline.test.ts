@@ -63,10 +63,10 @@ class Caller {
         expect(reply.answer.type).toBe(call.type);
         return reply.answer as Extract<Answer, { readonly type: C['type'] }>;
       }
-      if (reply.type === 'foreign') throw new Error(reply.why);
+      if (reply.type === 'unexpected') throw new Error(reply.why);
       if (reply.type === 'failure' ? reply.failure.outcome === 'unknown' : reply.reached) this.unknown++;
       else this.notDone++;
-      if (reply.type === 'silent' && this.#at === at) this.#at++;
+      if (reply.type === 'noResponse' && this.#at === at) this.#at++;
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
     throw new Error(`no answer to ${call.type}`);

@@ -9,7 +9,7 @@ import { ZERO_REVISION } from '../../src/base/revision.js';
 import { type Client, connect } from '../../src/client/index.js';
 import { PLAIN } from '../support/answers.js';
 import { ProcessCluster, type ProcessNode, until } from './cluster.js';
-import { HolderStage } from './holder-process.js';
+import { HolderTestbed } from './holder-process.js';
 import { WatchedClient } from './watched-client.js';
 
 const WAIT_MS = 120_000;
@@ -23,10 +23,10 @@ const GIVEN_UP = 10;
 
 describe('a queue', () => {
   let cluster: ProcessCluster;
-  let stage: HolderStage;
+  let stage: HolderTestbed;
   let client: Client;
   beforeAll(async () => {
-    [cluster, stage] = await Promise.all([ProcessCluster.started(), HolderStage.create()]);
+    [cluster, stage] = await Promise.all([ProcessCluster.started(), HolderTestbed.create()]);
     client = connect({ endpoints: addresses(), holder: 'direct' });
   });
   afterAll(async () => {
@@ -60,7 +60,7 @@ describe('a queue', () => {
         const lease = await waitInOneCall('chain', at);
         order.push(at);
         tokens.push(lease.token);
-        await cluster.answered(nodeOf(at), { type: 'release', lease });
+        await cluster.callUntilSuccess(nodeOf(at), { type: 'release', lease });
       };
       chain.push(passOn());
       await untilQueued('chain', at);
@@ -91,7 +91,7 @@ describe('a queue', () => {
       seenRevision: ZERO_REVISION,
     };
     for (;;) {
-      const { outcome } = (await cluster.answered(nodeOf(at), call)).answer;
+      const { outcome } = (await cluster.callUntilSuccess(nodeOf(at), call)).answer;
       if (outcome.type === 'granted') return { domain: outcome.lease.domain, token: outcome.lease.token };
       expect(outcome.type).toBe('queued');
     }
@@ -108,7 +108,7 @@ describe('a queue', () => {
       const next = client.acquire('vanish', { ttlMs: LONG_MS, waitMs: WAIT_MS });
       await untilQueued('vanish', 3);
       await killed.kill();
-      silent.cut();
+      silent.partition();
       await untilQueued('vanish', 1);
       expect((await client.get('vanish')).waiters).toMatchObject([{ holder: 'direct' }]);
       await holder.release();
@@ -166,7 +166,7 @@ describe('a queue', () => {
 
   /** Repeats an acquire with its request id. Returns the reason why the request ended, or 'open'. */
   async function endOf(call: AcquireCall): Promise<string> {
-    const { outcome } = (await cluster.answered(nodeOf(0), call)).answer;
+    const { outcome } = (await cluster.callUntilSuccess(nodeOf(0), call)).answer;
     if (outcome.type !== 'ended') return 'open';
     const { reason, lease } = outcome.ended;
     return reason === 'withdrawn' && lease !== undefined ? 'withdrawn after its grant' : reason;
@@ -181,7 +181,7 @@ describe('a queue', () => {
       const nodes = which === 'the leader' ? [leader, ...followers] : followers;
       const domain = `attached/${nodes.length}`;
       const holder = await client.acquire(domain, { ttlMs: LONG_MS });
-      await using watched = await WatchedClient.of(nodes, { holder: 'called a dead node', chance: 0 });
+      await using watched = await WatchedClient.of(nodes, { holder: 'called a dead node', fixedRandom: 0 });
       const waiting = watched.client.acquire(domain, { ttlMs: LONG_MS, waitMs: WAIT_MS });
       await untilQueued(domain, 1);
       const behind = client.acquire(domain, { ttlMs: LONG_MS, waitMs: WAIT_MS });

@@ -53,7 +53,7 @@ describe.concurrent('on a real cluster', () => {
   async function expire(domain: string, coolDownMs: number): Promise<number> {
     await using silent = await WatchedClient.of(cluster.nodes, { holder: 'silent' });
     await silent.client.acquire(domain, { ttlMs: SHORT_MS, coolDownMs });
-    silent.cut();
+    silent.partition();
     let livedAt = now();
     await until('the lease to expire', async () => {
       const askedAt = now();

@@ -91,9 +91,9 @@ describe('fencepost dev', () => {
     const endpoints = await dev.endpoints();
     expect(endpoints.split(',')).toHaveLength(1);
     expect((await fencepost(['acquire', 'a', '--endpoints', endpoints])).code).toBe(0);
-    const [, data = ''] = await dev.says(/^data of n1 {2,}(\S+)$/m);
+    const [, data = ''] = await dev.waitForOutput(/^data of n1 {2,}(\S+)$/m);
     expect(readFileSync(join(data, '..', 'config', 'n1.json'), 'utf8')).toContain('"nodeId": "n1"');
-    await dev.says(/the data is then deleted/);
+    await dev.waitForOutput(/the data is then deleted/);
     await dev.end('SIGTERM');
     expect(() => readFileSync(join(data, '..', 'config', 'n1.json'))).toThrow('ENOENT');
   });
@@ -113,22 +113,22 @@ describe('fencepost dev', () => {
     const data = await dataDirFor(3);
     const dev = startDev('--data-dir', data);
     await dev.endpoints();
-    const [, node = '', pid = ''] = await dev.says(/^(n2) {2,}process (\d+)$/m);
+    const [, node = '', pid = ''] = await dev.waitForOutput(/^(n2) {2,}process (\d+)$/m);
     process.kill(Number(pid), 'SIGKILL');
-    await dev.says(
+    await dev.waitForOutput(
       new RegExp(`^${node} {2}ended \\(SIGKILL\\); to start it again: npx fencepost start --config ${data}`, 'm'),
     );
     for (const other of ['n1', 'n3'])
-      await dev.says(new RegExp(`^${other} {2}warn {2}no connection to a peer peer=n2 `, 'm'));
+      await dev.waitForOutput(new RegExp(`^${other} {2}warn {2}no connection to a peer peer=n2 `, 'm'));
   });
 
   it('shows the start-up log and the reason when a node cannot start', async () => {
     const data = await dataDirFor(3);
     writeFileSync(join(data, 'n2'), 'a file in place of the data directory');
     const dev = startDev('--data-dir', data);
-    await dev.says(/^n2 {2}info {2}starting [^]*^n2 .*(not a directory|ENOTDIR)/m);
-    await dev.says(/^n2 {2}ended \(exit code [1-9]/m);
-    await dev.says(/^n1 {2}info {2}bootstrap is waiting for n2/m);
+    await dev.waitForOutput(/^n2 {2}info {2}starting [^]*^n2 .*(not a directory|ENOTDIR)/m);
+    await dev.waitForOutput(/^n2 {2}ended \(exit code [1-9]/m);
+    await dev.waitForOutput(/^n1 {2}info {2}bootstrap is waiting for n2/m);
   });
 
   it('names every port that is taken in one message, exit code 2', async () => {

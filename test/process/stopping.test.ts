@@ -50,7 +50,7 @@ async function killedFollower(): Promise<ProcessNode> {
 
 /** Puts a request into the queue of `domain` through `node`. `told` is the reason with which its call fails. */
 async function waiterAt(node: ProcessNode, domain: string) {
-  await cluster.answered(node, acquireOf(domain, { ttlMs: 600_000 }));
+  await cluster.callUntilSuccess(node, acquireOf(domain, { ttlMs: 600_000 }));
   const acquire = acquireOf(domain, { ttlMs: 600_000, waitMs: 600_000 });
   const told = cluster.call(node, acquire, 120_000).then(
     ({ answer }) => answer.outcome.type,
@@ -66,12 +66,12 @@ describe('a node that is told to stop', () => {
     await using work = await Work.on(cluster.nodes);
     const first = await cluster.untilLeader();
     for (const node of [first, ...cluster.others(first)]) {
-      await work.expectWell();
-      await stop(node, `${(await cluster.answered(node, { type: 'getStatus' })).answer.role} under load`);
+      await work.expectHealthy();
+      await stop(node, `${(await cluster.callUntilSuccess(node, { type: 'getStatus' })).answer.role} under load`);
       cluster.start(node);
       await untilReadyz(node);
     }
-    await work.expectWell();
+    await work.expectHealthy();
   });
 
   it('hands over, and tells a call that still waits to go to another node', async () => {
@@ -117,7 +117,7 @@ describe('a node that is told to stop', () => {
     cluster.signal(node, 'SIGTERM');
     await untilReadyz(node, '503 draining: ');
     expect(await probe(node, '/livez')).toBe('200 ok');
-    expect((await cluster.answered(node, acquireOf('draining', { ttlMs: 600_000 }))).answer.outcome.type).toBe(
+    expect((await cluster.callUntilSuccess(node, acquireOf('draining', { ttlMs: 600_000 }))).answer.outcome.type).toBe(
       'granted',
     );
     cluster.signal(node, 'SIGINT');

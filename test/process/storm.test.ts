@@ -9,7 +9,7 @@ import type { Channel, Reply } from '../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../src/client/rpc/pipeline-channel.js';
 import { PLAIN } from '../support/answers.js';
 import { ProcessCluster, until } from './cluster.js';
-import { HolderStage } from './holder-process.js';
+import { HolderTestbed } from './holder-process.js';
 
 const TTL_MS = 6_000;
 /** Acquires that are open on each node at any time. */
@@ -68,7 +68,7 @@ function count(ends: Ends, reply: Reply): void {
 
 it('holders keep their leases through it, and a release frees its domain for who waits', async () => {
   await using cluster = await ProcessCluster.started();
-  await using stage = await HolderStage.create();
+  await using stage = await HolderTestbed.create();
   const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
   const admin = connect({ endpoints, holder: 'admin' });
   const domains = ['a', 'b', 'c'].map((name) => `kept/${name}`);
@@ -101,7 +101,7 @@ it('holders keep their leases through it, and a release frees its domain for who
   expect(ends.granted + ends.held + failed).toBe(ends.sent);
   expect(ends.sent).toBeGreaterThan(10 * OPEN);
   expect(ends.granted).toBeGreaterThan(0);
-  expect([...ends.failed.keys()]).not.toContain('foreign');
+  expect([...ends.failed.keys()]).not.toContain('unexpected');
   expect([...ends.failed.keys()]).not.toContain('INTERNAL');
   await admin.close();
 });

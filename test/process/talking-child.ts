@@ -31,9 +31,9 @@ export async function bundle(name: string, ...programs: string[]): Promise<strin
 }
 
 /** A child process that sends reports and receives tasks over IPC. A test can pause, resume and kill it. */
-export class TalkingChild<News extends { readonly type: string }, Task extends object> {
+export class IpcChild<Report extends { readonly type: string }, Task extends object> {
   readonly #child: ChildProcess;
-  readonly #news: News[] = [];
+  readonly #reports: Report[] = [];
   readonly #exited: Promise<unknown>;
 
   /** Passes `order` to the program as JSON in its first argument. */
@@ -44,18 +44,18 @@ export class TalkingChild<News extends { readonly type: string }, Task extends o
       execArgv: [],
       env: { ...process.env, ...environment },
     });
-    this.#child.on('message', (news) => {
-      this.#news.push(news as News);
+    this.#child.on('message', (report) => {
+      this.#reports.push(report as Report);
     });
     this.#exited = new Promise((done) => this.#child.once('exit', done));
   }
 
   /** Waits for the next report of this type and removes it from the queue. */
-  async next<T extends News['type']>(type: T): Promise<Extract<News, { readonly type: T }>> {
-    await until(`the process to report "${type}"`, () => this.#news.some((news) => news.type === type));
-    const at = this.#news.findIndex((news) => news.type === type);
-    const [news] = this.#news.splice(at, 1);
-    return news as Extract<News, { readonly type: T }>;
+  async next<T extends Report['type']>(type: T): Promise<Extract<Report, { readonly type: T }>> {
+    await until(`the process to report "${type}"`, () => this.#reports.some((report) => report.type === type));
+    const at = this.#reports.findIndex((report) => report.type === type);
+    const [report] = this.#reports.splice(at, 1);
+    return report as Extract<Report, { readonly type: T }>;
   }
 
   tell(task: Task): void {

@@ -56,7 +56,7 @@ async function send(address: string, tls: TlsOptions | undefined, call: Call, op
     const channel = open(address, securityOf(tls));
     const reply = await new Promise<Reply>((done) => channel.send(call, 30_000, done));
     channel.close();
-    if (reply.type !== 'silent' || !reply.why.startsWith('no connection within')) return reply;
+    if (reply.type !== 'noResponse' || !reply.why.startsWith('no connection within')) return reply;
   }
 }
 
@@ -159,7 +159,7 @@ describe('a cluster with mutual TLS', () => {
   ])('refuses a client with %s, and both ends say why', async (_, tls, why, line) => {
     const { follower } = await roles();
     const reply = await send(follower.clientAddress, tls(), { type: 'getStatus' });
-    expect(reply).toEqual({ type: 'silent', reached: false, why: expect.stringMatching(why) as string });
+    expect(reply).toEqual({ type: 'noResponse', reached: false, why: expect.stringMatching(why) as string });
     await logged(follower, `"port":"client","remote":"127.0.0.1","reason":"[^"]*${line}`);
   });
 
@@ -200,7 +200,7 @@ describe('a cluster with mutual TLS', () => {
     await step(['server', 'server-key', 'peer', 'peer-key'], ['client', 'client-key'], ['new']);
     const { leader, follower } = await step(['ca', 'peer-ca'], ['ca'], ['new']);
     expect(await send(follower.clientAddress, filesOf('bob', 'old'), { type: 'getStatus' })).toMatchObject({
-      type: 'silent',
+      type: 'noResponse',
     });
 
     // New connections: the holder's, and those of a member that has only ever seen the new files.

@@ -12,8 +12,8 @@ import {
 import { loadSync } from '@grpc/proto-loader';
 import { describe, expect, it } from 'vitest';
 import { type Client, connect, type DomainChange, type Observation } from '../../src/client/index.js';
-import { seenIn } from '../chaos/observer.js';
-import { Observers } from '../chaos/observers.js';
+import { toObservedFields } from '../chaos/observer.js';
+import { ObserverChecker } from '../chaos/observers.js';
 import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
@@ -89,16 +89,17 @@ function line(change: DomainChange): string {
 }
 
 /** Returns the chaos checker's violations for the observations, plus the acknowledged releases that were not seen. */
-function faultsOf({ told, changes }: Followed, load: Load): string[] {
-  const faults: string[] = [];
-  const judge = new Observers((sentence) => faults.push(sentence));
+function violationsOf({ told, changes }: Followed, load: Load): string[] {
+  const violations: string[] = [];
+  const checker = new ObserverChecker((sentence) => violations.push(sentence));
   const observer = 'the observer';
-  judge.observing({ observer, from: 0 });
-  for (const observation of told) judge.observed({ observer, ...seenIn(observation) });
-  for (const [token, domain] of load.granted) judge.acknowledged(domain, Number(token));
+  checker.observing({ observer, from: 0 });
+  for (const observation of told) checker.observed({ observer, ...toObservedFields(observation) });
+  for (const [token, domain] of load.granted) checker.acknowledged(domain, Number(token));
   const ended = new Set(changes().flatMap((change) => (change.type === 'ended' ? [change.token] : [])));
-  for (const token of load.released) if (!ended.has(token)) faults.push(`saw no end of ${token}, which was released`);
-  return faults;
+  for (const token of load.released)
+    if (!ended.has(token)) violations.push(`saw no end of ${token}, which was released`);
+  return violations;
 }
 
 describe('an observer', () => {
@@ -140,7 +141,7 @@ describe('an observer', () => {
     expect(load.granted.size).toBeGreaterThan(100);
     for (const each of followed) {
       expect(each.error).toBeUndefined();
-      expect(faultsOf(each, load)).toEqual([]);
+      expect(violationsOf(each, load)).toEqual([]);
     }
     // An observer that starts at a past revision sees the same changes, unless its node has compacted them.
     const tail = start + (last - start) / 2n;

@@ -5,7 +5,7 @@ import type { Lease } from '../../src/client/index.js';
 import { safeMs } from '../../src/client/lease/deadline.js';
 import type { Reply } from '../../src/client/rpc/channel.js';
 import { openGrpcChannel } from '../../src/client/rpc/unary-channel.js';
-import { systemSurroundings } from '../../src/client/runtime.js';
+import { systemRuntime } from '../../src/client/runtime.js';
 import { grpcWatches } from '../../src/client/watch/grpc.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import type { ProcessNode } from './cluster.js';
@@ -21,7 +21,7 @@ export interface WatchedCall {
 }
 
 /** One reading of the clocks by the client. */
-export interface Look {
+export interface ClockRead {
   readonly read: Reading;
   /**
    * The time for which the reading was scheduled, on the client's monotonic clock. Inside a timer callback, it is that
@@ -36,7 +36,7 @@ export interface WatchedSettings {
   readonly holder?: string;
   readonly callTimeoutMs?: number;
   /** A fixed result for the client's `random()`. With 0, the client starts at the first endpoint. Random by default. */
-  readonly chance?: number;
+  readonly fixedRandom?: number;
 }
 
 /**
@@ -50,7 +50,7 @@ export class WatchedClient implements AsyncDisposable {
   readonly proxies: readonly TcpProxy[];
   readonly calls: WatchedCall[] = [];
   /** Every clock reading, in order. */
-  readonly looks: Look[] = [];
+  readonly clockReads: ClockRead[] = [];
   /** Offsets in milliseconds that are added to the machine's clocks before the client sees them. */
   readonly offset = { monotonicMs: 0, uptimeMs: 0, wallMs: 0 };
   #last: Reading = { monotonicMs: 0, uptimeMs: 0, wallMs: 0 };
@@ -59,9 +59,12 @@ export class WatchedClient implements AsyncDisposable {
   /** The due time of the timer whose callback is running. Undefined outside a callback. */
   #firedMs: number | undefined;
 
-  private constructor(proxies: readonly TcpProxy[], { holder = 'watched', callTimeoutMs, chance }: WatchedSettings) {
+  private constructor(
+    proxies: readonly TcpProxy[],
+    { holder = 'watched', callTimeoutMs, fixedRandom }: WatchedSettings,
+  ) {
     this.proxies = proxies;
-    const surroundings = systemSurroundings();
+    const runtime = systemRuntime();
     this.client = createClient(
       {
         endpoints: proxies.map(({ address }) => address),
@@ -69,27 +72,27 @@ export class WatchedClient implements AsyncDisposable {
         ...(callTimeoutMs === undefined ? {} : { callTimeoutMs }),
       },
       {
-        ...surroundings,
-        random: () => chance ?? surroundings.random(),
+        ...runtime,
+        random: () => fixedRandom ?? runtime.random(),
         clocks: {
           read: () => {
-            const { monotonicMs, uptimeMs, wallMs } = surroundings.clocks.read();
+            const { monotonicMs, uptimeMs, wallMs } = runtime.clocks.read();
             this.#last = {
               monotonicMs: monotonicMs + this.offset.monotonicMs,
               uptimeMs: uptimeMs + this.offset.uptimeMs,
               wallMs: wallMs + this.offset.wallMs,
             };
-            this.looks.push({ read: this.#last, plannedMs: this.#firedMs ?? Math.min(...this.#timers.values()) });
+            this.clockReads.push({ read: this.#last, plannedMs: this.#firedMs ?? Math.min(...this.#timers.values()) });
             return this.#last;
           },
-          uptimeStepMs: () => surroundings.clocks.uptimeStepMs(),
+          uptimeStepMs: () => runtime.clocks.uptimeStepMs(),
         },
         timers: {
           set: (delayMs, fire) => {
             const timer = Symbol();
             const dueAtMs = this.#last.monotonicMs + delayMs;
             this.#timers.set(timer, dueAtMs);
-            const cancel = surroundings.timers.set(delayMs, () => {
+            const cancel = runtime.timers.set(delayMs, () => {
               this.#timers.delete(timer);
               this.#firedMs = dueAtMs;
               fire();
@@ -154,12 +157,12 @@ export class WatchedClient implements AsyncDisposable {
   }
 
   /** Partitions the client from all nodes. No data passes, but the connections stay open. */
-  cut(): void {
-    for (const proxy of this.proxies) proxy.cut();
+  partition(): void {
+    for (const proxy of this.proxies) proxy.partition();
   }
 
   /** Blocks the nodes' responses. Requests still reach the nodes. */
-  loseAnswers(): void {
+  blockResponses(): void {
     for (const proxy of this.proxies) proxy.block('toClient');
   }
 

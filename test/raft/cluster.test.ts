@@ -20,7 +20,7 @@ const NOTHING: Coverage = {
   leaders: 0,
   commits: 0,
   crashes: 0,
-  cuts: 0,
+  snapshots: 0,
   installs: 0,
   confirmed: 0,
   handovers: 0,

@@ -4,7 +4,7 @@
  */
 import { createRandom, nextInt } from '../../src/base/random.js';
 import { keyOf, sameMember } from '../../src/raft/member.js';
-import { createRaft, hashState, type Raft, settle, step } from '../../src/raft/raft.js';
+import { createRaft, hashState, type Raft, flush, step } from '../../src/raft/raft.js';
 import type {
   Effect,
   Input,
@@ -52,7 +52,7 @@ export interface Coverage {
   leaders: number;
   commits: number;
   crashes: number;
-  cuts: number;
+  snapshots: number;
   installs: number;
   confirmed: number;
   handovers: number;
@@ -74,7 +74,7 @@ export class Cluster {
     leaders: 0,
     commits: 0,
     crashes: 0,
-    cuts: 0,
+    snapshots: 0,
     installs: 0,
     confirmed: 0,
     handovers: 0,
@@ -118,7 +118,7 @@ export class Cluster {
       else if (dice < 350) this.#complete(node);
       else if (dice < 450) this.#propose(node);
       else if (dice < 480) this.#feed(node, [{ type: 'confirm' }]);
-      else if (dice < 520) this.#cut(node);
+      else if (dice < 520) this.#saveSnapshot(node);
       else if (dice < 523) this.#crash(node);
       else if (dice < 530) this.#feed(node, [{ type: 'transfer', to: undefined }]);
       else if (dice < 535) this.#feed(node, [{ type: 'unreachable', to: this.#pick(this.nodes).self }]);
@@ -151,7 +151,7 @@ export class Cluster {
         if (packet !== undefined) this.#take(packet);
         for (const node of this.nodes) this.#complete(node);
       }
-      if (this.#isAtRest()) return;
+      if (this.#isIdle()) return;
     }
     throw new Violation(`no agreement: ${this.nodes.map((node) => this.#describe(node)).join('; ')}`);
   }
@@ -161,7 +161,7 @@ export class Cluster {
     return this.nodes.filter(({ self }) => !needed.has(keyOf(self)));
   }
 
-  #isAtRest(): boolean {
+  #isIdle(): boolean {
     const leaders = this.nodes.flatMap(({ raft }) => (raft?.role.type === 'leader' ? [raft] : []));
     const leader = leaders.sort((left, right) => right.hard.term - left.hard.term)[0];
     if (leader?.role.type !== 'leader') return false;
@@ -256,19 +256,19 @@ export class Cluster {
   }
 
   /** Saves a snapshot at the applied index, and compacts a random part of the log before it. */
-  #cut(node: Node): void {
+  #saveSnapshot(node: Node): void {
     const { raft, applied, write } = node;
     if (raft === undefined || write !== undefined || applied > stableIndex(raft) || applied <= node.disk.snapshot.index)
       return;
-    this.coverage.cuts++;
+    this.coverage.snapshots++;
     const term = termOf(raft, applied);
     check(term !== undefined, `${node.self.node} has applied ${applied} and does not know its term`);
     const { configuration, index: configurationIndex } = configurationAt(raft, applied);
     const meta = { index: applied, term, configuration, configurationIndex };
-    const anchorIndex = nextInt(this.#random, raft.log.anchor.index, applied);
-    const anchor = { index: anchorIndex, term: termOf(raft, anchorIndex) ?? 0 };
+    const anchorIndex = nextInt(this.#random, raft.log.compactionPoint.index, applied);
+    const compactionPoint = { index: anchorIndex, term: termOf(raft, anchorIndex) ?? 0 };
     const kept = node.disk.entries.filter(({ index }) => index > anchorIndex);
-    node.disk = { ...node.disk, snapshot: meta, anchor, entries: kept };
+    node.disk = { ...node.disk, snapshot: meta, compactionPoint, entries: kept };
     this.#feed(node, [
       { type: 'applied', index: applied },
       { type: 'snapshotTaken', meta },
@@ -317,7 +317,7 @@ export class Cluster {
     if (raft === undefined) return;
     const before: Position & { commit: number } = { index: lastIndex(raft), term: raft.hard.term, commit: raft.commit };
     for (const input of inputs) for (const effect of step(raft, input)) this.#perform(node, raft, effect);
-    for (const effect of settle(raft)) this.#perform(node, raft, effect);
+    for (const effect of flush(raft)) this.#perform(node, raft, effect);
     check(raft.hard.term >= before.term, `the term of ${node.self.node} fell from ${before.term}`);
     check(raft.commit >= before.commit, `the commit index of ${node.self.node} fell from ${before.commit}`);
     check(raft.commit <= lastIndex(raft) && raft.applied <= raft.commit, `order of indexes: ${this.#describe(node)}`);
@@ -384,7 +384,7 @@ export class Cluster {
         );
       case 'proposed':
       case 'rejected':
-      case 'snapshotRefused':
+      case 'snapshotRejected':
       case 'transferAborted':
       case 'notMember':
     }

@@ -1,7 +1,7 @@
 /** Helpers that create a Raft core, feed it inputs and inspect its effects. */
 import type { DirectoryId, NodeId } from '../../src/base/ids.js';
 import { encodeUtf8 } from '../../src/base/utf8.js';
-import { createRaft, type Raft, settle, step } from '../../src/raft/raft.js';
+import { createRaft, type Raft, flush, step } from '../../src/raft/raft.js';
 import type {
   Configuration,
   Effect,
@@ -49,7 +49,7 @@ export function fresh(configuration: Configuration, more: Partial<Restored> = {}
   return {
     hard: { term: 0, vote: undefined },
     snapshot: { index: 0, term: 0, configuration, configurationIndex: 0 },
-    anchor: { index: 0, term: 0 },
+    compactionPoint: { index: 0, term: 0 },
     entries: [],
     ...more,
   };
@@ -79,7 +79,7 @@ export class Core {
   /** Steps through one batch of inputs and flushes the core. Returns the sent messages. */
   feed(...inputs: Input[]): readonly Message[] {
     this.effects = inputs.flatMap((input) => step(this.raft, input));
-    this.effects.push(...settle(this.raft));
+    this.effects.push(...flush(this.raft));
     for (const effect of this.effects) if (effect.type === 'persist') this.write = effect.write;
     return this.effects.flatMap((effect) => (effect.type === 'send' ? [effect.message] : []));
   }
@@ -140,10 +140,10 @@ export class Core {
   }
 
   /** Builds a follower's acknowledgement of the entries up to `index`. */
-  proof(from: Member, request: number, index: number, durable = index): Message {
+  ack(from: Member, request: number, index: number, durable = index): Message {
     const { self } = this.raft.options;
     const { term } = this.raft.hard;
-    const result = { type: 'proved', index } as const;
+    const result = { type: 'matched', index } as const;
     return { type: 'appendReply', from, to: self, term, request, result, durable, diskLow: false };
   }
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { AssertionFailed } from '../../src/base/assert.js';
-import { cutEntries, entriesWithin, isUpToDate, payloadBytes } from '../../src/raft/log.js';
+import { truncateEntries, entriesWithin, isUpToDate, payloadBytes } from '../../src/raft/log.js';
 import { entriesBetween } from '../../src/raft/raft.js';
 import type { Entry, Position } from '../../src/raft/types.js';
 import { A, B, C, configurationOf, Core, entries, entry, fresh, only } from './kit.js';
@@ -68,7 +68,7 @@ describe('log', () => {
         }
         expect(termsOf(core)).toEqual(model);
         expect(core.raft.commit).toBe(Math.min(commit, prevIndex + list.length));
-        expect(reply?.result).toEqual({ type: 'proved', index: prevIndex + list.length });
+        expect(reply?.result).toEqual({ type: 'matched', index: prevIndex + list.length });
         expect(reply?.durable).toBe(model.length);
       }),
       { numRuns: 400 },
@@ -90,7 +90,7 @@ describe('log', () => {
     const core = follower([1, 1, 1], 1);
     const [reply] = only(core.receive(append(1, { index: 0, term: 0 }, entries(1, 1))), 'appendReply');
     expect(termsOf(core)).toEqual([1, 1, 1]);
-    expect(reply?.result).toEqual({ type: 'proved', index: 1 });
+    expect(reply?.result).toEqual({ type: 'matched', index: 1 });
   });
 
   it('commits only what the message proved', () => {
@@ -113,13 +113,13 @@ describe('log', () => {
     const core = follower([1, 1, 1], 2, 2);
     expect(() => core.receive(append(2, { index: 1, term: 1 }, [entry(2, 2)]))).toThrow(AssertionFailed);
     expect(() => {
-      cutEntries(core.raft.log, 2, 2);
+      truncateEntries(core.raft.log, 2, 2);
     }).toThrow(/at or below the commit index 2/);
   });
 
   it('slices by bytes, one entry always fits', () => {
     const log = {
-      anchor: { index: 4, term: 1 },
+      compactionPoint: { index: 4, term: 1 },
       entries: [entry(5, 1, 10), entry(6, 1, 200), entry(7, 1, 10), entry(8, 1, 90)],
     };
     const slice = (first: number, bytes: number): number[] =>
@@ -140,7 +140,7 @@ describe('log', () => {
     expect(() => core.feed({ type: 'compact', index: 2 })).toThrow(/past the latest snapshot 0/);
     core.feed({ type: 'snapshotTaken', meta: { index: 3, term: 2, configuration: VOTERS, configurationIndex: 0 } });
     core.feed({ type: 'compact', index: 3 });
-    expect(core.raft.log.anchor).toEqual({ index: 3, term: 2 });
+    expect(core.raft.log.compactionPoint).toEqual({ index: 3, term: 2 });
     expect(entriesBetween(core.raft, 3, 4).map(({ index }) => index)).toEqual([4]);
     expect(() => entriesBetween(core.raft, 2, 4)).toThrow(AssertionFailed);
     // The leader's previous entry lies inside what is compacted.

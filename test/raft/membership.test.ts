@@ -19,7 +19,7 @@ function leader(configuration: Configuration = VOTERS): Core {
 
 /** So many members have everything. Returns what the leader says to the last answer. */
 function proveAll(core: Core, ...from: Member[]): readonly Message[] {
-  return from.flatMap((each) => core.receive(core.proof(each, 1, lastIndex(core.raft))));
+  return from.flatMap((each) => core.receive(core.ack(each, 1, lastIndex(core.raft))));
 }
 
 function change(core: Core, voters: readonly Member[], learners: readonly Member[] = []): void {
@@ -52,7 +52,7 @@ describe('a change of the members', () => {
     expect(core.rejection()).toBeUndefined();
     core.flush();
     // The joint entry is committed in the same batch.
-    core.feed({ type: 'message', message: core.proof(B, 1, 3) }, { type: 'reconfigure', to: configurationOf([A]) });
+    core.feed({ type: 'message', message: core.ack(B, 1, 3) }, { type: 'reconfigure', to: configurationOf([A]) });
     expect([core.raft.commit, core.rejection()]).toEqual([3, 'reconfiguring']);
     // The end of the change is not committed.
     change(core, [A, B]);
@@ -119,7 +119,7 @@ describe('a change of the members', () => {
     core.flush();
     core.feed(proposal(optionsFor(A).maxUncommittedBytes, { exempt: true }));
     core.flush();
-    core.receive(core.proof(B, 1, 2));
+    core.receive(core.ack(B, 1, 2));
     core.feed(proposal());
     expect(core.rejection()).toBe('uncommittedLimit');
     expect(newest(core)).toEqual(configurationOf([A, B]));
@@ -206,13 +206,13 @@ describe('a leader that goes', () => {
     core.flush();
     proveAll(core, B);
     expect(core.raft.commit).toBe(2);
-    expect(core.raft.role).toMatchObject({ type: 'leader', handover: undefined });
+    expect(core.raft.role).toMatchObject({ type: 'leader', transfer: undefined });
     core.feed(proposal());
     expect(core.has('proposed')).toBe(true);
     core.flush();
-    core.receive(core.proof(B, 1, 4));
+    core.receive(core.ack(B, 1, 4));
     // The change has ended, and B has everything.
-    expect(only(core.receive(core.proof(C, 1, 3)), 'timeoutNow')).toMatchObject([{ to: B }]);
+    expect(only(core.receive(core.ack(C, 1, 3)), 'timeoutNow')).toMatchObject([{ to: B }]);
     core.tick(1);
     expect(core.rejection()).toBeUndefined();
     core.feed(proposal());

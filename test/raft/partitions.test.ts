@@ -5,7 +5,7 @@
  * reaches a majority may have an outdated log.
  */
 import { describe, expect, it } from 'vitest';
-import { createRaft, type Raft, settle, step } from '../../src/raft/raft.js';
+import { createRaft, type Raft, flush, step } from '../../src/raft/raft.js';
 import type { Effect, Input, Message } from '../../src/raft/types.js';
 import { isLeader } from '../../src/raft/view.js';
 import { configurationOf, fresh, member, optionsFor } from './kit.js';
@@ -43,7 +43,7 @@ class Linked {
   }
 
   input(raft: Raft, input: Input): void {
-    for (const effect of [...step(raft, input), ...settle(raft)]) this.#perform(raft, effect);
+    for (const effect of [...step(raft, input), ...flush(raft)]) this.#perform(raft, effect);
   }
 
   #perform(raft: Raft, effect: Effect): void {

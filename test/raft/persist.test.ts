@@ -50,7 +50,7 @@ describe('persist, then speak', () => {
       transfer: false,
     } as const;
     expect(core.receive(vote)).toEqual([]);
-    expect(core.write).toMatchObject({ hard: { term: 1, vote: C }, entries: [], cutFrom: undefined });
+    expect(core.write).toMatchObject({ hard: { term: 1, vote: C }, entries: [], truncateFrom: undefined });
     expect(core.written()).toMatchObject([{ type: 'voteReply', granted: true, attempt: 7, term: 1 }]);
     expect(core.receive(vote)).toMatchObject([{ type: 'voteReply', granted: true }]);
     expect(core.receive({ ...vote, from: A })).toMatchObject([{ type: 'voteReply', granted: false }]);
@@ -82,9 +82,9 @@ describe('persist, then speak', () => {
     const core = new Core(B, fresh(VOTERS));
     expect(core.receive(appendTo())).toEqual([]);
     expect(core.write).toMatchObject({ seq: 1, hard: { term: 1 }, entries: [{ index: 1 }] });
-    expect(core.written()).toMatchObject([{ type: 'appendReply', result: { type: 'proved', index: 1 }, durable: 1 }]);
+    expect(core.written()).toMatchObject([{ type: 'appendReply', result: { type: 'matched', index: 1 }, durable: 1 }]);
     // A repetition waits for nothing.
-    expect(core.receive(appendTo())).toMatchObject([{ type: 'appendReply', result: { type: 'proved', index: 1 } }]);
+    expect(core.receive(appendTo())).toMatchObject([{ type: 'appendReply', result: { type: 'matched', index: 1 } }]);
     expect(core.write).toBeUndefined();
   });
 
@@ -97,7 +97,7 @@ describe('persist, then speak', () => {
     expect(() => core.feed({ type: 'written', seq: 2 })).toThrow(/write 2 is reported durable/);
     const first = core.written();
     expect(first).toMatchObject([{ request: 1, durable: 1 }]);
-    expect(core.write).toMatchObject({ seq: 2, entries: [{ index: 2 }, { index: 3 }], cutFrom: undefined });
+    expect(core.write).toMatchObject({ seq: 2, entries: [{ index: 2 }, { index: 3 }], truncateFrom: undefined });
     expect(core.written()).toMatchObject([
       { request: 2, durable: 3 },
       { request: 3, durable: 3 },
@@ -122,8 +122,8 @@ describe('persist, then speak', () => {
     core.receive(appendTo(B, { from: A, term: 3, prev: { index: 1, term: 1 }, entries: entries(2, 1), request: 1 }));
     expect(core.written()).toEqual([]);
     expect(core.raft.persistence.stable).toBe(1);
-    expect(core.write).toMatchObject({ cutFrom: 2, hard: { term: 3 }, entries: [{ index: 2, term: 1 }] });
-    expect(core.written()).toMatchObject([{ term: 3, result: { type: 'proved', index: 2 }, durable: 2 }]);
+    expect(core.write).toMatchObject({ truncateFrom: 2, hard: { term: 3 }, entries: [{ index: 2, term: 1 }] });
+    expect(core.written()).toMatchObject([{ term: 3, result: { type: 'matched', index: 2 }, durable: 2 }]);
   });
 
   it('no longer counts as durable what was cut', () => {
@@ -131,7 +131,7 @@ describe('persist, then speak', () => {
     const core = new Core(B, held);
     core.receive(appendTo(B, { from: C, term: 2, prev: { index: 2, term: 1 }, entries: entries(3, 2, 2, 2) }));
     expect(core.raft.persistence.stable).toBe(2);
-    expect(core.write).toMatchObject({ cutFrom: 3, entries: [{ index: 3 }, { index: 4 }, { index: 5 }] });
+    expect(core.write).toMatchObject({ truncateFrom: 3, entries: [{ index: 3 }, { index: 4 }, { index: 5 }] });
     core.written();
     expect(core.raft.persistence.stable).toBe(5);
   });
@@ -145,7 +145,7 @@ describe('persist, then speak', () => {
     core.receive(appendTo(B, { from: C, term: 4, prev: { index: 1, term: 1 }, entries: entries(2, 4, 4) }));
     core.written();
     expect(core.write).toMatchObject({
-      cutFrom: 2,
+      truncateFrom: 2,
       entries: [
         { index: 2, term: 4 },
         { index: 3, term: 4 },
@@ -173,7 +173,7 @@ describe('persist, then speak', () => {
       ['C', 1],
     ]);
     expect(core.write?.entries).toHaveLength(1);
-    core.receive(core.proof(B, 1, 1));
+    core.receive(core.ack(B, 1, 1));
     expect(core.raft.commit).toBe(0);
     core.written();
     expect(core.raft.commit).toBe(1);
@@ -182,7 +182,7 @@ describe('persist, then speak', () => {
   it('a leader commits without its own disk when a majority of others has the entry', () => {
     const core = new Core(A, fresh(VOTERS));
     core.elect(B);
-    core.receive(core.proof(B, 1, 1), core.proof(C, 1, 1));
+    core.receive(core.ack(B, 1, 1), core.ack(C, 1, 1));
     expect(core.write).toBeDefined();
     expect(core.raft.commit).toBe(1);
   });
@@ -214,10 +214,10 @@ describe('a staged snapshot', () => {
     expect(core.effects).toContainEqual({ type: 'restored', meta });
     expect(core.raft.configurations.map(({ index }) => index)).toEqual([5]);
     expect([core.raft.commit, core.raft.applied]).toEqual([20, 20]);
-    expect(core.write).toMatchObject({ install: meta, cutFrom: undefined, entries: [], hard: { term: 3 } });
+    expect(core.write).toMatchObject({ install: meta, truncateFrom: undefined, entries: [], hard: { term: 3 } });
     core.tick(50);
     expect(core.raft.role.type).toBe('follower');
-    expect(core.written()).toMatchObject([{ request: 9, result: { type: 'proved', index: 20 }, durable: 20 }]);
+    expect(core.written()).toMatchObject([{ request: 9, result: { type: 'matched', index: 20 }, durable: 20 }]);
     core.tickUntil('preVote');
   });
 
@@ -235,18 +235,18 @@ describe('a staged snapshot', () => {
     const terms = Array.from({ length: 25 }, (_, at) => (at < 10 ? 1 : 2));
     const core = new Core(B, fresh(VOTERS, { hard: { term: 3, vote: undefined }, entries: entries(1, ...terms) }));
     const [reply] = core.receive(install);
-    expect(reply).toMatchObject({ result: { type: 'proved', index: 20 } });
-    expect(core.effects).toContainEqual({ type: 'snapshotRefused', meta });
+    expect(reply).toMatchObject({ result: { type: 'matched', index: 20 } });
+    expect(core.effects).toContainEqual({ type: 'snapshotRejected', meta });
     expect(core.raft.log.entries).toHaveLength(25);
     expect(core.raft.commit).toBe(20);
     const older = { ...meta, index: 10, term: 1 };
-    expect(core.receive({ ...install, meta: older })).toMatchObject([{ result: { type: 'proved', index: 20 } }]);
+    expect(core.receive({ ...install, meta: older })).toMatchObject([{ result: { type: 'matched', index: 20 } }]);
     expect(core.raft.commit).toBe(20);
   });
 
   it('of a leader whose term is over is refused and tells it the term', () => {
     const core = new Core(B, fresh(VOTERS, { hard: { term: 4, vote: undefined } }));
     expect(core.receive(install)).toMatchObject([{ type: 'appendReply', term: 4, result: { type: 'conflict' } }]);
-    expect(core.has('snapshotRefused')).toBe(true);
+    expect(core.has('snapshotRejected')).toBe(true);
   });
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { keyOf } from '../../src/raft/member.js';
-import { countVotes, halvesOf, quorumValue } from '../../src/raft/quorum.js';
+import { countVotes, voterSetsOf, quorumValue } from '../../src/raft/quorum.js';
 import type { Member, MemberKey } from '../../src/raft/types.js';
 import { configurationOf, member } from './kit.js';
 
@@ -25,7 +25,7 @@ describe('quorum', () => {
   it('agrees with all subsets, for every number of voters and every set that has answered', () => {
     for (let count = 1; count <= 9; count++) {
       const voters = EVERYBODY.slice(0, count);
-      const halves = halvesOf(configurationOf(voters));
+      const halves = voterSetsOf(configurationOf(voters));
       for (let answered = 0; answered < 2 ** count; answered++) {
         const value = quorumValue(halves, (key) => (answered >> voters.findIndex((v) => keyOf(v) === key)) & 1);
         const bits = voters.filter((_, at) => (answered >> at) & 1).length;
@@ -39,7 +39,7 @@ describe('quorum', () => {
       fc.property(half, small, fc.array(fc.nat(3), { minLength: 9, maxLength: 9 }), (voters, outgoing, values) => {
         const valueOf = new Map(EVERYBODY.map((one, at) => [keyOf(one), values[at] ?? 0]));
         const learners = EVERYBODY.filter((one) => !voters.includes(one) && !outgoing.includes(one));
-        const halves = halvesOf(configurationOf(voters, { outgoing, learners }));
+        const halves = voterSetsOf(configurationOf(voters, { outgoing, learners }));
         const value = quorumValue(halves, (key) => valueOf.get(key) ?? 0);
         const parts = outgoing.length === 0 ? [voters] : [voters, outgoing];
         for (const level of [1, 2, 3]) {
@@ -55,7 +55,7 @@ describe('quorum', () => {
     const updates = fc.array(fc.tuple(fc.nat(8), fc.nat(5)), { maxLength: 40 });
     fc.assert(
       fc.property(half, small, updates, (voters, outgoing, rises) => {
-        const halves = halvesOf(configurationOf(voters, { outgoing }));
+        const halves = voterSetsOf(configurationOf(voters, { outgoing }));
         const values = new Map(EVERYBODY.map((one) => [keyOf(one), 0]));
         let before = 0;
         for (const [who, by] of rises) {
@@ -77,11 +77,11 @@ describe('quorum', () => {
       Member,
       Member,
     ];
-    const joint = halvesOf(configurationOf([c, d, e], { outgoing: [a, b, c] }));
+    const joint = voterSetsOf(configurationOf([c, d, e], { outgoing: [a, b, c] }));
     const votes = new Map([c, d, e].map((one) => [keyOf(one), true]));
     expect(countVotes(joint, votes)).toBe('open');
     const wiped = new Map([keyOf(b), keyOf(member('C', 'd4'))].map((key) => [key, true]));
-    expect(countVotes(halvesOf(configurationOf([a, b, c])), wiped)).toBe('open');
+    expect(countVotes(voterSetsOf(configurationOf([a, b, c])), wiped)).toBe('open');
   });
 
   it('calls a vote lost exactly when no answer that is missing could turn it', () => {
@@ -91,7 +91,7 @@ describe('quorum', () => {
         small,
         fc.array(fc.option(fc.boolean()), { minLength: 9, maxLength: 9 }),
         (voters, outgoing, answers) => {
-          const halves = halvesOf(configurationOf(voters, { outgoing }));
+          const halves = voterSetsOf(configurationOf(voters, { outgoing }));
           const votes = new Map(
             EVERYBODY.flatMap((one, at) =>
               typeof answers[at] === 'boolean' ? [[keyOf(one), answers[at]] as const] : [],

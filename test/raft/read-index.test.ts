@@ -9,7 +9,7 @@ function leader(configuration = VOTERS): Core {
   const core = new Core(A, fresh(configuration));
   core.elect(B);
   core.flush();
-  core.receive(core.proof(B, 1, 1));
+  core.receive(core.ack(B, 1, 1));
   return core;
 }
 
@@ -91,7 +91,7 @@ describe('confirmation rounds', () => {
     core.feed({ type: 'confirm' });
     expect(core.rejection()).toBe('ownTermNotCommitted');
     core.flush();
-    core.receive(core.proof(B, 1, 1));
+    core.receive(core.ack(B, 1, 1));
     core.feed({ type: 'confirm' });
     expect(core.effects).toContainEqual(round(1));
   });
@@ -104,7 +104,7 @@ describe('confirmation rounds', () => {
     expect(confirmed(core)).toEqual([]);
     core.elect(B);
     core.flush();
-    core.receive(core.proof(B, 1, 2));
+    core.receive(core.ack(B, 1, 2));
     core.feed({ type: 'confirm' });
     core.receive(answer(B, 1), answer(C, 1));
     expect(confirmed(core)).toEqual([]);
@@ -120,7 +120,7 @@ describe('leadership transfer', () => {
     expect(only(core.feed({ type: 'transfer', to: B }), 'timeoutNow')).toEqual([]);
     core.feed(proposal());
     expect(core.rejection()).toBe('transferring');
-    expect(core.receive(core.proof(B, 2, 2))).toContainEqual({ type: 'timeoutNow', from: A, to: B, term: 1 });
+    expect(core.receive(core.ack(B, 2, 2))).toContainEqual({ type: 'timeoutNow', from: A, to: B, term: 1 });
     core.receive({ type: 'vote', from: B, to: A, term: 2, last: { index: 2, term: 1 }, attempt: 1, transfer: true });
     expect(roleName(core.raft)).toBe('follower');
     expect(core.flush()).toMatchObject([{ type: 'voteReply', granted: true }]);

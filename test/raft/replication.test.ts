@@ -11,7 +11,7 @@ function leader(more = {}): Core {
   const core = new Core(A, fresh(VOTERS), more);
   core.elect(B);
   core.flush();
-  core.receive(core.proof(B, 1, 1), core.proof(C, 1, 1));
+  core.receive(core.ack(B, 1, 1), core.ack(C, 1, 1));
   core.feed({ type: 'applied', index: 1 });
   return core;
 }
@@ -48,9 +48,9 @@ describe('replication', () => {
     core.elect(B);
     expect(core.raft.log.entries.at(-1)).toMatchObject({ index: 3, term: 3, kind: 'noop' });
     core.flush();
-    core.receive(core.proof(B, 1, 2), core.proof(C, 1, 2));
+    core.receive(core.ack(B, 1, 2), core.ack(C, 1, 2));
     expect(core.raft.commit).toBe(0);
-    core.receive(core.proof(B, 2, 3));
+    core.receive(core.ack(B, 2, 3));
     expect(core.raft.commit).toBe(3);
   });
 
@@ -59,16 +59,16 @@ describe('replication', () => {
     for (let at = 0; at < 6; at++) core.feed(proposal(10));
     expect(peerOf(core).flow).toMatchObject({ type: 'replicate', bytes: 40 });
     expect(peerOf(core).next).toBe(6);
-    const sent = to(core.receive(core.proof(B, peerOf(core).request, 5)), 'B');
+    const sent = to(core.receive(core.ack(B, peerOf(core).request, 5)), 'B');
     expect(sent.flatMap(({ entries: list }) => list.map(({ index }) => index))).toEqual([6, 7]);
-    core.receive(core.proof(B, peerOf(core).request, 7));
+    core.receive(core.ack(B, peerOf(core).request, 7));
     expect(peerOf(core).flow).toMatchObject({ type: 'replicate', inflight: [], bytes: 0 });
 
     core.feed(...Array.from({ length: 5 }, () => proposal(90)));
     expect(peerOf(core).flow).toMatchObject({ bytes: 270 });
     core.feed({ type: 'unreachable', to: B });
     expect(peerOf(core).flow.type).toBe('probe');
-    core.receive(core.proof(B, peerOf(core).request, 12));
+    core.receive(core.ack(B, peerOf(core).request, 12));
     expect(peerOf(core).flow).toMatchObject({ type: 'replicate', inflight: [], bytes: 0 });
     core.flush();
     expect(uncommitted(core)).toBe(0);
@@ -88,7 +88,7 @@ describe('replication', () => {
             core.feed(proposal(one.bytes, { exempt: one.exempt }));
             const refused = !one.exempt && before > 0 && before + one.bytes > 1_000;
             expect(core.rejection()).toBe(refused ? 'uncommittedLimit' : undefined);
-          } else if (one.type === 'prove') core.receive(core.proof(B, peerOf(core).request, peerOf(core).next - 1));
+          } else if (one.type === 'prove') core.receive(core.ack(B, peerOf(core).request, peerOf(core).next - 1));
           else if (one.type === 'lose') core.feed({ type: 'unreachable', to: B });
           else core.flush();
           const { flow } = peerOf(core);
@@ -101,7 +101,7 @@ describe('replication', () => {
           core.tick(2);
           core.receive(heartbeatReply());
           core.receive(
-            core.proof(
+            core.ack(
               B,
               peerOf(core).request,
               peerOf(core).flow.type === 'probe' ? peerOf(core).match : peerOf(core).next - 1,
@@ -109,7 +109,7 @@ describe('replication', () => {
           );
         }
         core.flush();
-        core.receive(core.proof(B, peerOf(core).request, core.raft.log.entries.length));
+        core.receive(core.ack(B, peerOf(core).request, core.raft.log.entries.length));
         expect(core.raft.commit).toBe(core.raft.log.entries.length);
         expect(uncommitted(core)).toBe(0);
         const { flow } = peerOf(core);
@@ -128,10 +128,10 @@ describe('replication', () => {
     core.feed(proposal(1, { exempt: true }));
     expect(core.has('proposed')).toBe(true);
     core.flush();
-    core.receive(core.proof(B, peerOf(core).request, 3));
+    core.receive(core.ack(B, peerOf(core).request, 3));
     core.feed(proposal(1, { exempt: true }));
     core.flush();
-    core.receive(core.proof(B, peerOf(core).request, 4));
+    core.receive(core.ack(B, peerOf(core).request, 4));
     core.feed(proposal(1));
     expect(core.rejection()).toBe('unappliedLimit');
     core.feed({ type: 'applied', index: 4 }, proposal(1));
@@ -174,8 +174,8 @@ describe('replication', () => {
     core.feed(proposal());
     const late = peerOf(core).request;
     core.feed(proposal());
-    core.receive(core.proof(B, peerOf(core).request, 3));
-    core.receive(core.proof(B, late, 2));
+    core.receive(core.ack(B, peerOf(core).request, 3));
+    core.receive(core.ack(B, late, 2));
     expect(peerOf(core).match).toBe(3);
     core.receive(conflict(late, 1, 1, 3));
     expect([peerOf(core).match, peerOf(core).next]).toEqual([3, 4]);
@@ -197,9 +197,9 @@ describe('replication', () => {
     core.feed(proposal());
     const request = peerOf(core).request;
     core.receive(
-      { ...core.proof(B, request, 2), term: 0 },
-      core.proof(member('B', 'd9'), request, 2),
-      core.proof(member('D'), request, 2),
+      { ...core.ack(B, request, 2), term: 0 },
+      core.ack(member('B', 'd9'), request, 2),
+      core.ack(member('D'), request, 2),
     );
     core.flush();
     expect(core.raft.commit).toBe(1);
@@ -209,7 +209,7 @@ describe('replication', () => {
     const core = leader();
     core.feed(proposal());
     core.flush();
-    const sent = core.receive(core.proof(B, peerOf(core).request, 2));
+    const sent = core.receive(core.ack(B, peerOf(core).request, 2));
     expect(to(sent, 'B')).toMatchObject([{ prev: { index: 2 }, entries: [], commit: 2 }]);
     const beats = only(core.tick(2), 'heartbeat');
     expect(beats.map(({ to: { node }, commit }) => [node, commit])).toEqual([
@@ -238,7 +238,7 @@ describe('a follower that needs what is compacted', () => {
     for (let at = 0; at < 6; at++) core.feed(proposal());
     core.flush();
     for (let guard = 0; core.raft.commit < 7 && guard < 9; guard++) {
-      core.receive(core.proof(C, peerOf(core, 'C').request, peerOf(core, 'C').next - 1));
+      core.receive(core.ack(C, peerOf(core, 'C').request, peerOf(core, 'C').next - 1));
     }
     const meta = { index: 6, term: 1, configuration: VOTERS, configurationIndex: 0 };
     core.feed({ type: 'applied', index: 7 }, { type: 'snapshotTaken', meta }, { type: 'compact', index: 6 });
@@ -254,7 +254,7 @@ describe('a follower that needs what is compacted', () => {
     expect(to(core.receive(heartbeatReply(), heartbeatReply(C)), 'B')).toEqual([]);
     core.feed({ type: 'snapshotSent', to: B, index: 6, ok: true });
     expect(peerOf(core).flow.type).toBe('snapshot');
-    const sent = to(core.receive(core.proof(B, request, 6)), 'B');
+    const sent = to(core.receive(core.ack(B, request, 6)), 'B');
     expect(sent).toMatchObject([{ prev: { index: 6 }, entries: [{ index: 7 }] }]);
     expect(peerOf(core).match).toBe(6);
   });
@@ -285,12 +285,12 @@ describe('a member whose log got shorter', () => {
     const core = leader();
     for (let at = 0; at < 3; at++) core.feed(proposal());
     const { request } = peerOf(core);
-    core.receive(core.proof(B, request, 4));
+    core.receive(core.ack(B, request, 4));
     // Replies that were under way when the proof came may show less.
-    core.receive(core.proof(B, request - 1, 3), core.proof(B, request, 4));
+    core.receive(core.ack(B, request - 1, 3), core.ack(B, request, 4));
     expect(core.has('logShrank')).toBe(false);
     core.feed({ type: 'unreachable', to: B });
-    core.receive(core.proof(B, peerOf(core).request, 4));
+    core.receive(core.ack(B, peerOf(core).request, 4));
     core.feed({ type: 'unreachable', to: B });
     const again = core.receive(conflict(peerOf(core).request, 2, 1));
     expect(core.effects).toContainEqual({ type: 'logShrank', member: B, acknowledged: 4, durable: 2 });

@@ -62,8 +62,8 @@ export class Rules {
         `${self.node} sends a message of term ${message.term}, which is not durable`,
       );
     }
-    if (message.type === 'appendReply' && message.result.type === 'proved') {
-      const end = disk.entries.at(-1)?.index ?? disk.anchor.index;
+    if (message.type === 'appendReply' && message.result.type === 'matched') {
+      const end = disk.entries.at(-1)?.index ?? disk.compactionPoint.index;
       check(
         end >= message.result.index,
         `${self.node} acknowledges ${message.result.index}, but its disk ends at ${end}`,
@@ -92,7 +92,7 @@ export class Rules {
     if (this.end === before) return 0;
     const isDurable = (voter: Member): boolean => {
       const disk = all.find(({ self }) => sameMember(self, voter))?.disk;
-      const end = disk?.entries.at(-1)?.index ?? disk?.anchor.index ?? 0;
+      const end = disk?.entries.at(-1)?.index ?? disk?.compactionPoint.index ?? 0;
       return disk !== undefined && end >= index && this.#diskTerm(disk, index) === this.#termAt(index);
     };
     const { voters, outgoing } = configurationAt(raft, lastIndex(raft)).configuration;
@@ -113,7 +113,7 @@ export class Rules {
       return false;
     }
     this.#leaders.set(term, node.self);
-    for (let index = raft.log.anchor.index + 1; index <= this.#committed.length; index++) {
+    for (let index = raft.log.compactionPoint.index + 1; index <= this.#committed.length; index++) {
       check(
         termOf(raft, index) === this.#termAt(index),
         `the leader of ${term} lacks committed ${index} (leader completeness)`,
@@ -140,8 +140,8 @@ export class Rules {
   }
 
   #diskTerm(disk: Restored, index: number): number {
-    if (index <= disk.anchor.index) return this.#termAt(index);
-    return disk.entries[index - disk.anchor.index - 1]?.term ?? -1;
+    if (index <= disk.compactionPoint.index) return this.#termAt(index);
+    return disk.entries[index - disk.compactionPoint.index - 1]?.term ?? -1;
   }
 }
 
@@ -151,10 +151,13 @@ export function checkLogs(nodes: readonly Watched[]): void {
   for (const [at, left] of logs.entries()) {
     for (const right of logs.slice(at + 1)) {
       let same = false;
-      const top = Math.min(left.anchor.index + left.entries.length, right.anchor.index + right.entries.length);
-      for (let index = top; index > Math.max(left.anchor.index, right.anchor.index); index--) {
-        const one = left.entries[index - left.anchor.index - 1];
-        const other = right.entries[index - right.anchor.index - 1];
+      const top = Math.min(
+        left.compactionPoint.index + left.entries.length,
+        right.compactionPoint.index + right.entries.length,
+      );
+      for (let index = top; index > Math.max(left.compactionPoint.index, right.compactionPoint.index); index--) {
+        const one = left.entries[index - left.compactionPoint.index - 1];
+        const other = right.entries[index - right.compactionPoint.index - 1];
         const equal = one?.term === other?.term;
         check(equal || !same, `logs differ at ${index} below an equal entry (log matching)`);
         if (equal)
@@ -167,17 +170,17 @@ export function checkLogs(nodes: readonly Watched[]): void {
 
 /** Returns the disk state after a synced write. */
 export function afterWrite(disk: Restored, write: LogWrite): Restored {
-  let { anchor, snapshot } = disk;
+  let { compactionPoint, snapshot } = disk;
   let kept = disk.entries;
   if (write.install !== undefined) {
     snapshot = write.install;
-    anchor = { index: snapshot.index, term: snapshot.term };
+    compactionPoint = { index: snapshot.index, term: snapshot.term };
     kept = [];
-  } else if (write.cutFrom !== undefined) {
-    const { cutFrom } = write;
-    kept = kept.filter(({ index }) => index < cutFrom);
+  } else if (write.truncateFrom !== undefined) {
+    const { truncateFrom } = write;
+    kept = kept.filter(({ index }) => index < truncateFrom);
   }
-  const end = kept.at(-1)?.index ?? anchor.index;
+  const end = kept.at(-1)?.index ?? compactionPoint.index;
   check((write.entries[0]?.index ?? end + 1) === end + 1, `a write at ${write.entries[0]?.index ?? 0} follows ${end}`);
-  return { hard: write.hard, snapshot, anchor, entries: [...kept, ...write.entries] };
+  return { hard: write.hard, snapshot, compactionPoint, entries: [...kept, ...write.entries] };
 }

@@ -34,8 +34,8 @@ async function run(seed: number): Promise<number> {
     limits: { finishedRequests: nextInt(random, 3, 50) },
     // Tiny limits make rare paths common.
     options: {
-      cutMs: nextInt(random, 10, 500),
-      cutBytes: 2_000,
+      snapshotAfterMs: nextInt(random, 10, 500),
+      snapshotAfterBytes: 2_000,
       logKeepBytes: nextInt(random, 200, 5_000),
       maxInflightAppends: nextInt(random, 1, 8),
       maxAppendBytes: nextInt(random, 100, 4_000),
@@ -162,8 +162,8 @@ function fault(cluster: MemoryCluster, random: Random): void {
       else if (node.running !== undefined) cluster.pause(name);
       break;
     case 4:
-      if (cluster.cutLinks.size > 0) cluster.heal();
-      else cluster.cut(name, ...names.filter((other) => other !== name && nextInt(random, 0, 1) === 0));
+      if (cluster.blockedLinks.size > 0) cluster.heal();
+      else cluster.partition(name, ...names.filter((other) => other !== name && nextInt(random, 0, 1) === 0));
       break;
     case 5:
       if (node.running !== undefined) node.running.store.stall();

@@ -1,7 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../src/base/errors.js';
 import { MemoryCluster } from '../support/memory-cluster.js';
-import { acquireOf, answerOf, expectEqualStates, failureOf, get, granted, others, release, renew } from './helpers.js';
+import {
+  acquireOf,
+  responseOf,
+  expectEqualStates,
+  failureOf,
+  get,
+  granted,
+  others,
+  release,
+  renew,
+} from './helpers.js';
 
 describe('failover', () => {
   it('elects within 300 ms after a process is gone, not only after a time-out', async () => {
@@ -26,7 +36,7 @@ describe('failover', () => {
       const call = cluster.call(entry, acquireOf('during'));
       await cluster.run(0.2 * seed);
       cluster.kill(leader);
-      const answer = answerOf(await cluster.answered(call));
+      const answer = responseOf(await cluster.answered(call));
       expect(answer).toMatchObject({ type: 'acquire', outcome: { type: 'granted' } });
       expect(await renew(cluster, entry, before)).toEqual([{ type: 'live', ttlMs: 3_000 }]);
       const after = await granted(cluster, entry, acquireOf('after'));
@@ -40,8 +50,8 @@ describe('failover', () => {
     const [to] = others(cluster, leader);
     const transfer = cluster.call(leader, { type: 'transferLeadership', to: undefined });
     const call = cluster.call(leader, acquireOf('d'));
-    expect(answerOf(await cluster.answered(call))).toMatchObject({ outcome: { type: 'granted' } });
-    const answer = answerOf(await cluster.answered(transfer));
+    expect(responseOf(await cluster.answered(call))).toMatchObject({ outcome: { type: 'granted' } });
+    const answer = responseOf(await cluster.answered(transfer));
     expect(answer.type === 'transferLeadership' && answer.leader).not.toBe(leader);
     expect(to).toBeDefined();
     expect(cluster.leader()).not.toBe(leader);
@@ -51,7 +61,7 @@ describe('failover', () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [to, entry] = others(cluster, leader);
-    const answer = answerOf(
+    const answer = responseOf(
       await cluster.answered(
         cluster.call(entry ?? '', { type: 'transferLeadership', to: cluster.node(to ?? '').member.node }),
       ),
@@ -92,11 +102,11 @@ describe('failover', () => {
       lease: { domain: lease.domain, token: lease.token },
       freshness: 'linearizable',
     });
-    expect(answerOf(await cluster.answered(waiting))).toMatchObject({ results: [{ type: 'live' }] });
+    expect(responseOf(await cluster.answered(waiting))).toMatchObject({ results: [{ type: 'live' }] });
     expect((await release(cluster, entry, lease)).released).toBe(true);
     const next = await granted(cluster, entry, acquireOf('d'));
     cluster.resume(old);
-    expect(answerOf(await cluster.answered(lost))).toMatchObject({
+    expect(responseOf(await cluster.answered(lost))).toMatchObject({
       outcome: { type: 'ended', ended: { reason: 'released', currentToken: next.token } },
     });
     await expectEqualStates(cluster);
@@ -107,7 +117,7 @@ describe('failover', () => {
     const leader = await cluster.untilLeader();
     const call = cluster.call(leader, acquireOf('d'));
     cluster.dispatchTo(cluster.node(leader), { type: 'stop' });
-    expect(answerOf(await cluster.answered(call))).toMatchObject({ outcome: { type: 'granted' } });
+    expect(responseOf(await cluster.answered(call))).toMatchObject({ outcome: { type: 'granted' } });
     await cluster.until('the node to stop', () => cluster.node(leader).running === undefined);
     const [entry] = others(cluster, leader);
     await granted(cluster, entry ?? '', acquireOf('e'));
@@ -123,7 +133,7 @@ describe('failover', () => {
     const call = cluster.call(leader, acquireOf('d'));
     await cluster.run(200);
     cluster.start(one ?? '');
-    expect(answerOf(await cluster.answered(call))).toMatchObject({ outcome: { type: 'granted' } });
+    expect(responseOf(await cluster.answered(call))).toMatchObject({ outcome: { type: 'granted' } });
   });
 });
 
@@ -134,7 +144,7 @@ describe('a call that was passed to a leader twice', () => {
     const [entry = ''] = others(cluster, leader);
     const node = cluster.node(entry);
     // Nothing comes back from the leader by itself.
-    cluster.cutLinks.add(`${leader}>${entry}`);
+    cluster.blockedLinks.add(`${leader}>${entry}`);
     const from = cluster.node(leader).member.node;
     const refusal = { type: 'failure', failure: failure('OVERLOADED', 'too much work') } as const;
     const once = cluster.call(entry, acquireOf('once'));

@@ -43,7 +43,7 @@ export function acquireOf(domain: string, more: Partial<AcquireCall> = {}): Acqu
   };
 }
 
-export function answerOf(result: CallResult): Answer {
+export function responseOf(result: CallResult): Answer {
   if (result.type !== 'answer') throw new Error(`expected a response and got ${JSON.stringify(result)}`);
   return result.answer;
 }
@@ -60,7 +60,7 @@ export async function acquire(
   call: AcquireCall,
   timeoutMs = 10_000,
 ): Promise<AcquireAnswer['outcome']> {
-  const answer = answerOf(await cluster.answered(cluster.call(node, call, timeoutMs)));
+  const answer = responseOf(await cluster.answered(cluster.call(node, call, timeoutMs)));
   if (answer.type !== 'acquire') throw new Error(`an acquire got a response of type ${answer.type}`);
   expect(answer.requestId).toBe(call.requestId);
   return answer.outcome;
@@ -84,19 +84,19 @@ export async function renew(
   node: string,
   ...leases: LeaseRef[]
 ): Promise<RenewAnswer['results']> {
-  const answer = answerOf(await cluster.answered(cluster.call(node, { type: 'renew', leases: leases.map(refOf) })));
+  const answer = responseOf(await cluster.answered(cluster.call(node, { type: 'renew', leases: leases.map(refOf) })));
   if (answer.type !== 'renew') throw new Error(`a renew got a response of type ${answer.type}`);
   return answer.results;
 }
 
 export async function release(cluster: MemoryCluster, node: string, lease: LeaseRef): Promise<ReleaseAnswer> {
-  const answer = answerOf(await cluster.answered(cluster.call(node, { type: 'release', lease: refOf(lease) })));
+  const answer = responseOf(await cluster.answered(cluster.call(node, { type: 'release', lease: refOf(lease) })));
   if (answer.type !== 'release') throw new Error(`a release got a response of type ${answer.type}`);
   return answer;
 }
 
 export async function verify(cluster: MemoryCluster, node: string, lease: LeaseRef): Promise<VerifyAnswer['outcome']> {
-  const answer = answerOf(
+  const answer = responseOf(
     await cluster.answered(cluster.call(node, { type: 'verify', lease: refOf(lease), freshness: 'linearizable' })),
   );
   if (answer.type !== 'verify') throw new Error(`a verify got a response of type ${answer.type}`);
@@ -109,7 +109,7 @@ export async function get(
   domain: string,
   freshness: 'linearizable' | 'local' = 'linearizable',
 ): Promise<GetAnswer> {
-  const answer = answerOf(
+  const answer = responseOf(
     await cluster.answered(cluster.call(node, { type: 'get', domain: domain as Domain, freshness })),
   );
   if (answer.type !== 'get') throw new Error(`a get got a response of type ${answer.type}`);
@@ -136,7 +136,7 @@ export async function expectEqualStates(cluster: MemoryCluster): Promise<void> {
     const found: string[] = [];
     for (const [name, node] of cluster.nodes) {
       if (node.running === undefined) continue;
-      const answer = answerOf(await cluster.answered(cluster.call(name, { type: 'getStateHash' })));
+      const answer = responseOf(await cluster.answered(cluster.call(name, { type: 'getStateHash' })));
       if (answer.type === 'getStateHash') found.push(`${answer.revision} ${answer.hash}`);
     }
     return found;

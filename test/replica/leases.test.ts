@@ -4,7 +4,7 @@ import { MemoryCluster } from '../support/memory-cluster.js';
 import {
   acquire,
   acquireOf,
-  answerOf,
+  responseOf,
   endedOf,
   expectEqualStates,
   failureOf,
@@ -74,10 +74,10 @@ describe('leases on a healthy cluster', () => {
     const call = acquireOf('d');
     await granted(cluster, leader, call);
     const { domain, requestId } = call;
-    answerOf(await cluster.answered(cluster.call(leader, { type: 'withdraw', domain, requestId })));
+    responseOf(await cluster.answered(cluster.call(leader, { type: 'withdraw', domain, requestId })));
     expect((await get(cluster, leader, 'd')).lease).toBeUndefined();
     const late = acquireOf('e');
-    answerOf(
+    responseOf(
       await cluster.answered(
         cluster.call(leader, { type: 'withdraw', domain: late.domain, requestId: late.requestId }),
       ),
@@ -107,14 +107,14 @@ describe('leases on a healthy cluster', () => {
       token: (lease.token - 1) as Revision,
       note: 'n',
     });
-    expect(answerOf(await cluster.answered(wrong))).toMatchObject({ released: false, currentToken: lease.token });
+    expect(responseOf(await cluster.answered(wrong))).toMatchObject({ released: false, currentToken: lease.token });
     const right = cluster.call(leader, {
       type: 'forceRelease',
       domain: lease.domain,
       token: lease.token,
       note: 'host is gone',
     });
-    expect(answerOf(await cluster.answered(right))).toMatchObject({ released: true });
+    expect(responseOf(await cluster.answered(right))).toMatchObject({ released: true });
     const [state] = await renew(cluster, leader, lease);
     expect(endedOf(state ?? { type: 'nothing' })).toMatchObject({
       reason: 'force_released',

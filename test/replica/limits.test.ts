@@ -4,12 +4,12 @@ import { STATE_LIMITS } from '../../src/base/limits.js';
 import type { LimitsChange } from '../../src/base/shared-limits.js';
 import { limitsAlarm, sharedLimits, stateChange } from '../../src/replica/limits.js';
 import { MemoryCluster } from '../support/memory-cluster.js';
-import { acquire, acquireOf, answerOf, expectEqualStates, failureOf, granted, others } from './helpers.js';
+import { acquire, acquireOf, responseOf, expectEqualStates, failureOf, granted, others } from './helpers.js';
 
 const BEFORE = sharedLimits(STATE_LIMITS);
 
 async function change(cluster: MemoryCluster, node: string, limits: LimitsChange) {
-  return answerOf(await cluster.answered(cluster.call(node, { type: 'changeLimits', change: limits })));
+  return responseOf(await cluster.answered(cluster.call(node, { type: 'changeLimits', change: limits })));
 }
 
 async function started(): Promise<{ cluster: MemoryCluster; leader: string; follower: string }> {
@@ -30,7 +30,7 @@ describe('a change of limits', () => {
     await cluster.run(500);
     await expectEqualStates(cluster);
     for (const node of cluster.nodes.keys()) {
-      expect(answerOf(await cluster.answered(cluster.call(node, { type: 'getStatus' })))).toMatchObject({
+      expect(responseOf(await cluster.answered(cluster.call(node, { type: 'getStatus' })))).toMatchObject({
         limits: after,
         alarms: [expect.stringContaining('queueLimit 1000, not 0. Correct')],
       });

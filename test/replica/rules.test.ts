@@ -39,7 +39,7 @@ describe('a renewal that waited in the inbox during a stall', () => {
     if (lease === undefined) throw new Error('the lease has expired already');
     const call = { type: 'renew', leases: [refOf(lease)] } as const;
     step(60, { type: 'tick' }, { type: 'call', id: 1, principal: PRINCIPAL, timeoutMs: 10_000, call });
-    const timed = cluster.replica(leader).context.leadership?.clock.timed.get(lease.domain);
+    const timed = cluster.replica(leader).context.leadership?.clock.timers.get(lease.domain);
     expect(timed?.expiring).toBeUndefined();
     expect(timed?.deadline).toBeGreaterThan(cluster.now + 3_000);
   });
@@ -61,12 +61,12 @@ describe('a node that passed calls on and is gone', () => {
       call: acquireOf('d'),
     };
     step(1, forwarded);
-    expect(cluster.replica(leader).context.leadership?.served.size).toBe(1);
+    expect(cluster.replica(leader).context.leadership?.request.size).toBe(1);
     step(2, { type: 'forwarderLost', node });
-    expect(cluster.replica(leader).context.leadership?.served.size).toBe(0);
+    expect(cluster.replica(leader).context.leadership?.request.size).toBe(0);
     step(3, forwarded);
     step(4, { type: 'forwardCancelled', from: node, id: 7 });
-    expect(cluster.replica(leader).context.leadership?.served.size).toBe(0);
+    expect(cluster.replica(leader).context.leadership?.request.size).toBe(0);
   });
 });
 
@@ -115,7 +115,7 @@ describe('chunks of a snapshot', () => {
       records: [],
       total: { count: 0, digest: '0'.repeat(16) },
     };
-    expect(step(1, { type: 'chunk', from, chunk }).map(({ type }) => type)).toEqual(['refuseChunks']);
+    expect(step(1, { type: 'chunk', from, chunk }).map(({ type }) => type)).toEqual(['rejectChunks']);
   });
 
   it('out of order, or more or fewer records than were said, end the transfer', async () => {
@@ -134,8 +134,8 @@ describe('chunks of a snapshot', () => {
     const types = (sequence: number, total?: { count: number; digest: string }): string[] =>
       step(1, { type: 'chunk', from, chunk: { ...chunk, sequence, total } }).map(({ type }) => type);
     expect(types(0)).toEqual(['stage']);
-    expect(types(2)).toEqual(['refuseChunks']);
+    expect(types(2)).toEqual(['rejectChunks']);
     expect(types(0)).toEqual(['stage']);
-    expect(types(1, { count: 5, digest: '0'.repeat(16) })).toEqual(['refuseChunks']);
+    expect(types(1, { count: 5, digest: '0'.repeat(16) })).toEqual(['rejectChunks']);
   });
 });

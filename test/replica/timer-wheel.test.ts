@@ -1,9 +1,9 @@
 /** The list of what is due, against a list that is searched as a whole. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createDueList, dropDue, type Due, setDue, takeDue } from '../../src/replica/timer-wheel.js';
+import { createTimerWheel, dropDue, type Scheduled, setDue, takeDue } from '../../src/replica/timer-wheel.js';
 
-interface Item extends Due {
+interface Item extends Scheduled {
   readonly name: number;
 }
 
@@ -21,7 +21,7 @@ describe('a list of what is due', () => {
     fc.assert(
       fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
         const all = items(10);
-        const list = createDueList<Item>();
+        const list = createTimerWheel<Item>();
         const due = new Map<Item, number>();
         let now = 0;
         for (const each of actions) {
@@ -48,31 +48,31 @@ describe('a list of what is due', () => {
           }
           for (const item of all) expect(item.dueAt).toBe(due.get(item) ?? Infinity);
         }
-        expect([...list.steps.values()].reduce((sum, step) => sum + step.size, 0)).toBe(due.size);
-        expect([...list.steps.values()].every((step) => step.size > 0)).toBe(true);
+        expect([...list.buckets.values()].reduce((sum, step) => sum + step.size, 0)).toBe(due.size);
+        expect([...list.buckets.values()].every((step) => step.size > 0)).toBe(true);
       }),
     );
   });
 
   it('gives oldest first, over steps that lie hours apart', () => {
-    const list = createDueList<Item>();
+    const list = createTimerWheel<Item>();
     const [late, early, middle] = items(3) as [Item, Item, Item];
     setDue(list, late, 7_200_000);
     setDue(list, early, 5);
     setDue(list, middle, 3_600_000);
     expect(takeDue(list, 4)).toEqual([]);
     expect(takeDue(list, 8_000_000)).toEqual([early, middle, late]);
-    expect(list.steps.size).toBe(0);
+    expect(list.buckets.size).toBe(0);
     setDue(list, early, 1);
     expect(takeDue(list, 8_000_000)).toEqual([early]);
   });
 
   it('takes one out that is due never', () => {
-    const list = createDueList<Item>();
+    const list = createTimerWheel<Item>();
     const [item] = items(1) as [Item];
     setDue(list, item, 10);
     setDue(list, item, Infinity);
-    expect(list.steps.size).toBe(0);
+    expect(list.buckets.size).toBe(0);
     expect(takeDue(list, 1e9)).toEqual([]);
   });
 });

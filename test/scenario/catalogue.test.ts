@@ -9,22 +9,22 @@ const goldenFiles = ['raft', 'lease'].flatMap((folder) =>
 );
 
 /** The items in the "tested by" column of every table. */
-const places = catalogue
+const references = catalogue
   .split('\n')
   .filter((line) => line.startsWith('| ') && !/^\| (id|rule|-+) /.test(line))
-  .flatMap((line) => (line.split('|')[3] ?? '').split(/[,;:(]/).map((place) => place.trim()));
+  .flatMap((line) => (line.split('|')[3] ?? '').split(/[,;:(]/).map((reference) => reference.trim()));
 
 it('the catalogue names files that exist', () => {
-  const tests = places.flatMap((place) => [...place.matchAll(/`([^`]+)`/g)].map(([, path = '']) => path));
+  const tests = references.flatMap((reference) => [...reference.matchAll(/`([^`]+)`/g)].map(([, path = '']) => path));
   expect(tests.length).toBeGreaterThan(50);
   expect(tests.filter((path) => !existsSync(resolve(FOLDER, '..', path)))).toEqual([]);
-  const golden = places.filter((place) => /^(lease\/)?[A-Z]+\d*-\S+$/.test(place));
+  const golden = references.filter((reference) => /^(lease\/)?[A-Z]+\d*-\S+$/.test(reference));
   expect(golden.length).toBeGreaterThan(50);
   expect(golden.filter((name) => !goldenFiles.some((file) => file.startsWith(name.replace('…', ''))))).toEqual([]);
 });
 
 it('the catalogue names every golden file', () => {
-  const named = places.map((place) => place.replace('…', '').trim());
+  const named = references.map((reference) => reference.replace('…', '').trim());
   const missing = goldenFiles.filter(
     (file) => !named.some((name) => name !== '' && (file === name || (name.endsWith('-') && file.startsWith(name)))),
   );

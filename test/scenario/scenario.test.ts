@@ -29,19 +29,19 @@ function run(file: string, carry: (message: Message) => Message): ReturnType<typ
 }
 
 describe.each(files.map((file) => [file.slice(FOLDER.length + 1), file] as const))('%s', (_name, file) => {
-  const { faults, rewritten } = run(file, direct);
+  const { failures, rewritten } = run(file, direct);
 
   it('keeps its claims and its invariants', () => {
-    expect(faults).toEqual([]);
+    expect(failures).toEqual([]);
   });
 
   it('keeps them over the wire format', () => {
-    expect(run(file, encoded).faults).toEqual([]);
+    expect(run(file, encoded).failures).toEqual([]);
   });
 
   if (process.env['SCENARIO_EXPECT_ONLY'] === '1') return;
   it('does what is recorded', () => {
-    if (process.env['UPDATE_GOLDEN'] === '1' && faults.length === 0) writeFileSync(file, rewritten);
+    if (process.env['UPDATE_GOLDEN'] === '1' && failures.length === 0) writeFileSync(file, rewritten);
     expect(rewritten).toBe(readFileSync(file, 'utf8'));
   });
 });

@@ -12,7 +12,7 @@ import { encodeCall } from '../../src/wire/public/methods.js';
 import { readResults } from '../../src/wire/public/pipeline-decode.js';
 import { PIPELINE_METHOD, RequestBatch } from '../../src/wire/public/pipeline.js';
 import { WATCH_METHOD } from '../../src/wire/public/watch.js';
-import { AUTHORITY, SERVER, tlsOf, written } from '../support/certificates.js';
+import { TEST_CA, SERVER, tlsOf, writeCertificateFiles } from '../support/certificates.js';
 import { poolOf } from '../support/pools.js';
 import {
   ANSWERING,
@@ -48,7 +48,7 @@ const LIMITS: BacklogLimits = {
   nodeCalls: 500,
 };
 const REFLECTION = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
-const NODE = await issue(AUTHORITY, SERVER);
+const NODE = await issue(TEST_CA, SERVER);
 
 const BIG_LEASE = { ...LEASE, metadata: [['k', 'x'.repeat(4_000)]] } as const;
 const ROW = { domain: DOMAIN, lease: BIG_LEASE, leftMs: 1, queueLength: 0, coolDownLeftMs: 0 };
@@ -76,7 +76,7 @@ function sessionAt({ address }: Served, initialWindowSize = 0, scheme = 'http'):
   const session = connect(`${scheme}://${address}`, {
     settings: { initialWindowSize },
     maxSessionMemory: 1_000,
-    ca: AUTHORITY.cert,
+    ca: TEST_CA.cert,
   });
   atEnd(() => {
     session.destroy();
@@ -139,7 +139,7 @@ describe('unread responses', () => {
   });
 
   it.each(['http', 'https'])('that are small close their %s connection at the hard limit', async (scheme) => {
-    const tls = scheme === 'https' ? tlsOf('client', { ...written(NODE), caFile: '' }).client : undefined;
+    const tls = scheme === 'https' ? tlsOf('client', { ...writeCertificateFiles(NODE), caFile: '' }).client : undefined;
     const served = await serve(LARGE, undefined, undefined, tls, { limits: { ...LIMITS, connectionHard: MIB } });
     const session = sessionAt(served, 0, scheme);
     for (let count = 0; count < 400; count++) open(session, pathOf('acquire')).end(framed(encodeCall(CALLS.acquire)));
@@ -179,8 +179,8 @@ describe('unread responses', () => {
     const outcomes = Array.from({ length: 30 }, () => outcomeOf(open(session, WATCH_METHOD.path).end(request)));
     await until('all watches', () => served.watches.size === 30);
     const event = { type: 'granted', revision: TOKEN, lease: BIG_LEASE } as const;
-    const news = { type: 'events', events: Array<typeof event>(50).fill(event) } as const;
-    for (let id = 1; id <= 30; id++) served.watches.perform({ type: 'watchNews', id, header: HEADER, news });
+    const update = { type: 'events', events: Array<typeof event>(50).fill(event) } as const;
+    for (let id = 1; id <= 30; id++) served.watches.perform({ type: 'watchUpdate', id, header: HEADER, update });
     expect(new Set(await Promise.all(outcomes))).toEqual(new Set(['sent', 'OVERLOADED not-done']));
     await until('the ended watches to close', () => served.watches.size === 6);
   });
@@ -258,7 +258,7 @@ it('a client that reads may have more pages in flight than the limits of a real 
 
 describe('a full client port', () => {
   it.each(['http', 'https'])('over %s evicts connections that never finish their handshake', async (scheme) => {
-    const tls = scheme === 'https' ? tlsOf('client', { ...written(NODE), caFile: '' }).client : undefined;
+    const tls = scheme === 'https' ? tlsOf('client', { ...writeCertificateFiles(NODE), caFile: '' }).client : undefined;
     const pool = poolOf('client', 8, () => 0);
     const served = await serve(ANSWERING, undefined, undefined, tls, { pool });
     const holder = sessionAt(served, MIB, scheme);

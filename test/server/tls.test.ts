@@ -6,7 +6,7 @@ import { type AddressInfo, connect as connectTcp, createServer, type Server, typ
 import { join } from 'node:path';
 import { connect as connectTls, type ConnectionOptions, createServer as createTlsServer } from 'node:tls';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { issue, type Pair } from '../../src/cli/cert/authority.js';
+import { issue, type CertifiedKey } from '../../src/cli/cert/authority.js';
 import { connect, type TlsOptions } from '../../src/client/index.js';
 import type { Reply } from '../../src/client/rpc/channel.js';
 import { type Security, securityOf } from '../../src/client/rpc/tls.js';
@@ -14,22 +14,22 @@ import { openGrpcChannel } from '../../src/client/rpc/unary-channel.js';
 import { wellFormed } from '../../src/wire/codec/fields.js';
 import {
   asClient,
-  AUTHORITY,
-  FOREIGN,
+  TEST_CA,
+  UNTRUSTED_CA,
   issuedIn,
   SERVER,
   temporaryFolder,
   tlsOf,
-  written,
+  writeCertificateFiles,
 } from '../support/certificates.js';
 import { ANSWERING, atEnd, CALLS, clientOf, endAll, sendCall, serve, until } from './kit.js';
 
 afterEach(endAll);
 
-const NODE = await issue(AUTHORITY, SERVER);
-const ALICE = await issue(AUTHORITY, asClient('alice'));
+const NODE = await issue(TEST_CA, SERVER);
+const ALICE = await issue(TEST_CA, asClient('alice'));
 
-async function secured(files = written(NODE)) {
+async function secured(files = writeCertificateFiles(NODE)) {
   const { client, lines, reload } = tlsOf('client', files);
   const served = await serve(ANSWERING, undefined, undefined, client);
   const principals = () => served.events.flatMap((event) => (event.type === 'call' ? [event.principal] : []));
@@ -46,9 +46,9 @@ async function ask(address: string, security: Security): Promise<string> {
 
 describe('the client port', () => {
   it('without authorities serves everybody, as an address, whatever certificate they have', async () => {
-    const { address, principals } = await secured({ ...written(NODE), caFile: '' });
-    await ask(address, securityOf({ caFile: written(ALICE).caFile }));
-    await ask(address, securityOf(written(ALICE)));
+    const { address, principals } = await secured({ ...writeCertificateFiles(NODE), caFile: '' });
+    await ask(address, securityOf({ caFile: writeCertificateFiles(ALICE).caFile }));
+    await ask(address, securityOf(writeCertificateFiles(ALICE)));
     expect(principals()).toEqual(Array(2).fill({ name: 'addr:127.0.0.1', authenticated: false }));
   });
 
@@ -65,7 +65,7 @@ describe('the client port', () => {
     const filesOf = (subject: string) => {
       const names = 'subjectAltName=IP:127.0.0.1,URI:fencepost://node/n1';
       openssl(`req -x509 -key key -subj ${subject} -CA middle -CAkey middle-key -addext ${names} -out leaf`);
-      return written({ cert: read('leaf') + read('middle'), key: read('key') }, read('root'));
+      return writeCertificateFiles({ cert: read('leaf') + read('middle'), key: read('key') }, read('root'));
     };
     expect(tlsOf('peer', filesOf('/CN=n1')).certificates.material.intermediates).toHaveLength(1);
     const { address, principals, lines } = await secured(filesOf('/CN=n1'));
@@ -79,8 +79,8 @@ describe('the client port', () => {
 
   it('escapes U+FFFD in a subject, which no log entry may contain', async () => {
     const { address, principals } = await secured();
-    const garbled = await issue(AUTHORITY, asClient('M\ufffdller'));
-    await ask(address, securityOf(written(garbled)));
+    const garbled = await issue(TEST_CA, asClient('M\ufffdller'));
+    await ask(address, securityOf(writeCertificateFiles(garbled)));
     expect(principals().map(({ name }) => wellFormed(name, 'principal'))).toEqual(['CN=M\\EF\\BF\\BDller']);
   });
 
@@ -91,7 +91,7 @@ describe('the client port', () => {
         host: '127.0.0.1',
         port,
         ...ALICE,
-        ca: AUTHORITY.cert,
+        ca: TEST_CA.cert,
         ALPNProtocols: ['h2'],
         ...more,
       });
@@ -107,15 +107,17 @@ describe('the client port', () => {
   });
 
   it('keeps open connections through a reload, and judges new ones by the new authorities', async () => {
-    const files = written(NODE);
+    const files = writeCertificateFiles(NODE);
     const { address, reload } = await secured(files);
-    const channel = openGrpcChannel(address, securityOf(written(ALICE)));
+    const channel = openGrpcChannel(address, securityOf(writeCertificateFiles(ALICE)));
     const send = () => new Promise<Reply>((done) => channel.send(CALLS.get, 20_000, done));
     await send();
-    written(NODE, FOREIGN.cert, files);
+    writeCertificateFiles(NODE, UNTRUSTED_CA.cert, files);
     await reload();
-    expect(await ask(address, securityOf(written(ALICE)))).toContain('rejects this certificate');
-    expect(await ask(address, securityOf(written(await issue(FOREIGN, asClient('bob')))))).toBe('answer');
+    expect(await ask(address, securityOf(writeCertificateFiles(ALICE)))).toContain('rejects this certificate');
+    expect(await ask(address, securityOf(writeCertificateFiles(await issue(UNTRUSTED_CA, asClient('bob')))))).toBe(
+      'answer',
+    );
     expect(await send()).toMatchObject({ type: 'answer' });
     channel.close();
   });
@@ -132,12 +134,14 @@ describe('the client port', () => {
   it('closes a connection that HTTP/2 has forgotten, and none that answers pings', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     atEnd(() => void vi.useRealTimers());
-    const accept = tlsOf('client', written(NODE)).client?.acceptor((socket) => listener.emit('secured', socket));
+    const accept = tlsOf('client', writeCertificateFiles(NODE)).client?.acceptor((socket) =>
+      listener.emit('secured', socket),
+    );
     const listener: Server = createServer(accept).listen(0, '127.0.0.1');
     atEnd(() => void listener.close());
     await once(listener, 'listening');
     const { port } = listener.address() as AddressInfo;
-    const caller = connectTls({ host: '127.0.0.1', port, ...ALICE, ca: AUTHORITY.cert });
+    const caller = connectTls({ host: '127.0.0.1', port, ...ALICE, ca: TEST_CA.cert });
     atEnd(() => void caller.destroy());
     const [socket] = (await once(listener, 'secured')) as [Socket];
     for (let ping = 0; ping < 5; ping += 1) {
@@ -155,35 +159,36 @@ describe('the client port', () => {
   it('closes although a handshake never ends', async () => {
     const { address, port, close } = await secured();
     const socket = connectTcp(port, '127.0.0.1').resume();
-    await ask(address, securityOf(written(ALICE)));
+    await ask(address, securityOf(writeCertificateFiles(ALICE)));
     await close(0);
     await until('the connection is closed', () => socket.closed);
   });
 });
 
 describe('a client with TLS', () => {
-  it.each<[string, Promise<Pair> | undefined, RegExp]>([
-    ['of another authority', issue(FOREIGN, SERVER), /^TLS handshake failed: .*not from a trusted CA/],
+  it.each<[string, Promise<CertifiedKey> | undefined, RegExp]>([
+    ['of another authority', issue(UNTRUSTED_CA, SERVER), /^TLS handshake failed: .*not from a trusted CA/],
     [
       'of another host',
-      issue(AUTHORITY, asClient('n1')),
+      issue(TEST_CA, asClient('n1')),
       /^TLS handshake failed: .*does not match the host that was dialled .*127.0.0.1.*; issue one/,
     ],
     ['without TLS', undefined, /^TLS handshake failed: .*does not use TLS/],
   ])('sends nothing to a node %s, whatever the environment says', async (_, pair, why) => {
     vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
     atEnd(() => void vi.unstubAllEnvs());
-    const { address, events } = pair === undefined ? await serve(ANSWERING) : await secured(written(await pair));
-    expect(await ask(address, securityOf(written(ALICE)))).toMatch(why);
+    const { address, events } =
+      pair === undefined ? await serve(ANSWERING) : await secured(writeCertificateFiles(await pair));
+    expect(await ask(address, securityOf(writeCertificateFiles(ALICE)))).toMatch(why);
     expect(events).toEqual([]);
   });
 
   it('reads its files for each connection, and keeps the last good ones', async () => {
     const { address, principals } = await secured();
-    const files = written(ALICE);
+    const files = writeCertificateFiles(ALICE);
     const security = securityOf(files);
     await ask(address, security);
-    written(await issue(AUTHORITY, asClient('bob')), AUTHORITY.cert, files);
+    writeCertificateFiles(await issue(TEST_CA, asClient('bob')), TEST_CA.cert, files);
     await ask(address, security);
     rmSync(files.keyFile);
     await ask(address, security);
@@ -198,13 +203,13 @@ describe('a client with TLS', () => {
     const silent = create((socket: Socket) => sockets.push(socket.resume())).listen(0, '127.0.0.1');
     atEnd(() => void silent.close());
     await once(silent, 'listening');
-    await ask(`127.0.0.1:${(silent.address() as AddressInfo).port}`, securityOf(written(ALICE)));
+    await ask(`127.0.0.1:${(silent.address() as AddressInfo).port}`, securityOf(writeCertificateFiles(ALICE)));
     await until('the connection is closed', () => sockets.length > 0 && sockets.every(({ closed }) => closed));
   });
 
   it('is told every fault of the option, and never a key', async () => {
     const using = (tls: unknown) => () => connect({ endpoints: ['127.0.0.1:1'], tls: tls as TlsOptions });
-    const files = written({ ...(await issuedIn(-400, asClient('old'))), key: ALICE.key }, 'text');
+    const files = writeCertificateFiles({ ...(await issuedIn(-400, asClient('old'))), key: ALICE.key }, 'text');
     expect(using({ ...files, ca: '' })).toThrow(
       /unknown option ca;.*tls.caFile .* contains no certificate.*is not the key.*expired on/,
     );

@@ -4,9 +4,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { failure } from '../../src/base/errors.js';
 import type { Domain } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import type { WatchCall, WatchNews } from '../../src/base/watch.js';
+import type { WatchCall, WatchUpdate } from '../../src/base/watch.js';
 import type { Event } from '../../src/replica/types.js';
-import { type ReadWatchMessage, WATCH_METHOD } from '../../src/wire/public/watch.js';
+import { type DecodedWatchMessage, WATCH_METHOD } from '../../src/wire/public/watch.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import {
   ANSWERING,
@@ -27,11 +27,11 @@ import {
 afterEach(endAll);
 
 const FROM_NOW: WatchCall = { prefix: 'orders/', startRevision: 0 as Revision };
-const PROGRESS: WatchNews = { type: 'progress' };
+const PROGRESS: WatchUpdate = { type: 'progress' };
 
 interface Reader {
-  readonly stream: ClientReadableStream<ReadWatchMessage>;
-  readonly messages: ReadWatchMessage[];
+  readonly stream: ClientReadableStream<DecodedWatchMessage>;
+  readonly messages: DecodedWatchMessage[];
   ended: StatusObject | undefined;
 }
 
@@ -43,7 +43,7 @@ function watch(client: Client, call: WatchCall = FROM_NOW, deadline = Infinity):
   stream.on('status', (status: StatusObject) => {
     reader.ended = status;
   });
-  stream.on('data', (message: ReadWatchMessage) => reader.messages.push(message));
+  stream.on('data', (message: DecodedWatchMessage) => reader.messages.push(message));
   return reader;
 }
 
@@ -72,7 +72,7 @@ describe('a watch', () => {
       principal: { name: 'addr:127.0.0.1', authenticated: false },
       call: { prefix: 'orders/', startRevision: 7 },
     });
-    const news: readonly WatchNews[] = [
+    const update: readonly WatchUpdate[] = [
       PROGRESS,
       {
         type: 'events',
@@ -84,14 +84,14 @@ describe('a watch', () => {
       },
       PROGRESS,
     ];
-    for (const [number, each] of news.entries()) {
-      served.watches.perform({ type: 'watchNews', id, header: HEADER, news: each });
+    for (const [number, each] of update.entries()) {
+      served.watches.perform({ type: 'watchUpdate', id, header: HEADER, update: each });
       await until('it to leave', () => count(served, 'watchReady') === number + 1);
     }
-    await until('all messages', () => reader.messages.length === news.length);
+    await until('all messages', () => reader.messages.length === update.length);
     const { domain, token } = LEASE;
-    expect(reader.messages[1]?.news).toMatchObject({ events: [{}, { ended: { lease: { domain, token } } }, {}] });
-    expect(reader.messages.map(({ news: got }) => got?.type)).toEqual(news.map(({ type }) => type));
+    expect(reader.messages[1]?.update).toMatchObject({ events: [{}, { ended: { lease: { domain, token } } }, {}] });
+    expect(reader.messages.map(({ update: got }) => got?.type)).toEqual(update.map(({ type }) => type));
     expect(reader.messages.map(({ header }) => header)).toEqual([HEADER, HEADER, HEADER]);
     expect(reader.ended).toBeUndefined();
   });
@@ -103,7 +103,7 @@ describe('a watch', () => {
     reader.stream.cancel();
     await until('the end', () => count(served, 'watchClosed') === 1);
     expect(served.watches.size).toBe(0);
-    served.watches.perform({ type: 'watchNews', id, header: HEADER, news: PROGRESS });
+    served.watches.perform({ type: 'watchUpdate', id, header: HEADER, update: PROGRESS });
     served.watches.perform({ type: 'watchFailed', id, failure: failure('NO_LEADER', 'late') });
     expect(await sendCall(clientOf(served.address), CALLS.get)).toHaveProperty('response');
     expect([count(served, 'watchClosed'), count(served, 'watchReady')]).toEqual([1, 0]);
@@ -128,18 +128,18 @@ describe('a watch', () => {
     const served = await serve(ANSWERING);
     const reader = watch(clientOf(served.address));
     const id = await opened(served);
-    const news: WatchNews = { type: 'compacted', oldest: LEASE.token };
-    served.watches.perform({ type: 'watchNews', id, header: HEADER, news });
+    const update: WatchUpdate = { type: 'compacted', oldest: LEASE.token };
+    served.watches.perform({ type: 'watchUpdate', id, header: HEADER, update });
     await until('the end', () => reader.ended !== undefined && count(served, 'watchClosed') === 1);
     expect(reader.ended?.code).toBe(0);
-    expect(reader.messages).toEqual([{ header: HEADER, news }]);
+    expect(reader.messages).toEqual([{ header: HEADER, update }]);
   });
 
   it('that fails ends behind what was sent, with the trailers of every error', async () => {
     const served = await serve(ANSWERING);
     const reader = watch(clientOf(served.address));
     const id = await opened(served);
-    served.watches.perform({ type: 'watchNews', id, header: HEADER, news: PROGRESS });
+    served.watches.perform({ type: 'watchUpdate', id, header: HEADER, update: PROGRESS });
     served.watches.perform({ type: 'watchFailed', id, failure: failure('NO_LEADER', 'nobody leads') });
     await until('the end', () => reader.ended !== undefined);
     expect(reader.messages).toHaveLength(1);
@@ -181,7 +181,7 @@ describe('a client that does not read', () => {
     // Sends whenever one more is taken, until none is any more.
     const feed = (): boolean => {
       if (sent > count(served, 'watchReady')) return false;
-      served.watches.perform({ type: 'watchNews', id, header: HEADER, news: { type: 'events', events } });
+      served.watches.perform({ type: 'watchUpdate', id, header: HEADER, update: { type: 'events', events } });
       sent++;
       return true;
     };
@@ -212,7 +212,7 @@ describe('a client that does not read', () => {
       lease: LEASE,
     }));
     for (let id = 1; id <= 20; id++) {
-      served.watches.perform({ type: 'watchNews', id, header: HEADER, news: { type: 'events', events } });
+      served.watches.perform({ type: 'watchUpdate', id, header: HEADER, update: { type: 'events', events } });
     }
     for (const { stream } of readers) stream.cancel();
     await until('all ends', () => served.watches.size === 0);

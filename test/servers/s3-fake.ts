@@ -22,16 +22,20 @@ export interface S3Request {
  *   in flight.
  * - `deny`: status 403.
  */
-export type S3Fate = 'lose before' | 'lose after' | 'conflict' | 'conflict after' | 'deny';
+export type S3Fault = 'lose before' | 'lose after' | 'conflict' | 'conflict after' | 'deny';
 
-interface Answer {
+interface S3Response {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Buffer | string;
 }
 
-const CONFLICT = fault(409, 'ConditionalRequestConflict', 'A conflicting operation occurred during the upload.');
-const DENIED = fault(403, 'AccessDenied', 'Access Denied');
+const CONFLICT = errorResponse(
+  409,
+  'ConditionalRequestConflict',
+  'A conflicting operation occurred during the upload.',
+);
+const DENIED = errorResponse(403, 'AccessDenied', 'Access Denied');
 
 /** A running store. Use with `await using`. */
 export class S3Fake implements AsyncDisposable {
@@ -39,7 +43,7 @@ export class S3Fake implements AsyncDisposable {
   static readonly BUCKET = 'bucket';
   readonly url: string;
   /** Called before each request is served. Returns the fault to inject, or undefined for none. */
-  onRequest: ((request: S3Request) => Promise<S3Fate | undefined> | S3Fate | undefined) | undefined;
+  onRequest: ((request: S3Request) => Promise<S3Fault | undefined> | S3Fault | undefined) | undefined;
   /** Whether to ignore `If-Match` and `If-None-Match`, like a store without conditional writes. */
   ignoresConditions = false;
   readonly #server: Server;
@@ -87,13 +91,13 @@ export class S3Fake implements AsyncDisposable {
     const fate = await this.onRequest?.({ method, key });
     const isDone = fate === undefined || fate === 'lose after' || fate === 'conflict after';
     const known = bucket === S3Fake.BUCKET;
-    const served = (): Answer => (known ? this.#answer(request, key, Buffer.concat(chunks)) : noSuchBucket());
+    const served = (): S3Response => (known ? this.#respond(request, key, Buffer.concat(chunks)) : noSuchBucket());
     const answer = isDone ? served() : fate === 'deny' ? DENIED : CONFLICT;
     if (fate === 'lose before' || fate === 'lose after') request.socket.destroy();
     else send(response, fate === 'conflict after' ? CONFLICT : answer, method === 'HEAD');
   }
 
-  #answer({ method = '', headers }: IncomingMessage, key: string, body: Buffer): Answer {
+  #respond({ method = '', headers }: IncomingMessage, key: string, body: Buffer): S3Response {
     const found = this.#objects.get(key);
     const etag = found && etagOf(found);
     const match = this.ignoresConditions ? undefined : headers['if-match'];
@@ -105,10 +109,10 @@ export class S3Fake implements AsyncDisposable {
         return { status: 200, headers: { etag: etagOf(found) }, body: found };
       case 'PUT': {
         if (headers['content-encoding']?.includes('aws-chunked') === true)
-          return fault(501, 'NotImplemented', 'chunks with signatures');
+          return errorResponse(501, 'NotImplemented', 'chunks with signatures');
         const noneMatch = this.ignoresConditions ? undefined : headers['if-none-match'];
         if (noneMatch !== undefined && noneMatch !== '*')
-          return fault(501, 'NotImplemented', 'If-None-Match of a write takes * only');
+          return errorResponse(501, 'NotImplemented', 'If-None-Match of a write takes * only');
         if (noneMatch !== undefined && found !== undefined) return preconditionFailed();
         if (match !== undefined && found === undefined) return noSuchKey();
         if (match !== undefined && match !== etag) return preconditionFailed();
@@ -120,7 +124,7 @@ export class S3Fake implements AsyncDisposable {
         this.#objects.delete(key);
         return { status: 204 };
       default:
-        return fault(501, 'NotImplemented', method);
+        return errorResponse(501, 'NotImplemented', method);
     }
   }
 }
@@ -130,24 +134,24 @@ function etagOf(body: Buffer): string {
   return `"${createHash('md5').update(body).digest('hex')}"`;
 }
 
-function send(response: ServerResponse, { status, headers = {}, body = '' }: Answer, isHead: boolean): void {
+function send(response: ServerResponse, { status, headers = {}, body = '' }: S3Response, isHead: boolean): void {
   response.writeHead(status, { ...headers, 'x-amz-request-id': 'fake', 'content-length': Buffer.byteLength(body) });
   response.end(isHead ? undefined : body);
 }
 
-function noSuchKey(): Answer {
-  return fault(404, 'NoSuchKey', 'The specified key does not exist.');
+function noSuchKey(): S3Response {
+  return errorResponse(404, 'NoSuchKey', 'The specified key does not exist.');
 }
 
-function noSuchBucket(): Answer {
-  return fault(404, 'NoSuchBucket', 'The specified bucket does not exist');
+function noSuchBucket(): S3Response {
+  return errorResponse(404, 'NoSuchBucket', 'The specified bucket does not exist');
 }
 
-function preconditionFailed(): Answer {
-  return fault(412, 'PreconditionFailed', 'At least one of the pre-conditions you specified did not hold');
+function preconditionFailed(): S3Response {
+  return errorResponse(412, 'PreconditionFailed', 'At least one of the pre-conditions you specified did not hold');
 }
 
-function fault(status: number, code: string, message: string): Answer {
+function errorResponse(status: number, code: string, message: string): S3Response {
   const body = `<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>${code}</Code><Message>${message}</Message></Error>`;
   return { status, headers: { 'content-type': 'application/xml' }, body };
 }

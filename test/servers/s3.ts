@@ -15,7 +15,7 @@ import { S3Fake } from './s3-fake.js';
 export type { S3 } from '@aws-sdk/client-s3';
 
 /** The location of a test's objects. It is serialisable as JSON. */
-export interface S3Place {
+export interface S3Location {
   readonly config: sdk.S3ClientConfig;
   readonly bucket: string;
   /** A unique key prefix, under which no object exists yet. */
@@ -25,7 +25,7 @@ export interface S3Place {
 /** A store that tests run on. */
 export interface S3Kind {
   readonly name: string;
-  readonly start: () => Promise<AsyncDisposable & { readonly place: () => S3Place }>;
+  readonly start: () => Promise<AsyncDisposable & { readonly place: () => S3Location }>;
 }
 
 const { FENCEPOST_TEST_S3_ENDPOINT: ENDPOINT, FENCEPOST_TEST_S3_BUCKET: BUCKET = '' } = process.env;
@@ -42,18 +42,18 @@ export const S3_STORES: readonly S3Kind[] = [
 ];
 
 /** Returns a new location in the fake at `url`. */
-export function fakePlace(url: string): S3Place {
+export function fakePlace(url: string): S3Location {
   const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };
   const config = { endpoint: url, region: 'us-east-1', forcePathStyle: true, credentials };
   return { config, bucket: S3Fake.BUCKET, prefix: `${randomUUID()}/` };
 }
 
-async function startFake(): Promise<AsyncDisposable & { readonly place: () => S3Place }> {
+async function startFake(): Promise<AsyncDisposable & { readonly place: () => S3Location }> {
   const fake = await S3Fake.start();
   return { place: () => fakePlace(fake.url), [Symbol.asyncDispose]: () => fake[Symbol.asyncDispose]() };
 }
 
-function named(endpoint: string): AsyncDisposable & { readonly place: () => S3Place } {
+function named(endpoint: string): AsyncDisposable & { readonly place: () => S3Location } {
   return {
     place: () => ({
       config: { endpoint, forcePathStyle: true },

@@ -1,22 +1,22 @@
 import type { Incarnation, NodeId } from '../../src/base/ids.js';
-import type { Forming, FormingEffect, FormingEvent } from '../../src/bootstrap/machine.js';
+import type { Bootstrap, BootstrapEffect, BootstrapEvent } from '../../src/bootstrap/machine.js';
 import type { Store } from '../../src/replica/ports.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../../src/replica/types.js';
 import type { SimNetwork } from './network/network.js';
-import type { Disk, FormingEndpoint } from './ports.js';
+import type { Disk, BootstrapEndpoint } from './ports.js';
 
 /** The tick interval of the bootstrap, and the timeout of one request to a peer. */
-const FORM_TICK_MS = 50;
+const BOOTSTRAP_TICK_MS = 50;
 const ASK_TIMEOUT_MS = 1_000;
 
 /** The parts of its process that the bootstrap uses. */
-export interface FormingPorts {
+export interface BootstrapPorts {
   readonly node: NodeId;
   readonly disk: Disk;
   readonly network: SimNetwork;
   readonly trace: (line: string) => void;
   /** Whether this run has an operator who replaces members that lost their disk. */
-  readonly replaced: boolean;
+  readonly operatorReplacesMembers: boolean;
   readonly time: () => Time;
   /** Converts a duration on the machine's clock to true time. */
   readonly trueMs: (ms: number) => number;
@@ -35,22 +35,22 @@ export interface FormingPorts {
 }
 
 /** Drives the production bootstrap state machine over the simulated network and disk, as `src/node` does. */
-export class SimForming implements FormingEndpoint {
-  readonly #forming: Forming;
-  readonly #ports: FormingPorts;
+export class SimBootstrap implements BootstrapEndpoint {
+  readonly #bootstrap: Bootstrap;
+  readonly #ports: BootstrapPorts;
   readonly #asked = new Map<number, (response: FormResponse) => void>();
   #asks = 0;
-  #formed = false;
+  #bootstrapped = false;
 
-  constructor(forming: Forming, ports: FormingPorts) {
-    this.#forming = forming;
+  constructor(bootstrap: Bootstrap, ports: BootstrapPorts) {
+    this.#bootstrap = bootstrap;
     this.#ports = ports;
   }
 
   /** Ticks the state machine now and then periodically. */
   tick(): void {
-    this.#form({ type: 'tick' });
-    this.#ports.later(this.#formed ? 4 * FORM_TICK_MS : FORM_TICK_MS, () => {
+    this.#step({ type: 'tick' });
+    this.#ports.later(this.#bootstrapped ? 4 * BOOTSTRAP_TICK_MS : BOOTSTRAP_TICK_MS, () => {
       this.tick();
     });
   }
@@ -58,28 +58,28 @@ export class SimForming implements FormingEndpoint {
   answer(request: FormRequest, respond: (response: FormResponse) => void): void {
     const id = ++this.#asks;
     this.#asked.set(id, respond);
-    this.#form({ type: 'asked', id, request });
+    this.#step({ type: 'asked', id, request });
   }
 
   /** Tells the state machine which members the current configuration lists. */
   configured(members: readonly ListedMember[]): void {
-    this.#form({ type: 'configured', members });
+    this.#step({ type: 'configured', members });
   }
 
-  #form(event: FormingEvent): void {
+  #step(event: BootstrapEvent): void {
     this.#ports.whenAwake(() => {
-      for (const effect of this.#forming.step(this.#ports.time(), [event])) this.#perform(effect);
+      for (const effect of this.#bootstrap.step(this.#ports.time(), [event])) this.#perform(effect);
     });
   }
 
-  #perform(effect: FormingEffect): void {
+  #perform(effect: BootstrapEffect): void {
     const { node: self, network, trace, trueMs, alive } = this.#ports;
     switch (effect.type) {
       case 'ask': {
         const { peer, request } = effect;
         network.ask(self, peer.node, request, trueMs(ASK_TIMEOUT_MS), (response) => {
           if (!alive()) return;
-          this.#form(response === undefined ? { type: 'unreachable', peer } : { type: 'answered', peer, response });
+          this.#step(response === undefined ? { type: 'unreachable', peer } : { type: 'answered', peer, response });
         });
         return;
       }
@@ -93,7 +93,7 @@ export class SimForming implements FormingEndpoint {
         this.#storeGenesis(effect.genesis).catch(this.#ports.failed);
         return;
       case 'formed':
-        this.#formed = true;
+        this.#bootstrapped = true;
         this.#ports.formed(effect.genesis);
         return;
       case 'refused':
@@ -102,7 +102,8 @@ export class SimForming implements FormingEndpoint {
       case 'log':
         trace(`${self} says: ${effect.message}`);
         // A wiped node waits to be replaced. In a run without an operator to do that, its machine is retired.
-        if (!this.#ports.replaced && effect.message.includes('the disk was wiped')) this.#ports.refused(effect.message);
+        if (!this.#ports.operatorReplacesMembers && effect.message.includes('the disk was wiped'))
+          this.#ports.refused(effect.message);
     }
   }
 
@@ -111,6 +112,6 @@ export class SimForming implements FormingEndpoint {
     await disk.storeGenesis(genesis);
     if (!alive()) return;
     opened(await disk.open());
-    this.#form({ type: 'stored' });
+    this.#step({ type: 'stored' });
   }
 }

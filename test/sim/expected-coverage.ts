@@ -1,7 +1,7 @@
-import { PLOTS } from './faults/scripted/scenarios.js';
+import { SCENARIOS } from './faults/scripted/scenarios.js';
 
 /** The faults and rare paths that must occur in any 2 000 seeds. A counter at zero means an untested path. */
-export const LISTED: readonly string[] = [
+export const EXPECTED_COVERAGE: readonly string[] = [
   // Processes, machines and disks.
   'process killed',
   'power lost',
@@ -216,5 +216,5 @@ export const LISTED: readonly string[] = [
   'at the end of a lease: renew',
   'at the end of a lease: replace',
   'at the end of a lease: repeat and release',
-  ...PLOTS.map(({ name }) => name),
+  ...SCENARIOS.map(({ name }) => name),
 ];

@@ -20,7 +20,7 @@ export class Listener implements ClientPort {
   readonly #table = new WatchTable();
   /** For each watch, the callback that tells its client that the process has ended. */
   readonly #lost = new Map<WatchId, () => void>();
-  #last = 0;
+  #lastCallId = 0;
 
   /** `dispatch` must do nothing once the process has ended. */
   constructor(dispatch: (event: Event) => void) {
@@ -40,7 +40,7 @@ export class Listener implements ClientPort {
 
   /** Implements {@link Server.call}. */
   readonly call: Server['call'] = (principal, timeoutMs, call, done, lost) => {
-    const id = ++this.#last;
+    const id = ++this.#lastCallId;
     this.#calls.set(id, { done, lost });
     this.#dispatch({ type: 'call', id, principal, timeoutMs, call });
     return () => {

@@ -1,23 +1,23 @@
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import { nextUint32 } from '../../src/base/random.js';
-import { createForming } from '../../src/bootstrap/machine.js';
+import { createBootstrap } from '../../src/bootstrap/machine.js';
 import { createExecutor } from '../../src/node/executor.js';
 import type { Member, MemberAddress } from '../../src/raft/types.js';
 import type { EntryCodec, Store } from '../../src/replica/ports.js';
 import { createReplica, type Replica } from '../../src/replica/replica.js';
 import type { Event, Genesis, Time } from '../../src/replica/types.js';
-import { type FormingPorts, SimForming } from './bootstrap-driver.js';
+import { type BootstrapPorts, SimBootstrap } from './bootstrap-driver.js';
 import { Listener } from './listener.js';
 import type { Machine } from './machine.js';
-import type { Ending as NetworkEnding, SimNetwork } from './network/network.js';
+import type { ProcessEnding as NetworkEnding, SimNetwork } from './network/network.js';
 import type { Observer, Process } from './observation.js';
 import type { Parameters } from './parameters.js';
-import type { CrashHow, Disk, Server, Surroundings } from './ports.js';
-import { CLUSTER, type Ending, type Life } from './process.js';
+import type { CrashOptions, Disk, Server, SimRuntime } from './ports.js';
+import { CLUSTER, type ExitReason, type ProcessState } from './process.js';
 import { between, chance, hexId } from './random.js';
 
 /** The parts of the simulated world that a member uses. */
-export interface MemberPorts extends Surroundings {
+export interface MemberPorts extends SimRuntime {
   readonly parameters: Parameters;
   readonly network: SimNetwork;
   readonly codec: EntryCodec;
@@ -28,10 +28,10 @@ export interface MemberPorts extends Surroundings {
   /** Called when a member is about to store the Genesis record of an incarnation. */
   readonly decided: (incarnation: Incarnation) => void;
   /** Called when a process exits by itself. */
-  readonly ended: (member: SimMember, ending: Ending) => void;
+  readonly ended: (member: SimMember, ending: ExitReason) => void;
 }
 
-const DISK_LOOK_MS = 1_000;
+const FREE_SPACE_CHECK_MS = 1_000;
 const PLENTY_BYTES = 1_000_000;
 
 /**
@@ -46,20 +46,20 @@ export class SimMember implements Server {
   /** The disk was wiped, so the machine must not rejoin as the same member. */
   wiped = false;
   /** A byte on the disk was corrupted, so the process is allowed to fail at startup. */
-  flipped = false;
+  corrupted = false;
   /** The process starts with `--form`. Without that flag, a node with an empty disk waits to be added. */
-  forms: boolean;
+  mayBootstrap: boolean;
   /** The machine is gone for good and is not restarted. */
   gone = false;
   /** The free disk space that the process sees. */
   freeBytes = PLENTY_BYTES;
   readonly #ports: MemberPorts;
-  #life: Life | undefined;
+  #state: ProcessState | undefined;
   #directory: DirectoryId | undefined;
 
-  constructor(node: NodeId, forms: boolean, machine: Machine, disk: Disk, ports: MemberPorts) {
+  constructor(node: NodeId, mayBootstrap: boolean, machine: Machine, disk: Disk, ports: MemberPorts) {
     this.node = node;
-    this.forms = forms;
+    this.mayBootstrap = mayBootstrap;
     this.machine = machine;
     this.disk = disk;
     this.#ports = ports;
@@ -67,35 +67,35 @@ export class SimMember implements Server {
 
   /** Whether a process exists, in any state. */
   get up(): boolean {
-    return this.#life !== undefined;
+    return this.#state !== undefined;
   }
 
   /** Whether a process is up with a directory that holds no member yet, and has not told any peer otherwise. */
   get isNew(): boolean {
-    return this.#life?.forming !== undefined && this.#life.store === undefined;
+    return this.#state?.bootstrap !== undefined && this.#state.store === undefined;
   }
 
   get paused(): boolean {
-    return this.#life?.paused ?? false;
+    return this.#state?.paused ?? false;
   }
 
   get listening(): boolean {
-    return this.#life?.running !== undefined;
+    return this.#state?.running !== undefined;
   }
 
   /** The number of open watch streams. */
   get watched(): number {
-    return this.#life?.running?.listener.watched ?? 0;
+    return this.#state?.running?.listener.watched ?? 0;
   }
 
   /** The running replica, if any. */
   get replica(): Replica | undefined {
-    return this.#life?.running?.replica;
+    return this.#state?.running?.replica;
   }
 
   /** The process of the running replica, if any. */
   get process(): Process | undefined {
-    return this.#life?.running?.process;
+    return this.#state?.running?.process;
   }
 
   /** The member identity of this machine, once its directory has an id. */
@@ -105,11 +105,11 @@ export class SimMember implements Server {
 
   /** The boot id of the current process. */
   get boot(): BootId | undefined {
-    return this.#life?.boot;
+    return this.#state?.boot;
   }
 
   /** Creates a second machine with the same configuration. Only `stepped` observes it, and it is never restarted. */
-  twin(disk: Disk, stepped: Observer['stepped']): SimMember {
+  createClone(disk: Disk, stepped: Observer['stepped']): SimMember {
     const ended = (): void => undefined;
     const unseen = { observer: { started: ended, stepped, ended }, nextRun: () => 0, ended };
     return new SimMember(this.node, false, this.machine, disk, { ...this.#ports, ...unseen });
@@ -117,62 +117,62 @@ export class SimMember implements Server {
 
   /** Starts a process from the contents of the disk, unless one is already up. */
   start(): void {
-    if (this.#life !== undefined) return;
-    const life: Life = {
+    if (this.#state !== undefined) return;
+    const state: ProcessState = {
       boot: hexId(this.#ports.random) as BootId,
       run: this.#ports.nextRun(this),
       paused: false,
-      held: [],
-      forming: undefined,
+      buffered: [],
+      bootstrap: undefined,
       running: undefined,
       store: undefined,
     };
-    this.#life = life;
+    this.#state = state;
     this.#ports.trace(`restart ${this.node}`);
-    this.#open(life).catch((error: unknown) => {
-      this.#failedToOpen(life, error);
+    this.#open(state).catch((error: unknown) => {
+      this.#failedToOpen(state, error);
     });
   }
 
   /** Ends the process immediately. */
-  kill(how: CrashHow): void {
-    const life = this.#life;
-    if (life === undefined) return;
-    this.#ports.trace(`crash ${this.node}${how.lose === 'unsynced' ? ' lose' : ''} ${how.underWay}`);
-    if (life.running === undefined) {
+  kill(how: CrashOptions): void {
+    const state = this.#state;
+    if (state === undefined) return;
+    this.#ports.trace(`crash ${this.node}${how.lose === 'unsynced' ? ' lose' : ''} ${how.inFlight}`);
+    if (state.running === undefined) {
       this.#ports.coverage.count(this.isNew ? 'forming broken off' : 'crash while starting');
     }
-    this.#bury(life, how.lose === 'unsynced' ? 'power' : 'closed');
+    this.#tearDown(state, how.lose === 'unsynced' ? 'power' : 'closed');
     this.disk.crash(how);
   }
 
   /** Stops the process like SIGTERM: it transfers leadership, responds to its open calls and closes its store. */
   stop(): void {
-    const life = this.#life;
-    if (life?.running === undefined) return;
+    const state = this.#state;
+    if (state?.running === undefined) return;
     this.#ports.trace(`stop ${this.node}`);
     this.dispatch({ type: 'stop' });
   }
 
   /** Pauses the process like SIGSTOP. Incoming events are buffered. */
   pause(): void {
-    if (this.#life === undefined || this.#life.paused) return;
+    if (this.#state === undefined || this.#state.paused) return;
     this.#ports.trace(`pause ${this.node}`);
-    this.#life.paused = true;
-    this.#ports.network.pause(this.node, this.#life.boot);
+    this.#state.paused = true;
+    this.#ports.network.pause(this.node, this.#state.boot);
   }
 
   /** Resumes the process. Buffered events keep their order. Overdue timers fire either before or after all of them. */
   resume(): void {
-    const life = this.#life;
-    if (life?.paused !== true) return;
+    const state = this.#state;
+    if (state?.paused !== true) return;
     this.#ports.trace(`resume ${this.node}`);
-    life.paused = false;
-    const held = life.held.splice(0);
+    state.paused = false;
+    const buffered = state.buffered.splice(0);
     const timersFirst = chance(this.#ports.random, 500);
     const go = (timers: boolean): void => {
-      for (const { task, timer } of held) if (timer === timers) this.#whenAwake(life, task, timer);
-      if (!timers) this.#ports.network.resume(this.node, life.boot);
+      for (const { task, timer } of buffered) if (timer === timers) this.#whenAwake(state, task, timer);
+      if (!timers) this.#ports.network.resume(this.node, state.boot);
     };
     go(timersFirst);
     go(!timersFirst);
@@ -180,10 +180,10 @@ export class SimMember implements Server {
 
   /** Queues an event for the running replica. */
   dispatch(event: Event): void {
-    const life = this.#life;
-    if (life?.running === undefined) return;
-    const { executor } = life.running;
-    this.#whenAwake(life, () => {
+    const state = this.#state;
+    if (state?.running === undefined) return;
+    const { executor } = state.running;
+    this.#whenAwake(state, () => {
       executor.dispatch(event);
     });
   }
@@ -193,85 +193,85 @@ export class SimMember implements Server {
   readonly watch: Server['watch'] = (...watch) => this.#listener().watch(...watch);
 
   #listener(): Listener {
-    const running = this.#life?.running;
+    const running = this.#state?.running;
     if (running === undefined) throw new Error(`${this.node} is not listening`);
     return running.listener;
   }
 
-  async #open(life: Life): Promise<void> {
+  async #open(state: ProcessState): Promise<void> {
     const found = await this.disk.inspect();
-    if (this.#life !== life) return;
-    if (found.type === 'member') life.store = await this.disk.open();
+    if (this.#state !== state) return;
+    if (found.type === 'member') state.store = await this.disk.open();
     const directory = found.type === 'member' ? found.directory : await this.disk.prepare();
-    if (this.#life !== life) return;
+    if (this.#state !== state) return;
     this.#directory = directory;
     const { parameters, random, network, addresses } = this.#ports;
-    const forming = createForming({
+    const bootstrap = createBootstrap({
       self: { node: this.node, directory },
-      boot: life.boot,
+      boot: state.boot,
       cluster: CLUSTER,
       members: addresses,
-      form: this.forms,
+      form: this.mayBootstrap,
       floor: undefined,
       holdMs: parameters.holdMs,
       limits: parameters.limits,
       incarnation: hexId(random) as Incarnation,
-      genesis: life.store?.loaded.genesis,
+      genesis: state.store?.loaded.genesis,
     });
-    life.forming = new SimForming(forming, this.#formingPorts(life));
-    network.listen(this.node, life.boot, life.forming);
-    life.forming.tick();
+    state.bootstrap = new SimBootstrap(bootstrap, this.#bootstrapPorts(state));
+    network.listen(this.node, state.boot, state.bootstrap);
+    state.bootstrap.tick();
   }
 
-  #failedToOpen(life: Life, error: unknown): void {
-    if (this.#life !== life) return;
-    const wrong = error instanceof Error ? error : new Error(String(error));
-    const disk = 'code' in wrong && (wrong.code === 'EIO' || wrong.code === 'ENOSPC');
-    this.#endBy(
-      life,
-      disk ? { type: 'disk', error: wrong } : { type: 'refused', where: 'directory', message: wrong.message },
+  #failedToOpen(state: ProcessState, error: unknown): void {
+    if (this.#state !== state) return;
+    const failure = error instanceof Error ? error : new Error(String(error));
+    const disk = 'code' in failure && (failure.code === 'EIO' || failure.code === 'ENOSPC');
+    this.#exit(
+      state,
+      disk ? { type: 'disk', error: failure } : { type: 'refused', where: 'directory', message: failure.message },
     );
   }
 
-  #formingPorts(life: Life): FormingPorts {
+  #bootstrapPorts(state: ProcessState): BootstrapPorts {
     const { network, trace, decided, parameters } = this.#ports;
     return {
       node: this.node,
       disk: this.disk,
       network,
       trace,
-      replaced: parameters.clients.membersEveryMs > 0,
+      operatorReplacesMembers: parameters.clients.membersEveryMs > 0,
       time: () => this.#time(),
       trueMs: (ms) => this.machine.trueMs(ms),
-      alive: () => this.#life === life,
+      alive: () => this.#state === state,
       whenAwake: (task) => {
-        this.#whenAwake(life, task);
+        this.#whenAwake(state, task);
       },
       later: (ms, task) => {
-        this.#later(life, ms, task);
+        this.#later(state, ms, task);
       },
       decided,
       opened: (store) => {
-        life.store = store;
+        state.store = store;
       },
       formed: (genesis) => {
-        this.#run(life, genesis);
+        this.#run(state, genesis);
       },
       refused: (message) => {
-        this.#endBy(life, { type: 'refused', where: 'forming', message });
+        this.#exit(state, { type: 'refused', where: 'forming', message });
       },
       failed: (error) => {
-        this.#failedToOpen(life, error);
+        this.#failedToOpen(state, error);
       },
     };
   }
 
-  #run(life: Life, genesis: Genesis): void {
-    const { store } = life;
+  #run(state: ProcessState, genesis: Genesis): void {
+    const { store } = state;
     const { parameters, network, codec, observer, random, scheduler } = this.#ports;
     const { member } = this;
     if (store === undefined || member === undefined) throw new Error(`${this.node} runs before it has a directory`);
-    const process: Process = { member, run: life.run, genesis };
+    const process: Process = { member, run: state.run, genesis };
     const options = {
       self: member,
       addresses: this.#ports.addresses,
@@ -289,12 +289,12 @@ export class SimMember implements Server {
       },
     };
     const dispatch = (event: Event): void => {
-      if (this.#life === life) this.dispatch(event);
+      if (this.#state === state) this.dispatch(event);
     };
     const listener = new Listener(dispatch);
     const peers = network.attach({
       member,
-      boot: life.boot,
+      boot: state.boot,
       genesis,
       dispatch,
       openSnapshot: () => store.openSnapshot(),
@@ -304,7 +304,7 @@ export class SimMember implements Server {
       time: () => this.#time(),
       schedule: (turn) => {
         const run = (): void => {
-          this.#whenAwake(life, turn);
+          this.#whenAwake(state, turn);
         };
         if (parameters.turnMs === 0) scheduler.soon(run);
         else scheduler.after(between(random, 0, parameters.turnMs), run);
@@ -316,77 +316,77 @@ export class SimMember implements Server {
         log: () => undefined,
         serving: () => undefined,
         configured: (members) => {
-          life.forming?.configured(members);
+          state.bootstrap?.configured(members);
         },
         stopped: () => {
-          this.#close(life, store);
+          this.#close(state, store);
         },
         failed: (cause, error) => {
-          this.#endBy(life, { type: cause, error });
+          this.#exit(state, { type: cause, error });
         },
       },
     });
-    life.running = { executor, replica: watched, process, listener };
+    state.running = { executor, replica: watched, process, listener };
     observer.started(process, store.loaded, replica.context);
-    this.#tick(life);
-    this.#lookAtDisk(life);
+    this.#tick(state);
+    this.#checkFreeSpace(state);
   }
 
-  #tick(life: Life): void {
-    this.#later(life, this.#ports.parameters.replica.tickMs, () => {
-      life.running?.executor.dispatch({ type: 'tick' });
-      this.#tick(life);
+  #tick(state: ProcessState): void {
+    this.#later(state, this.#ports.parameters.replica.tickMs, () => {
+      state.running?.executor.dispatch({ type: 'tick' });
+      this.#tick(state);
     });
   }
 
-  #lookAtDisk(life: Life): void {
-    life.running?.executor.dispatch({ type: 'diskFree', bytes: this.freeBytes });
-    this.#later(life, DISK_LOOK_MS, () => {
-      this.#lookAtDisk(life);
+  #checkFreeSpace(state: ProcessState): void {
+    state.running?.executor.dispatch({ type: 'diskFree', bytes: this.freeBytes });
+    this.#later(state, FREE_SPACE_CHECK_MS, () => {
+      this.#checkFreeSpace(state);
     });
   }
 
-  #close(life: Life, store: Store): void {
+  #close(state: ProcessState, store: Store): void {
     store.close().then(
       () => {
-        this.#endBy(life, { type: 'stopped' });
+        this.#exit(state, { type: 'stopped' });
       },
       (error: unknown) => {
-        this.#endBy(life, { type: 'disk', error: error instanceof Error ? error : new Error(String(error)) });
+        this.#exit(state, { type: 'disk', error: error instanceof Error ? error : new Error(String(error)) });
       },
     );
   }
 
   /** Ends a process that exits by itself. */
-  #endBy(life: Life, ending: Ending): void {
-    if (this.#life !== life) return;
+  #exit(state: ProcessState, ending: ExitReason): void {
+    if (this.#state !== state) return;
     this.#ports.trace(`${this.node} ends: ${ending.type}${ending.type === 'refused' ? `: ${ending.message}` : ''}`);
-    this.#bury(life, ending.type === 'stopped' ? 'stopped' : 'closed');
-    if (ending.type !== 'stopped') this.disk.crash({ lose: 'none', underWay: 'lost' });
+    this.#tearDown(state, ending.type === 'stopped' ? 'stopped' : 'closed');
+    if (ending.type !== 'stopped') this.disk.crash({ lose: 'none', inFlight: 'lost' });
     this.#ports.ended(this, ending);
   }
 
-  #bury(life: Life, how: NetworkEnding): void {
+  #tearDown(state: ProcessState, how: NetworkEnding): void {
     const { network, observer } = this.#ports;
-    this.#life = undefined;
-    network.detach(this.node, life.boot, how);
-    if (life.running !== undefined) {
-      life.running.executor.halt();
-      observer.ended(life.running.process);
-      life.running.listener.end();
+    this.#state = undefined;
+    network.detach(this.node, state.boot, how);
+    if (state.running !== undefined) {
+      state.running.executor.halt();
+      observer.ended(state.running.process);
+      state.running.listener.end();
     }
   }
 
   /** Runs `task` now, or when the paused process resumes. The task is dropped if the process has ended. */
-  #whenAwake(life: Life, task: () => void, timer = false): void {
-    if (this.#life !== life) return;
-    if (life.paused) life.held.push({ task, timer });
+  #whenAwake(state: ProcessState, task: () => void, timer = false): void {
+    if (this.#state !== state) return;
+    if (state.paused) state.buffered.push({ task, timer });
     else task();
   }
 
-  #later(life: Life, ms: number, task: () => void): void {
+  #later(state: ProcessState, ms: number, task: () => void): void {
     this.#ports.scheduler.after(this.machine.trueMs(ms), () => {
-      this.#whenAwake(life, task, true);
+      this.#whenAwake(state, task, true);
     });
   }
 

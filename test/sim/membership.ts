@@ -38,7 +38,7 @@ function listedBy({ voters, outgoing, learners }: Configuration): readonly Membe
 export function isListed(leader: SimMember | undefined, { member }: SimMember): boolean {
   const raft = leader?.replica?.context.raft;
   if (raft === undefined) return true;
-  return member !== undefined && names(membershipOf(raft).configuration, member);
+  return member !== undefined && listsMember(membershipOf(raft).configuration, member);
 }
 
 /**
@@ -46,14 +46,14 @@ export function isListed(leader: SimMember | undefined, { member }: SimMember): 
  * includes the voter sets that a log truncation could bring back. All members with an intact disk must also be running,
  * because the log of a stopped member could hold a configuration that this function cannot see.
  */
-export function maySpare(members: readonly SimMember[], member: SimMember): boolean {
+export function canLoseDisk(members: readonly SimMember[], member: SimMember): boolean {
   const { process } = member;
   if (process === undefined || isLost(member)) return false;
   const rafts = members.flatMap(({ replica }) => (replica === undefined ? [] : [replica.context.raft]));
   const [newest] = rafts.flatMap((raft) => openConfigurations(raft).slice(0, 1)).sort((a, b) => b.index - a.index);
   if (newest === undefined) return false;
   const open = rafts
-    .filter((raft) => names(newest.configuration, raft.options.self))
+    .filter((raft) => listsMember(newest.configuration, raft.options.self))
     .flatMap((raft) => openConfigurations(raft).map(({ configuration }) => configuration));
   const holder = ({ node, directory }: Member): SimMember | undefined =>
     members.find((each) => each.node === node && each.member?.directory === directory && !isLost(each));
@@ -61,9 +61,9 @@ export function maySpare(members: readonly SimMember[], member: SimMember): bool
   return open.every((configuration) => {
     if (listedBy(configuration).some((each) => holder(each)?.process === undefined && holder(each) !== undefined))
       return false;
-    return [configuration.voters, configuration.outgoing].every((half) => {
-      if (!half.some((voter) => keyOf(voter) === own)) return true;
-      return 2 * (half.filter((voter) => holder(voter) === undefined).length + 1) < half.length;
+    return [configuration.voters, configuration.outgoing].every((voterSet) => {
+      if (!voterSet.some((voter) => keyOf(voter) === own)) return true;
+      return 2 * (voterSet.filter((voter) => holder(voter) === undefined).length + 1) < voterSet.length;
     });
   });
 }
@@ -83,7 +83,7 @@ function textOf(machine: SimMember): string {
   const { node, replica, member, wiped } = machine;
   if (replica === undefined || member === undefined) return `${node} ${wiped ? 'lost its disk' : 'is not a member'}`;
   const { raft } = replica.context;
-  const last = raft.log.entries.at(-1) ?? raft.log.anchor;
+  const last = raft.log.entries.at(-1) ?? raft.log.compactionPoint;
   const open = openConfigurations(raft).map(({ index, configuration }) => {
     const [voters, outgoing, learners] = [configuration.voters, configuration.outgoing, configuration.learners].map(
       (each) => each.map(shortName).join(' '),
@@ -91,7 +91,7 @@ function textOf(machine: SimMember): string {
     return `${index}: ${outgoing === '' ? '' : `${outgoing} → `}${voters}${learners === '' ? '' : ` + ${learners}`}`;
   });
   const { term } = raft.hard;
-  return `${shortName(member)} ${raft.role.type} t${term} commit ${raft.commit} last ${last.index}@${last.term}${raft.expelled ? ' (told of its removal)' : ''}; ${open.join('; ')}`;
+  return `${shortName(member)} ${raft.role.type} t${term} commit ${raft.commit} last ${last.index}@${last.term}${raft.removed ? ' (told of its removal)' : ''}; ${open.join('; ')}`;
 }
 
 function shortName({ node, directory }: Member): string {
@@ -102,7 +102,7 @@ function shortName({ node, directory }: Member): string {
 export function isQuiet(members: readonly SimMember[], { wire }: SimNetwork): boolean {
   return members.every(({ node, replica }) => {
     const work = replica?.context.leadership?.memberWork ?? [];
-    return work.length === 0 && members.every((other) => !wire.isCut(node, other.node));
+    return work.length === 0 && members.every((other) => !wire.isPartitioned(node, other.node));
   });
 }
 
@@ -112,10 +112,10 @@ function openConfigurations({ configurations, commit }: Raft): Raft['configurati
 }
 
 /** Whether the configuration lists the member in any role. */
-export function names(configuration: Configuration, member: Member): boolean {
+export function listsMember(configuration: Configuration, member: Member): boolean {
   return listedBy(configuration).some((each) => keyOf(each) === keyOf(member));
 }
 
-function isLost({ wiped, flipped }: SimMember): boolean {
-  return wiped || flipped;
+function isLost({ wiped, corrupted }: SimMember): boolean {
+  return wiped || corrupted;
 }

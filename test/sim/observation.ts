@@ -37,10 +37,10 @@ export interface Observer {
 }
 
 /** A broken rule. docs/testing/simulator.md and docs/testing/scenarios.md list the values of `code`. */
-export interface Fault {
+export interface Violation {
   readonly code: string;
   readonly text: string;
 }
 
 /** Reports a violation. The first one ends the run. */
-export type Report = (fault: Fault) => void;
+export type Report = (violation: Violation) => void;

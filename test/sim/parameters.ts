@@ -29,7 +29,7 @@ export interface ClientParameters {
   /** The number of processes that run the production client. */
   readonly workers: number;
   /** The number of sessions that use the protocol directly, without the client library. */
-  readonly raws: number;
+  readonly rawSessions: number;
   readonly domains: number;
   /** Extra domains that only a scripted scenario uses. They are checked like the others. */
   readonly reserved?: readonly Domain[];
@@ -43,7 +43,7 @@ export interface ClientParameters {
   /** The probability that a worker's machine is suspended during a lease. */
   readonly sleeps: number;
   /** The probability that a raw session lets a lease run out and then acts at about the time of its expiry. */
-  readonly toTheEnd: number;
+  readonly leftToExpire: number;
   /** The probability that an acquire may wait. `waitMs` says for how long. */
   readonly waits: number;
   readonly waitMs: readonly [number, number];
@@ -55,7 +55,7 @@ export interface ClientParameters {
   /** The number of processes that watch with the production client. It is small, because each receives every change. */
   readonly watchers: number;
   /** The probability that a watcher stops reading for a while after an observation. */
-  readonly naps: number;
+  readonly readPauses: number;
   /** The number of messages that can be in flight to a watcher before the node sees backpressure. */
   readonly window: number;
   /** The mean interval at which an operator changes the limits, or 0 for never. */
@@ -97,7 +97,7 @@ export interface Parameters {
    */
   readonly safetyEvents: number;
   /** The final phase also waits until all unreleased leases have expired. */
-  readonly toTheLastLease: boolean;
+  readonly waitForAllLeases: boolean;
   /** The mean true time between two faults. */
   readonly faultEveryMs: number;
   /** The duration of a fault in true time. */
@@ -106,7 +106,7 @@ export interface Parameters {
   /** Faults that occur at most once. `part` is the initial fraction of the safety phase in which the fault starts. */
   readonly onceFaults: readonly (readonly [kind: FaultKind, perMille: number, part: number])[];
   /** The name of the scripted scenario that the fault kind `plot` runs. */
-  readonly plot?: string;
+  readonly scenario?: string;
   /**
    * A one-way partition that is added after healing. With `leader`, the leader receives nothing until it is replaced.
    * With `follower`, one follower does not hear the leader for a while.
@@ -160,7 +160,7 @@ export function drawParameters(seed: number): Parameters {
     ...drawStarts(random, replica),
     durationMs: between(random, 1, 1.6) * clients.ttlMs[0],
     safetyEvents: chance(stream(seed, 'length'), 100) ? Infinity : 3_200,
-    toTheLastLease: chance(random, 300),
+    waitForAllLeases: chance(random, 300),
     faultEveryMs: skewed(random, 150, 2_500),
     // From less than a heartbeat to more than a lease.
     faultMs: [replica.heartbeatMs / 2, 1.5 * clients.ttlMs[1]],
@@ -233,9 +233,9 @@ function drawReplica(random: Random, scale: number): Omit<ReplicaParameters, 'wa
     maxUncommittedBytes: chance(random, 200) ? skewedInt(random, 200, 5_000) : 16 * 1024 * 1024,
     maxUnappliedEntries: chance(random, 200) ? skewedInt(random, 2, 50) : 50_000,
     // A new leader inherits more leases than this, so some are used or end before their timers have started.
-    timedPerTick: 1,
-    cutBytes: skewedInt(random, 100, 5_000),
-    cutMs: skewedInt(random, 5, 500),
+    timersPerTick: 1,
+    snapshotAfterBytes: skewedInt(random, 100, 5_000),
+    snapshotAfterMs: skewedInt(random, 5, 500),
     logKeepBytes: skewedInt(random, 20, 4_000),
     logKeepTransferBytes: chance(random, 300) ? skewedInt(random, 500, 5_000) : 1_000_000,
     maxHeldCalls: chance(random, 200) ? skewedInt(random, 1, 10) : 10_000,
@@ -278,14 +278,14 @@ function drawClients(
   const counts = chance(random, 450) ? 300 : 0;
   return {
     workers: nextInt(random, 1, 3),
-    raws: nextInt(random, 1, 4),
+    rawSessions: nextInt(random, 1, 4),
     domains,
     ttlMs: [least, least * skewed(random, 1.1, 2)],
     pauseMs: [1, electionMaxMs * skewed(random, 0.02, 0.12)],
     latencyMs: [0.05, skewed(random, 0.2, electionMaxMs / 16)],
     loss: chance(random, 500) ? skewedInt(random, 1, 100) : 0,
     sleeps: chance(random, 400) ? skewedInt(random, 20, 300) : 0,
-    toTheEnd: skewedInt(random, 10, 100),
+    leftToExpire: skewedInt(random, 10, 100),
     waits: chance(random, 850) ? skewedInt(random, 150, 900) : 0,
     waitMs: [20, 2 * least],
     coolDowns: chance(random, 400) ? skewedInt(random, 50, 600) : 0,
@@ -295,7 +295,7 @@ function drawClients(
 }
 
 /** The client parameters that concern watchers. */
-type Watchers = Pick<ClientParameters, 'watchers' | 'naps' | 'window'>;
+type Watchers = Pick<ClientParameters, 'watchers' | 'readPauses' | 'window'>;
 
 function drawWatchers(random: Random): Watchers {
   return {
@@ -304,7 +304,7 @@ function drawWatchers(random: Random): Watchers {
       [1, 3],
       [2, 1],
     ] as const),
-    naps: chance(random, 600) ? skewedInt(random, 10, 400) : 0,
+    readPauses: chance(random, 600) ? skewedInt(random, 10, 400) : 0,
     window: nextInt(random, 1, 3),
   };
 }
@@ -330,7 +330,7 @@ function drawLimits(random: Random): StateLimits {
     queue: skewedInt(random, 1, 5),
     leasesPerPrincipal: skewedInt(random, 2, 8),
     waitersPerPrincipal: skewedInt(random, 1, 5),
-    countingNames: nextInt(random, 0, 4),
+    semaphores: nextInt(random, 0, 4),
     prefixes: [{ prefix: 'd1', leases: nextInt(random, 1, 4), waiters: nextInt(random, 0, 3) }],
   };
 }

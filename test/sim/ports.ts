@@ -11,7 +11,7 @@ import type { Coverage } from './coverage.js';
 import type { Scheduler } from './scheduler.js';
 
 /** The services that every component receives. Each has its own random stream, so its draws do not affect others. */
-export interface Surroundings {
+export interface SimRuntime {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly coverage: Coverage;
@@ -20,23 +20,23 @@ export interface Surroundings {
 }
 
 /** The state of a data directory at startup. */
-export type Found =
+export type DirectoryState =
   | { readonly type: 'empty' }
   | { readonly type: 'new'; readonly directory: DirectoryId }
   | { readonly type: 'member'; readonly directory: DirectoryId };
 
 /** Which writes survive a crash. */
-export interface CrashHow {
+export interface CrashOptions {
   /** `unsynced` is a power loss: unsynced writes may be lost even if later synced ones survive. `none` is a kill. */
   readonly lose: 'unsynced' | 'none';
   /** The write in flight is lost, torn (part of a batch or file survives), or complete but never reported. */
-  readonly underWay: 'lost' | 'torn' | 'kept';
+  readonly inFlight: 'lost' | 'torn' | 'kept';
 }
 
 /** One data directory on one disk. It outlives the processes that use it. */
 export interface Disk {
   /** Inspects the directory as production code does. Rejects if the node must not start on it. */
-  inspect(): Promise<Found>;
+  inspect(): Promise<DirectoryState>;
   /** Gives an empty directory its identity. */
   prepare(): Promise<DirectoryId>;
   /** Initialises the directory for a member, in the same steps as production code. A crash can follow any step. */
@@ -44,7 +44,7 @@ export interface Disk {
   /** Opens the directory for a process. Rejects if a startup check fails. */
   open(): Promise<Store>;
   /** Crashes the process that has the directory open. Its pending promises never settle. */
-  crash(how: CrashHow): void;
+  crash(how: CrashOptions): void;
   /** Makes the write or sync in flight fail, or else the next one. Only one operation fails. */
   fail(code: 'EIO' | 'ENOSPC'): void;
   /** Keeps all writes from completing until `resume` is called. */
@@ -56,7 +56,7 @@ export interface Disk {
    */
   atOperation(count: number, run: () => void): void;
   /** Cancels the trigger of `atOperation`. */
-  atNoOperation(): void;
+  cancelAtOperation(): void;
   /** Describes any leftover data that the last startup should have removed. */
   leftOver(): string | undefined;
   /** Copies the contents, for a rolled-back or cloned directory. No process may have the directory open. */
@@ -69,7 +69,7 @@ export interface Disk {
    * Corrupts one stored byte. No process may have the directory open. Returns false if this kind of disk stores no
    * bytes. Afterwards, `open` must either reject or load exactly what it would have loaded without the damage.
    */
-  flip(): boolean;
+  corruptByte(): boolean;
 }
 
 /** A running process of a member, as the network sees it. */
@@ -83,7 +83,7 @@ export interface Endpoint {
 }
 
 /** The peer listener that serves bootstrap requests, during and after the bootstrap. */
-export interface FormingEndpoint {
+export interface BootstrapEndpoint {
   answer(request: FormRequest, respond: (response: FormResponse) => void): void;
 }
 

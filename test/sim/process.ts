@@ -3,7 +3,7 @@ import type { BootId } from '../../src/base/ids.js';
 import type { Executor } from '../../src/node/executor.js';
 import type { Store } from '../../src/replica/ports.js';
 import type { Replica } from '../../src/replica/replica.js';
-import type { SimForming } from './bootstrap-driver.js';
+import type { SimBootstrap } from './bootstrap-driver.js';
 import type { Listener } from './listener.js';
 import type { Process } from './observation.js';
 
@@ -11,7 +11,7 @@ import type { Process } from './observation.js';
 export const CLUSTER = 'sim';
 
 /** Why a process exited by itself. */
-export type Ending =
+export type ExitReason =
   | { readonly type: 'stopped' }
   /** A startup check or the bootstrap did not allow the process to run. */
   | { readonly type: 'refused'; readonly message: string; readonly where: 'directory' | 'forming' }
@@ -19,13 +19,13 @@ export type Ending =
   | { readonly type: 'assertion'; readonly error: Error };
 
 /** The state of one process, from its start to its end. */
-export interface Life {
+export interface ProcessState {
   readonly boot: BootId;
   readonly run: number;
   paused: boolean;
   /** The tasks that were buffered during a pause. `timer` tells timers from incoming events. */
-  held: { readonly task: () => void; readonly timer: boolean }[];
-  forming: SimForming | undefined;
+  buffered: { readonly task: () => void; readonly timer: boolean }[];
+  bootstrap: SimBootstrap | undefined;
   running:
     | {
         readonly executor: Executor;

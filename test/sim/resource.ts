@@ -1,5 +1,5 @@
 import type { Coverage } from './coverage.js';
-import type { Fault } from './observation.js';
+import type { Violation } from './observation.js';
 
 /** A write that arrives at the resource. */
 export interface Write {
@@ -12,7 +12,7 @@ export interface Write {
 }
 
 /** A write and its outcome. */
-export interface Written extends Write {
+export interface WriteRecord extends Write {
   /** True time. */
   readonly at: number;
   readonly accepted: boolean;
@@ -25,11 +25,11 @@ export interface Written extends Write {
  * outlives every cluster incarnation. Its record of writes is checked at the end of the run.
  */
 export class Resource {
-  readonly written: Written[] = [];
+  readonly written: WriteRecord[] = [];
   readonly #fences = new Map<string, number>();
   readonly #coverage: Coverage;
   /** Called after each write has been accepted or rejected. */
-  onWrite: (written: Written) => void = () => undefined;
+  onWrite: (written: WriteRecord) => void = () => undefined;
 
   constructor(coverage: Coverage) {
     this.#coverage = coverage;
@@ -54,26 +54,26 @@ export class Resource {
 }
 
 /** Reports STALE if an accepted token was lower than an earlier one, SHARED if two clients or incarnations used one. */
-export function judgeWrites(written: readonly Written[]): Fault[] {
-  const greatest = new Map<string, number>();
+export function checkWrites(written: readonly WriteRecord[]): Violation[] {
+  const highest = new Map<string, number>();
   const owners = new Map<string, string>();
-  const faults: Fault[] = [];
+  const violations: Violation[] = [];
   for (const { domain, token, client, incarnation, accepted, at } of written) {
     if (!accepted) continue;
-    const before = greatest.get(domain) ?? 0;
+    const before = highest.get(domain) ?? 0;
     if (token < before) {
-      faults.push({
+      violations.push({
         code: 'STALE',
         text: `${at.toFixed(1)}: ${domain} accepted ${token} of ${client} after ${before}`,
       });
     }
-    greatest.set(domain, Math.max(before, token));
+    highest.set(domain, Math.max(before, token));
     const owner = `${client} of ${incarnation}`;
     const known = owners.get(`${domain} ${token}`);
     if (known !== undefined && known !== owner) {
-      faults.push({ code: 'SHARED', text: `${domain} ${token} was used by ${known} and by ${owner}` });
+      violations.push({ code: 'SHARED', text: `${domain} ${token} was used by ${known} and by ${owner}` });
     }
     owners.set(`${domain} ${token}`, owner);
   }
-  return faults;
+  return violations;
 }

@@ -1,11 +1,11 @@
-import type { Fault } from './observation.js';
+import type { Violation } from './observation.js';
 import type { ReplicaParameters } from './parameters.js';
 
 /** The outcome of one run. */
 export interface RunResult {
   readonly seed: number;
   /** Undefined if all checks passed. `by` names a checker, a production assertion or the refinement check. */
-  readonly failure: (Fault & { readonly by: 'check' | 'assertion' | 'relation'; readonly at: number }) | undefined;
+  readonly failure: (Violation & { readonly by: 'check' | 'assertion' | 'relation'; readonly at: number }) | undefined;
   /** A hash of all events. It is the same for two runs of one seed on the same source code. */
   readonly digest: string;
   /** The number of tasks that ran, such as deliveries, ticks, disk completions and client calls. */

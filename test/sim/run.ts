@@ -5,10 +5,10 @@
  */
 import { ERRORS } from '../../src/base/errors.js';
 import { isIdle } from './checkers/safety/forgotten.js';
-import { Inflictor } from './faults/inject.js';
+import { FaultInjector } from './faults/inject.js';
 import { planFaults } from './faults/plan.js';
 import type { SimMember } from './member.js';
-import { describeMembers, isListed, isSettled, maySpare } from './membership.js';
+import { describeMembers, isListed, isSettled, canLoseDisk } from './membership.js';
 import { parametersOf } from './profiles/draw.js';
 import { between, stream } from './random.js';
 import type { RunOptions, RunResult } from './result.js';
@@ -36,7 +36,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   process.on('unhandledRejection', onError);
   process.on('uncaughtException', onError);
   try {
-    await run.go();
+    await run.execute();
   } catch (error) {
     run.threw(error);
   } finally {
@@ -50,7 +50,7 @@ class Run {
   readonly #seed: number;
   readonly #options: RunOptions;
   readonly #world: World;
-  readonly #inflictor: Inflictor;
+  readonly #injector: FaultInjector;
   readonly #faults: string[] = [];
 
   constructor(seed: number, options: RunOptions) {
@@ -59,19 +59,19 @@ class Run {
     const drawn = parametersOf(seed);
     const parameters = { ...drawn, replica: { ...drawn.replica, ...options.replica } };
     this.#world = new World(parameters, options.judges ?? 'all');
-    this.#inflictor = new Inflictor(this.#world);
+    this.#injector = new FaultInjector(this.#world);
     const plan = planFaults(parameters).filter(({ number }) => options.without?.has(number) !== true);
     for (const fault of plan) {
       this.#world.scheduler.after(fault.at, () => {
         if (this.#world.healed) return;
         const { number, at, kind, ms } = fault;
         this.#faults.push(`${number}: ${kind} at ${at.toFixed(0)} ms for ${ms.toFixed(0)} ms`);
-        this.#inflictor.inflict(fault);
+        this.#injector.inject(fault);
       });
     }
   }
 
-  async go(): Promise<void> {
+  async execute(): Promise<void> {
     const world = this.#world;
     const { startsMs, firstStartsLast, durationMs, safetyEvents, replica, clients } = world.parameters;
     const starts = stream(this.#seed, 'starts');
@@ -83,40 +83,41 @@ class Run {
     await this.#runUntil(
       durationMs,
       () =>
-        (world.scheduler.count >= safetyEvents || world.lost !== undefined || world.played) && this.#inflictor.mayHeal,
+        (world.scheduler.count >= safetyEvents || world.lostLeader !== undefined || world.scenarioFinished) &&
+        this.#injector.mayHeal,
     );
     // Node reports unhandled rejections before the next immediate runs.
     await new Promise((resolve) => setImmediate(resolve));
-    this.#inflictor.heal();
-    world.story.tell('heal');
+    this.#injector.heal();
+    world.trace.record('heal');
     const ttl = clients.ttlMs[1];
     const bound = LIVE_ELECTIONS * replica.electionMaxMs + LIVE_TTLS * ttl;
     const lastMs = 3 * ttl + clients.waitMs[1] + clients.coolDownMs[1] + bound;
-    await this.#demandOfMajority(bound);
-    await this.#demand('a leader serves', bound, () => world.leader() !== undefined);
+    await this.#expectNewLeader(bound);
+    await this.#expectWithin('a leader serves', bound, () => world.leader() !== undefined);
     // The load of all clients may exceed the capacity of this cluster, so liveness is required for one client only.
     world.clients.stop();
     await this.#runUntil(world.scheduler.now + STOPPING_MS, () => false);
     const probe = world.clients.probe();
     // A worker retries its release for as long as the lease could be live.
-    await this.#demand('every client has ended', bound + 30_000, () => world.clients.idle);
+    await this.#expectWithin('every client has ended', bound + 30_000, () => world.clients.idle);
     // A node that has not checked its free space since the disk was low makes the client wait for a retry delay.
     const awayMs = world.coverage.counts.has('disk low') ? ERRORS.DISK_FULL.retryDelayMs : 0;
-    await this.#demand('a fresh client acquires, renews and releases', bound + awayMs, () => probe.done);
-    await this.#demand('every call has ended', bound + 2_000, () => this.#idle());
-    if (world.parameters.toTheLastLease)
-      await this.#demand('every lease, wait and cool-down has ended', lastMs, () => this.#empty());
-    await this.#demandStableLeader();
-    await this.#demand('every member has applied the same entries', bound, () => this.#converged());
+    await this.#expectWithin('a fresh client acquires, renews and releases', bound + awayMs, () => probe.done);
+    await this.#expectWithin('every call has ended', bound + 2_000, () => this.#idle());
+    if (world.parameters.waitForAllLeases)
+      await this.#expectWithin('every lease, wait and cool-down has ended', lastMs, () => this.#empty());
+    await this.#expectStableLeader();
+    await this.#expectWithin('every member has applied the same entries', bound, () => this.#converged());
     // A watcher whose connection was dropped silently receives nothing until the client times out.
-    await this.#demand(
+    await this.#expectWithin(
       'every watcher has seen every change',
       bound + WATCH_SILENCE_MS,
-      () => world.clients.watchersKnowAll,
+      () => world.clients.watchersCaughtUp,
     );
     world.clients.endWatchers();
-    await this.#demand('every watcher has closed', bound, () => world.clients.watchersIdle);
-    await this.#demand('no node keeps a watch', WATCH_SILENCE_MS, () => this.#unwatched());
+    await this.#expectWithin('every watcher has closed', bound, () => world.clients.watchersIdle);
+    await this.#expectWithin('no node keeps a watch', WATCH_SILENCE_MS, () => this.#unwatched());
     if (world.failure !== undefined) return;
     world.compareStates();
     world.finish();
@@ -127,15 +128,15 @@ class Run {
   }
 
   result(): RunResult {
-    const { failure, scheduler, story, coverage, clients } = this.#world;
+    const { failure, scheduler, trace, coverage, clients } = this.#world;
     return {
       seed: this.#seed,
       failure,
-      digest: story.digest,
+      digest: trace.digest,
       events: scheduler.count,
       grants: clients.grants,
       counts: Object.fromEntries([...coverage.counts].sort(([left], [right]) => (left < right ? -1 : 1))),
-      trace: failure !== undefined || this.#options.trace === true ? story.lines() : [],
+      trace: failure !== undefined || this.#options.trace === true ? trace.lines() : [],
       faults: this.#faults,
     };
   }
@@ -147,17 +148,17 @@ class Run {
   #runUntil(end: number, condition: () => boolean): Promise<void> {
     const world = this.#world;
     return new Promise((resolve, reject) => {
-      let over = false;
+      let finished = false;
       let planned = 1;
       const next = (): void => {
-        if (over) return;
+        if (finished) return;
         try {
-          over = world.failure !== undefined || condition() || !world.scheduler.runNext(end);
+          finished = world.failure !== undefined || condition() || !world.scheduler.runNext(end);
         } catch (error) {
-          over = true;
+          finished = true;
           reject(error instanceof Error ? error : new Error(String(error)));
         }
-        if (over) resolve();
+        if (finished) resolve();
         else if (--planned === 0) for (; planned < TURN_EVERY; planned++) setImmediate(next);
       };
       next();
@@ -165,30 +166,30 @@ class Run {
   }
 
   /** Reports LIVE unless `condition` holds within `limitMs`. */
-  async #demand(what: string, limitMs: number, condition: () => boolean): Promise<void> {
+  async #expectWithin(what: string, limitMs: number, condition: () => boolean): Promise<void> {
     const world = this.#world;
     if (world.failure !== undefined) return;
     await this.#runUntil(world.scheduler.now + limitMs, condition);
     if (condition()) return;
     const text = `expected within ${Math.round(limitMs)} ms after healing: ${what}`;
-    world.fault({ code: 'LIVE', text: `${text}\n${describeMembers(world.members)}` });
+    world.report({ code: 'LIVE', text: `${text}\n${describeMembers(world.members)}` });
   }
 
   /** LIVE: a majority must elect a new leader while the old one is down, or can send but not receive. */
-  async #demandOfMajority(limitMs: number): Promise<void> {
+  async #expectNewLeader(limitMs: number): Promise<void> {
     const world = this.#world;
-    const { members, network, lost, parameters, coverage } = world;
-    const old = lost ?? (parameters.deaf === 'leader' ? world.leader() : undefined);
+    const { members, network, lostLeader, parameters, coverage } = world;
+    const old = lostLeader ?? (parameters.deaf === 'leader' ? world.leader() : undefined);
     if (old === undefined) return;
-    if (lost === undefined) {
-      if (!maySpare(members, old)) return;
+    if (lostLeader === undefined) {
+      if (!canLoseDisk(members, old)) return;
       coverage.count('leader deaf after healing');
-      for (const other of members) if (other !== old) network.cut(other.node, old.node);
+      for (const other of members) if (other !== old) network.partition(other.node, old.node);
     }
     // The end of an earlier fault may restore a link or restart the old leader.
     const isBack = (): boolean =>
-      old.up && members.some((other) => other !== old && !network.wire.isCut(other.node, old.node));
-    await this.#demand(
+      old.up && members.some((other) => other !== old && !network.wire.isPartitioned(other.node, old.node));
+    await this.#expectWithin(
       `a new leader replaces ${old.node}`,
       limitMs,
       () => (world.leader() !== undefined && old.replica?.context.leadership === undefined) || isBack(),
@@ -202,18 +203,18 @@ class Run {
    * LIVE: a single follower that does not hear the leader cannot depose it. This is checked only in runs without
    * faults, because the last step of a fault could still depose the leader.
    */
-  async #demandStableLeader(): Promise<void> {
+  async #expectStableLeader(): Promise<void> {
     const world = this.#world;
     const { members, network, scheduler, parameters, coverage } = world;
     if (parameters.deaf !== 'follower' || this.#faults.length > 0) return;
     const leader = world.leader();
-    const follower = members.find((each) => each !== leader && maySpare(members, each));
+    const follower = members.find((each) => each !== leader && canLoseDisk(members, each));
     if (leader?.replica === undefined || follower === undefined || !isIdle(leader.replica.context)) return;
     coverage.count('follower deaf after healing');
-    network.cut(leader.node, follower.node);
+    network.partition(leader.node, follower.node);
     await this.#runUntil(scheduler.now + 2 * parameters.replica.electionMaxMs, () => world.leader() !== leader);
     if (world.leader() !== leader) {
-      world.fault({
+      world.report({
         code: 'LIVE',
         text: `${leader.node} was deposed, although only ${follower.node} could not hear it`,
       });
@@ -222,7 +223,7 @@ class Run {
   }
 
   /** Whether the machine is still a member and still has its disk. */
-  #counts(member: SimMember): boolean {
+  #isActiveMember(member: SimMember): boolean {
     return !member.gone && isListed(this.#world.leader(), member);
   }
 
@@ -232,11 +233,11 @@ class Run {
     if (leader === undefined || !isSettled(leader.raft)) return false;
     const end = leader.applied;
     return this.#world.members.every((member) => {
-      if (!this.#counts(member)) return true;
+      if (!this.#isActiveMember(member)) return true;
       const context = member.replica?.context;
       if (context === undefined) return false;
       const { log } = context.raft;
-      return context.applied === end && log.anchor.index + log.entries.length === end;
+      return context.applied === end && log.compactionPoint.index + log.entries.length === end;
     });
   }
 
@@ -244,10 +245,10 @@ class Run {
   #idle(): boolean {
     return this.#world.members.every((member) => {
       const context = member.replica?.context;
-      if (context === undefined) return !this.#counts(member);
-      const { calls, held, completed, transfers, leadership, incoming } = context;
+      if (context === undefined) return !this.#isActiveMember(member);
+      const { calls, parked: held, completed, transfers, leadership, incoming } = context;
       const open =
-        leadership === undefined ? 0 : leadership.served.size + leadership.rounds.length + leadership.waiting.length;
+        leadership === undefined ? 0 : leadership.request.size + leadership.rounds.length + leadership.waiting.length;
       return (
         calls.size === 0 &&
         held === 0 &&
@@ -273,7 +274,7 @@ class Run {
   /** LEAK: no lease, waiter or cool-down is left, and every semaphore slot is free. */
   #empty(): boolean {
     return this.#world.members.every((member) => {
-      if (!this.#counts(member)) return true;
+      if (!this.#isActiveMember(member)) return true;
       const lease = member.replica?.context.lease;
       if (lease === undefined) return false;
       const { leases, queues, coolDowns, slots } = lease;

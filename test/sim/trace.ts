@@ -6,13 +6,13 @@ import { messageText } from '../scenario/harness/text.js';
 import type { Step } from './observation.js';
 
 /** The number of recent lines that a trace keeps at least. */
-const KEPT = 300;
+const KEPT_LINES = 300;
 
 /** A line, or the event behind it. Events are formatted lazily, because most lines are discarded unread. */
 type Line = string | { readonly node: NodeId; readonly event: Event };
 
 /** The most recent events of a run, in the language of test/scenario, and a digest of all its events. */
-export class Story {
+export class Trace {
   readonly #now: () => number;
   readonly #lines: { readonly at: number; readonly line: Line }[] = [];
   #hash = 0x811c9dc5;
@@ -23,7 +23,7 @@ export class Story {
   }
 
   /** Records an action of the simulator, such as a fault or a restart. The text becomes part of the digest. */
-  tell(line: string): void {
+  record(line: string): void {
     this.#mixText(line);
     this.#keep(line);
   }
@@ -63,7 +63,7 @@ export class Story {
 
   #keep(line: Line): void {
     this.#lines.push({ at: this.#now(), line });
-    if (this.#lines.length >= 2 * KEPT) this.#lines.splice(0, KEPT);
+    if (this.#lines.length >= 2 * KEPT_LINES) this.#lines.splice(0, KEPT_LINES);
   }
 
   /** Adds the scalar fields of an event to the digest: its type, ids, terms, rounds and so on. */
@@ -111,7 +111,7 @@ function eventText(event: Event): string {
     case 'probed':
     case 'identified':
     case 'hello':
-    case 'cutWritten':
+    case 'snapshotWritten':
     case 'chunksEnded':
     case 'staged':
     case 'snapshotSent':

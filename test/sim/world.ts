@@ -2,40 +2,40 @@ import { AssertionFailed } from '../../src/base/assert.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { createRandom, nextUint32 } from '../../src/base/random.js';
 import type { Member } from '../../src/raft/types.js';
-import { Patience } from './checkers/patience.js';
-import { Queues } from './checkers/queues.js';
-import { Replay } from './checkers/replay.js';
-import { FormingJudge } from './checkers/safety/bootstrap.js';
+import { LeaderTimingChecker } from './checkers/patience.js';
+import { QueueChecker } from './checkers/queues.js';
+import { ReplayChecker } from './checkers/replay.js';
+import { BootstrapChecker } from './checkers/safety/bootstrap.js';
 import { countLimits } from './checkers/safety/limit-paths.js';
-import { MemberPaths } from './checkers/safety/member-paths.js';
-import { Paths } from './checkers/safety/paths.js';
-import { Safety } from './checkers/safety/safety.js';
+import { MemberPathCounter } from './checkers/safety/member-paths.js';
+import { PathCounter } from './checkers/safety/paths.js';
+import { SafetyChecker } from './checkers/safety/safety.js';
 import { countWaiting } from './checkers/safety/waiting-paths.js';
 import { checkSizes } from './checkers/sizes.js';
 import { HARM } from './checkers/violations.js';
-import { Watches } from './checkers/watches.js';
+import { WatchChecker } from './checkers/watches.js';
 import { Clients } from './clients/clients.js';
 import { Coverage } from './coverage.js';
 import { ByteDisk } from './disk/byte-disk.js';
 import { ObjectDisk } from './disk/object-disk.js';
-import type { Outcome, TrialOptions } from './disk/trials.js';
+import type { TrialOutcome, TrialOptions } from './disk/trials.js';
 import { createEntryCodec } from './entry-codec.js';
-import { Snares } from './faults/step-triggers.js';
-import { Moments } from './faults/triggers.js';
+import { EffectTriggers } from './faults/step-triggers.js';
+import { StepTriggers } from './faults/triggers.js';
 import { Machine } from './machine.js';
 import { SimMember } from './member.js';
 import { Admitted } from './membership.js';
 import { SimNetwork } from './network/network.js';
-import type { Fault, Observer, Process, Step } from './observation.js';
+import type { Violation, Observer, Process, Step } from './observation.js';
 import type { Parameters } from './parameters.js';
-import type { Surroundings } from './ports.js';
-import { CLUSTER, type Ending } from './process.js';
+import type { SimRuntime } from './ports.js';
+import { CLUSTER, type ExitReason } from './process.js';
 import { between, stream } from './random.js';
 import { createReference } from './reference/refinement.js';
 import { Resource } from './resource.js';
 import type { RunOptions, RunResult } from './result.js';
 import { Scheduler } from './scheduler.js';
-import { Story } from './trace.js';
+import { Trace } from './trace.js';
 
 /** The reading of an accurate wall clock at true time 0. */
 const START_UNIX_MS = Date.UTC(2026, 11, 2, 12);
@@ -47,43 +47,43 @@ export class World {
   readonly parameters: Parameters;
   readonly scheduler = new Scheduler();
   readonly coverage = new Coverage();
-  readonly story = new Story(() => this.scheduler.now);
-  readonly moments = new Moments(this.scheduler);
+  readonly trace = new Trace(() => this.scheduler.now);
+  readonly stepTriggers = new StepTriggers(this.scheduler);
   readonly members: readonly SimMember[];
   readonly network: SimNetwork;
   readonly clients: Clients;
   /** Lets a fault wait for a rare effect of a member. */
-  readonly snares = new Snares();
+  readonly effectTriggers = new EffectTriggers();
   failure: RunResult['failure'];
   /**
    * A rolled-back or cloned directory has joined the cluster. Its member may break earlier promises, so no guarantee
    * holds from here on.
    */
-  unjudged = false;
+  checksDisabled = false;
   /** The safety phase has ended, and no more planned faults start. A multi-step fault may still finish. */
   healed = false;
   /** A leader that stays down after healing until the others elect a new one. Setting it ends the safety phase. */
-  lost: SimMember | undefined;
+  lostLeader: SimMember | undefined;
   /** The scripted scenario of this run has finished, which ends the safety phase. */
-  played = false;
+  scenarioFinished = false;
   /** Reports a violation. Only the first one of a run is kept. */
-  readonly fault = (fault: Fault): void => {
-    this.#fail('check', fault);
+  readonly report = (violation: Violation): void => {
+    this.#fail('check', violation);
   };
   readonly #judges: NonNullable<RunOptions['judges']>;
-  readonly #paths = new Paths(this.coverage);
-  readonly #memberPaths = new MemberPaths(this.coverage);
-  readonly #relation: Observer;
-  readonly #queues: Queues;
-  readonly #patience = new Patience(this.fault);
-  readonly #watches: Watches;
+  readonly #paths = new PathCounter(this.coverage);
+  readonly #memberPaths = new MemberPathCounter(this.coverage);
+  readonly #refinement: Observer;
+  readonly #queues: QueueChecker;
+  readonly #patience = new LeaderTimingChecker(this.report);
+  readonly #watches: WatchChecker;
   /** Both maps are keyed by incarnation. */
-  readonly #safeties = new Map<string, Safety>();
-  readonly #replays = new Map<string, Replay>();
-  readonly #forming = new FormingJudge(
+  readonly #safeties = new Map<string, SafetyChecker>();
+  readonly #replays = new Map<string, ReplayChecker>();
+  readonly #bootstrapChecker = new BootstrapChecker(
     () => this.scheduler.now,
     (member) => this.#admitted.has(member),
-    this.fault,
+    this.report,
   );
   readonly #admitted = new Admitted();
   #runs = 0;
@@ -93,10 +93,10 @@ export class World {
     this.parameters = parameters;
     this.#judges = judges;
     const { seed, nodes, spares, codecs, rates, wallOffsetsMs } = parameters;
-    this.#relation = createReference(
-      (fault) => {
+    this.#refinement = createReference(
+      (violation) => {
         this.#watches.referenceEnded();
-        this.#fail('relation', fault);
+        this.#fail('relation', violation);
       },
       (command, state, outcome, incarnation) => {
         if (command !== undefined) {
@@ -106,9 +106,9 @@ export class World {
         this.#watches.applied(incarnation, state);
       },
     );
-    this.#watches = new Watches(this.fault, this.coverage);
-    this.#queues = new Queues(this.fault, this.coverage);
-    this.network = new SimNetwork(this.surroundings('network'), { ...parameters.network, codecs });
+    this.#watches = new WatchChecker(this.report, this.coverage);
+    this.#queues = new QueueChecker(this.report, this.coverage);
+    this.network = new SimNetwork(this.runtimeFor('network'), { ...parameters.network, codecs });
     const names = Array.from({ length: nodes + spares }, (_, at) => `n${at + 1}` as NodeId);
     const addresses = names.map((node) => ({ node, peerAddress: `${node}:7201` }));
     const machines = stream(seed, 'machines');
@@ -120,12 +120,12 @@ export class World {
         between(machines, 0, 1e6),
         START_UNIX_MS + (wallOffsetsMs[at] ?? 0),
       );
-      const around = this.surroundings(`disk ${node}`);
+      const runtime = this.runtimeFor(`disk ${node}`);
       const disk = codecs
-        ? new ByteDisk(around, { node, cluster: CLUSTER }, parameters.disk, this.#trialsOf(node))
-        : new ObjectDisk(around, { node, cluster: CLUSTER }, parameters.disk);
+        ? new ByteDisk(runtime, { node, cluster: CLUSTER }, parameters.disk, this.#trialsOf(node))
+        : new ObjectDisk(runtime, { node, cluster: CLUSTER }, parameters.disk);
       return new SimMember(node, at < nodes, machine, disk, {
-        ...this.surroundings(`member ${node}`),
+        ...this.runtimeFor(`member ${node}`),
         parameters,
         network: this.network,
         codec,
@@ -133,36 +133,36 @@ export class World {
         // A spare is configured with the addresses of the initial members and its own.
         addresses: addresses.filter((_, other) => other < nodes || other === at),
         nextRun: (starting) => {
-          if (at < nodes) this.#forming.started(starting.node, starting.machine);
+          if (at < nodes) this.#bootstrapChecker.started(starting.node, starting.machine);
           return ++this.#runs;
         },
         decided: (incarnation) => {
-          this.#forming.decided(incarnation);
+          this.#bootstrapChecker.decided(incarnation);
         },
         ended: (member, ending) => {
           this.#ended(member, ending);
         },
       });
     });
-    const around = this.surroundings('clients');
+    const runtime = this.runtimeFor('clients');
     this.clients = new Clients(
-      around,
+      runtime,
       { ...parameters.clients, codecs },
       () => this.members,
       new Resource(this.coverage),
-      this.fault,
+      this.report,
       this.#watches,
     );
   }
 
   /** Creates the runtime of one simulator component. `part` names its random stream. */
-  surroundings(part: string): Surroundings {
+  runtimeFor(part: string): SimRuntime {
     return {
       scheduler: this.scheduler,
       random: stream(this.parameters.seed, part),
       coverage: this.coverage,
       trace: (line) => {
-        this.story.tell(line);
+        this.trace.record(line);
       },
     };
   }
@@ -175,8 +175,8 @@ export class World {
   }
 
   /** Tells the bootstrap checker that all disks are empty again, so a new incarnation may begin. */
-  formingAnew(): void {
-    this.#forming.anew();
+  allowNewIncarnation(): void {
+    this.#bootstrapChecker.reset();
   }
 
   /** Makes the safety checkers forget what a member had stored, because its disk was wiped or rolled back. */
@@ -193,12 +193,12 @@ export class World {
       every: this.parameters.disk.trialEvery,
       coverage: this.coverage,
       afterPowerLoss: (outcome) => {
-        const { member, wiped, flipped } = this.members.find((each) => each.node === node) ?? {};
+        const { member, wiped, corrupted: flipped } = this.members.find((each) => each.node === node) ?? {};
         if (member === undefined || wiped === true || flipped === true) return undefined;
-        return this.#startFault(member, outcome);
+        return this.#startViolation(member, outcome);
       },
-      report: (fault) => {
-        this.fault({ ...fault, text: `${node}: ${fault.text}` });
+      report: (violation) => {
+        this.report({ ...violation, text: `${node}: ${violation.text}` });
       },
       threw: (error) => {
         this.threw(error);
@@ -207,7 +207,7 @@ export class World {
   }
 
   /** Returns the violation, if any, in what this member would load if it started now. */
-  #startFault(member: Member, outcome: Outcome): Fault | undefined {
+  #startViolation(member: Member, outcome: TrialOutcome): Violation | undefined {
     const known = [...this.#safeties.values()].find((safety) => safety.knows(member));
     switch (outcome.type) {
       case 'refused':
@@ -215,7 +215,7 @@ export class World {
       case 'nothing':
         return known && { code: 'DUR', text: 'a restart would find no member in the directory' };
       case 'found': {
-        const text = known?.wouldStart(member, outcome.loaded);
+        const text = known?.restartMismatch(member, outcome.loaded);
         return text === undefined ? undefined : { code: 'DUR', text };
       }
     }
@@ -244,15 +244,15 @@ export class World {
   /** Runs the final checks, after the last client call has ended. */
   finish(): void {
     this.clients.finish();
-    for (const replay of this.#replays.values()) replay.judge(this.clients.attempts.all, this.fault);
-    for (const each of [this.#relation, this.clients.observer]) each.finished?.();
+    for (const replay of this.#replays.values()) replay.check(this.clients.attempts.all, this.report);
+    for (const each of [this.#refinement, this.clients.observer]) each.finished?.();
   }
 
   /** Fails the run because of an unhandled exception. */
   threw(error: unknown): void {
-    const wrong = error instanceof Error ? error : new Error(String(error));
-    if (wrong instanceof AssertionFailed) this.asserted(wrong);
-    else this.fault({ code: 'NOCRASH', text: wrong.stack ?? wrong.message });
+    const failure = error instanceof Error ? error : new Error(String(error));
+    if (failure instanceof AssertionFailed) this.asserted(failure);
+    else this.report({ code: 'NOCRASH', text: failure.stack ?? failure.message });
   }
 
   /** Fails the run because an assertion in the production code failed. */
@@ -260,15 +260,15 @@ export class World {
     this.#fail('assertion', { code: 'NOCRASH', text: error.stack ?? error.message });
   }
 
-  #fail(by: NonNullable<RunResult['failure']>['by'], fault: Fault): void {
+  #fail(by: NonNullable<RunResult['failure']>['by'], violation: Violation): void {
     if (this.#judges === 'relation' && by === 'check') return;
     if (this.#judges === 'checks' && by === 'relation') return;
-    if (this.#judges === 'harm' && (by === 'relation' || !HARM.has(fault.code))) return;
-    if (this.unjudged) {
+    if (this.#judges === 'harm' && (by === 'relation' || !HARM.has(violation.code))) return;
+    if (this.checksDisabled) {
       this.coverage.count('broken by a copy of a directory');
       return;
     }
-    this.failure ??= { ...fault, by, at: this.scheduler.now };
+    this.failure ??= { ...violation, by, at: this.scheduler.now };
   }
 
   #observer(): Observer {
@@ -276,21 +276,21 @@ export class World {
     let observers: readonly Observer[] | undefined;
     const all = (): readonly Observer[] =>
       (observers ??= [
-        this.#relation,
+        this.#refinement,
         this.#watches,
         this.#queues,
         this.#patience,
         this.#paths,
         this.#memberPaths,
         this.clients.observer,
-        this.snares,
+        this.effectTriggers,
       ]);
     return {
       started: (process, loaded, context) => {
-        const begun = this.#forming.runs(process, this.#revision);
+        const begun = this.#bootstrapChecker.replicaStarted(process, this.#revision);
         if (begun !== undefined) {
           this.coverage.count(begun.ahead ? 'history begun' : 'history begun behind an older one');
-          this.#replays.set(process.genesis.incarnation, new Replay(loaded));
+          this.#replays.set(process.genesis.incarnation, new ReplayChecker(loaded));
           this.clients.incarnationChanged(process.genesis.incarnation, begun.ahead, this.parameters.holdMs);
         }
         this.#opened(process);
@@ -298,12 +298,12 @@ export class World {
         for (const each of all()) each.started(process, loaded, context);
       },
       stepped: (step) => {
-        this.story.stepped(step);
-        checkSizes(step, this.fault, this.coverage);
+        this.trace.stepped(step);
+        checkSizes(step, this.report, this.coverage);
         this.#safety(step.process).stepped(step);
         for (const each of all()) each.stepped(step);
         this.#note(step);
-        this.moments.stepped(step);
+        this.stepTriggers.stepped(step);
       },
       ended: (process) => {
         this.#safety(process).ended();
@@ -322,10 +322,10 @@ export class World {
     if (left !== undefined) this.#fail('check', { code: 'LEAK', text: `the disk of ${node} after a start: ${left}` });
   }
 
-  #safety({ genesis }: Process): Safety {
+  #safety({ genesis }: Process): SafetyChecker {
     const known = this.#safeties.get(genesis.incarnation);
     if (known !== undefined) return known;
-    const safety = new Safety(this.fault, {
+    const safety = new SafetyChecker(this.report, {
       entry: (entry, command, revision) => {
         this.#revision = Math.max(this.#revision, revision);
         this.#replays.get(genesis.incarnation)?.committed(entry, command);
@@ -347,16 +347,16 @@ export class World {
     const { base, start } = process.genesis.history;
     const { log } = context.raft;
     this.#admitted.note(context.raft);
-    this.#revision = Math.max(this.#revision, base + log.anchor.index + log.entries.length - start);
+    this.#revision = Math.max(this.#revision, base + log.compactionPoint.index + log.entries.length - start);
   }
 
-  #ended(member: SimMember, ending: Ending): void {
+  #ended(member: SimMember, ending: ExitReason): void {
     const random = createRandom(nextUint32(stream(this.parameters.seed, `${member.node} ${this.scheduler.count}`)));
-    const again = between(random, ...RESTART_MS);
+    const restartMs = between(random, ...RESTART_MS);
     switch (ending.type) {
       case 'stopped':
         this.coverage.count('stopped in order');
-        this.startLater(member, again);
+        this.startLater(member, restartMs);
         return;
       case 'assertion':
         this.asserted(ending.error);
@@ -364,28 +364,28 @@ export class World {
       case 'disk': {
         const injected = 'code' in ending.error && (ending.error.code === 'EIO' || ending.error.code === 'ENOSPC');
         if (!injected) this.asserted(ending.error);
-        else this.startLater(member, again);
+        else this.startLater(member, restartMs);
         return;
       }
       case 'refused':
-        this.#refused(member, ending, again);
+        this.#refused(member, ending, restartMs);
     }
   }
 
-  #refused(member: SimMember, ending: Extract<Ending, { type: 'refused' }>, again: number): void {
+  #refused(member: SimMember, ending: Extract<ExitReason, { type: 'refused' }>, restartMs: number): void {
     if (ending.where === 'forming' && ending.message.includes('wall clock')) {
       // The operator corrects the clocks, as the error message advises.
       this.coverage.count('forming refused for its clocks');
       for (const each of this.members) each.machine.jumpWall(START_UNIX_MS + this.scheduler.now - each.machine.wallMs);
-      this.#forming.clocksSet();
-      this.startLater(member, again);
+      this.#bootstrapChecker.clocksSet();
+      this.startLater(member, restartMs);
       return;
     }
-    if (member.flipped || (member.wiped && ending.where === 'forming')) {
+    if (member.corrupted || (member.wiped && ending.where === 'forming')) {
       this.coverage.count(member.wiped ? 'wiped member refused' : 'damaged directory refused');
       member.gone = true;
       return;
     }
-    this.fault({ code: 'REFUSED', text: `${member.node}: ${ending.message}` });
+    this.report({ code: 'REFUSED', text: `${member.node}: ${ending.message}` });
   }
 }

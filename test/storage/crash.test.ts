@@ -16,7 +16,7 @@ import { createMemoryDisk, openMemoryStore } from '../../src/testing/memory-stor
 import {
   B,
   C,
-  cutAt,
+  snapshotAt,
   domainRecord,
   entries,
   EXPECTED,
@@ -50,7 +50,7 @@ async function operations(source: Store): Promise<Operation[]> {
   const reports = new Reports();
   source.listen(reports);
   source.write(logWrite(1, 1, entries(1, 20, 1)));
-  source.cut(cutAt(20, 1, { put: Array.from({ length: 9 }, (_, i) => domainRecord(`s/${i}`, i + 1)) }));
+  source.saveSnapshot(snapshotAt(20, 1, { put: Array.from({ length: 9 }, (_, i) => domainRecord(`s/${i}`, i + 1)) }));
   await reports.until('cut 20');
   const [whole] = await readChunks(source.openSnapshot(), 1_000_000);
   if (whole === undefined) throw new Error('no snapshot');
@@ -76,29 +76,29 @@ async function operations(source: Store): Promise<Operation[]> {
       },
     };
   };
-  const cut = (...given: Parameters<typeof cutAt>) => ({
+  const cut = (...given: Parameters<typeof snapshotAt>) => ({
     report: `cut ${given[0]}`,
     submit: (store: Store) => {
-      store.cut(cutAt(...given));
+      store.saveSnapshot(snapshotAt(...given));
     },
   });
   return [
     write(1, entries(1, 4, 1), { hard: hard(1, B) }),
     write(1, entries(5, 8, 1), { hard: hard(1, B) }),
-    write(2, entries(7, 9, 2), { cutFrom: 7 }),
+    write(2, entries(7, 9, 2), { truncateFrom: 7 }),
     cut(6, 1, { put: [domainRecord('x', 2), domainRecord('y', 3)] }),
     write(3, entries(10, 11, 3), { hard: hard(3, C) }),
     cut(8, 2, { put: [finishedRecord(8)], remove: [{ type: 'domain', domain: 'x' as Domain }], keepFrom: 5 }),
-    write(4, entries(9, 9, 4), { cutFrom: 9 }),
+    write(4, entries(9, 9, 4), { truncateFrom: 9 }),
     // Beyond the snapshot that is installed next: uncommitted, and dropped with the rest.
     write(4, entries(10, 22, 4)),
     ...chunks,
     write(5, entries(21, 22, 5), { install: meta(20, 1), hard: hard(5, B) }),
     write(5, entries(23, 25, 5), { hard: hard(5, B) }),
-    write(6, [], { cutFrom: 24 }),
+    write(6, [], { truncateFrom: 24 }),
     cut(22, 5, { put: [domainRecord('z', 22)], keepFrom: 23 }),
     write(6, [], { hard: hard(6, B) }),
-    write(7, entries(23, 24, 7), { cutFrom: 23 }),
+    write(7, entries(23, 24, 7), { truncateFrom: 23 }),
   ];
 }
 

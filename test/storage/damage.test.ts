@@ -33,7 +33,7 @@ async function start(path: string): Promise<Loaded | DirectoryRefused> {
 }
 
 /** What is wrong with what a start found, if anything. */
-function fault(member: MemberImage, loaded: Loaded): string | undefined {
+function problemIn(member: MemberImage, loaded: Loaded): string | undefined {
   const { entries, hard, state, unacknowledged } = member;
   const found = loaded.entries;
   const all = [...entries, ...unacknowledged.entries];
@@ -48,7 +48,7 @@ function fault(member: MemberImage, loaded: Loaded): string | undefined {
 }
 
 /** Starts from the damaged directory; `twice`: what was refused must not be accepted the second time. */
-async function judge(
+async function checkStart(
   member: MemberImage,
   directory: ImageDirectory,
   what: string,
@@ -67,7 +67,7 @@ async function judge(
       if (!directory.touched(change)) break;
       continue;
     }
-    const wrong = fault(member, loaded);
+    const wrong = problemIn(member, loaded);
     if (wrong !== undefined) throw new Error(`${what}, ${time} start: ${wrong}`);
     const all = member.entries.length + member.unacknowledged.entries.length;
     outcome = loaded.entries.length < all ? 'shorter' : 'complete';
@@ -102,17 +102,17 @@ interface Case {
 }
 
 /** Judges all, several at a time: a start waits for LevelDB's thread most of the time. */
-async function judgeAll(member: MemberImage, cases: Iterable<Case>): Promise<Tally> {
+async function checkAllStarts(member: MemberImage, cases: Iterable<Case>): Promise<Tally> {
   const tally = new Tally();
   const iterator = cases[Symbol.iterator]();
-  let judged = 0;
+  let checked = 0;
   const worker = async () => {
     const directory = new ImageDirectory(member.image);
     for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
       const { file, what, bytes } = next.value;
       // A second start of every eighth is enough: what it can find depends on the kind of damage, not on the byte.
-      const twice = judged++ % 8 === 0;
-      tally.add(file, await judge(member, directory, `${file} ${what}`, new Map([[file, bytes]]), twice));
+      const twice = checked++ % 8 === 0;
+      tally.add(file, await checkStart(member, directory, `${file} ${what}`, new Map([[file, bytes]]), twice));
     }
   };
   await Promise.all([worker(), worker(), worker()]);
@@ -144,7 +144,7 @@ afterAll(async () => {
 describe('a member that was killed', () => {
   it('starts from an undamaged copy', async () => {
     expect([...killed.image.keys()].some((file) => file.endsWith('.ldb'))).toBe(true);
-    expect(await judge(killed, new ImageDirectory(killed.image), 'undamaged', new Map())).toBe('complete');
+    expect(await checkStart(killed, new ImageDirectory(killed.image), 'undamaged', new Map())).toBe('complete');
   });
 
   it('with any byte changed is refused or complete', async () => {
@@ -152,7 +152,7 @@ describe('a member that was killed', () => {
       what: `with byte ${at} changed`,
       bytes: flipped(bytes, at),
     }));
-    (await judgeAll(killed, cases)).print(`one bit of each byte flipped (${SPARSE})`);
+    (await checkAllStarts(killed, cases)).print(`one bit of each byte flipped (${SPARSE})`);
   }, 180_000);
 
   it('with any file cut at any length is refused, complete, or without what was never acknowledged', async () => {
@@ -160,12 +160,12 @@ describe('a member that was killed', () => {
       what: `cut to ${at} bytes`,
       bytes: bytes.subarray(0, at),
     }));
-    (await judgeAll(killed, cases)).print(`each file cut at each length (${SPARSE})`);
+    (await checkAllStarts(killed, cases)).print(`each file cut at each length (${SPARSE})`);
   }, 180_000);
 
   it('without any one of its files is refused or complete', async () => {
     for (const file of killed.image.keys()) {
-      const outcome = await judge(
+      const outcome = await checkStart(
         killed,
         new ImageDirectory(killed.image),
         `${file} removed`,
@@ -256,7 +256,7 @@ describe('a member that lost power', () => {
       const loaded = await start(directory.path);
       if (loaded instanceof DirectoryRefused) lost.refused++;
       else {
-        const last = loaded.entries.at(-1)?.index ?? loaded.anchor.index;
+        const last = loaded.entries.at(-1)?.index ?? loaded.compactionPoint.index;
         expect(last).toBeGreaterThanOrEqual(killed.oldLast);
         expect(loaded.entries).toEqual(
           [...killed.entries, ...killed.unacknowledged.entries].slice(0, loaded.entries.length),

@@ -7,10 +7,10 @@ import { blockKey, firstOfBlockKey, metaKey, tableKey } from '../../src/storage/
 import { decodeBlock, encodeBlock } from '../../src/storage/format/log-block.js';
 import { decodeMarkFile, encodeMarkSlot } from '../../src/storage/format/mark.js';
 import {
-  decodeCutMeta,
+  decodeTableMeta,
   decodeHardState,
   decodePointer,
-  encodeCutMeta,
+  encodeTableMeta,
   encodeHardState,
   encodePointer,
   sealGenesis,
@@ -85,12 +85,12 @@ describe('bytes on disk', () => {
       snapshot: { ...meta(9, 3), configuration: joint, configurationIndex: 7 },
       incarnation: GENESIS.incarnation,
       history: GENESIS.history,
-      anchor: { index: 4, term: 2, chain: 99 },
+      compactionPoint: { index: 4, term: 2, chain: 99 },
       count: 3,
       sum: { high: 0xffffffff, low: 1 },
       summary: SUMMARY,
     };
-    expect(decodeCutMeta(encodeCutMeta(cut))).toEqual(cut);
+    expect(decodeTableMeta(encodeTableMeta(cut))).toEqual(cut);
     expect(CONFIGURATION.voters).toHaveLength(3);
   });
 

@@ -7,11 +7,11 @@ import type { Revision } from '../../src/base/revision.js';
 import type { FinishedRequest, StateLimits, StateRecord, StateSummary } from '../../src/lease/types.js';
 import type { Configuration, Entry, HardState, LogWrite, Member, SnapshotMeta } from '../../src/raft/types.js';
 import type { SnapshotReader, StoreListener } from '../../src/replica/ports.js';
-import type { Cut, Genesis, SnapshotChunk } from '../../src/replica/types.js';
-import type { Expected } from '../../src/storage/directory.js';
+import type { SnapshotWrite, Genesis, SnapshotChunk } from '../../src/replica/types.js';
+import type { ExpectedOwner } from '../../src/storage/directory.js';
 import { encodeConfiguration } from '../../src/wire/record/configuration.js';
 
-export const EXPECTED: Expected = { cluster: 'test', node: 'a' as NodeId };
+export const EXPECTED: ExpectedOwner = { cluster: 'test', node: 'a' as NodeId };
 
 export const member = (name: string): Member => ({
   node: name as NodeId,
@@ -65,7 +65,7 @@ export function configurationEntry(index: number, term: number, configuration: C
 
 /** A log write that neither truncates nor installs a snapshot, unless `more` says so. */
 export function logWrite(seq: number, term: number, written: readonly Entry[], more: Partial<LogWrite> = {}): LogWrite {
-  return { seq, hard: hard(term), cutFrom: undefined, entries: written, install: undefined, ...more };
+  return { seq, hard: hard(term), truncateFrom: undefined, entries: written, install: undefined, ...more };
 }
 
 export function meta(index: number, term: number): SnapshotMeta {
@@ -121,7 +121,7 @@ export function queueRecords(name: string, revision: number): StateRecord[] {
   return [
     { type: 'waiter', queuedAt: at, waiter },
     { type: 'coolDown', domain: of, coolDown: { domain: of, since: at, ms: 7 } },
-    { type: 'counting', domain: of, counting: { name: of, slots: 2, principal: 'p' } },
+    { type: 'semaphore', domain: of, semaphore: { name: of, slots: 2, principal: 'p' } },
   ];
 }
 
@@ -129,7 +129,11 @@ function requestId(number: number): RequestId {
   return `00000000-0000-4000-8000-${String(number).padStart(12, '0')}` as RequestId;
 }
 
-export function cutAt(index: number, term: number, more: Partial<Cut['changes'] & { keepFrom: number }> = {}): Cut {
+export function snapshotAt(
+  index: number,
+  term: number,
+  more: Partial<SnapshotWrite['changes'] & { keepFrom: number }> = {},
+): SnapshotWrite {
   const { keepFrom = 0, ...changes } = more;
   return { meta: meta(index, term), changes: { summary: SUMMARY, put: [], remove: [], ...changes }, keepFrom };
 }
@@ -157,7 +161,7 @@ export class Reports implements StoreListener {
     this.#add(`written ${seq}`);
   }
 
-  cutWritten(index: number): void {
+  snapshotWritten(index: number): void {
     this.#add(`cut ${index}`);
   }
 

@@ -10,25 +10,30 @@ import type { Entry } from '../../src/raft/types.js';
 import type { Database } from '../../src/storage/database.js';
 import { blockKey, firstOfBlockKey, metaKey, POINTER_KEY, tableKey } from '../../src/storage/format/keys.js';
 import { encodeBlock } from '../../src/storage/format/log-block.js';
-import { type ChainPosition, type CutMeta, encodeCutMeta, encodePointer } from '../../src/storage/format/records.js';
+import {
+  type ChainPosition,
+  type TableMeta,
+  encodeTableMeta,
+  encodePointer,
+} from '../../src/storage/format/records.js';
 import { loadLog } from '../../src/storage/load-log.js';
 import { loadTable } from '../../src/storage/load-table.js';
 import { TableSum } from '../../src/storage/table-sum.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import { encodeStateRecord } from '../../src/wire/record/state.js';
 import * as any from '../wire/arbitraries.js';
-import { blindly } from '../wire/mutations.js';
+import { mutateBytes } from '../wire/mutations.js';
 
 describe('the log', () => {
   it('with one value changed, exchanged or added is refused, or what was written', async () => {
     let refused = 0;
     await fc.assert(
       fc.asyncProperty(fc.nat(2 ** 31), any.seeds, async (logSeed, list) => {
-        const { anchor, values, entries } = randomLog(createRandom(logSeed));
-        expect((await loadLog(databaseOf(values), anchor)).entries).toEqual(entries);
+        const { compactionPoint, values, entries } = randomLog(createRandom(logSeed));
+        expect((await loadLog(databaseOf(values), compactionPoint)).entries).toEqual(entries);
         for (const seed of list) {
-          const wrong = changedLog(values, anchor, createRandom(seed));
-          const got = await refusedOr(loadLog(databaseOf(wrong), anchor));
+          const wrong = changedLog(values, compactionPoint, createRandom(seed));
+          const got = await refusedOr(loadLog(databaseOf(wrong), compactionPoint));
           if (got === undefined) refused++;
           else expect(got.entries).toEqual(entries);
         }
@@ -42,10 +47,10 @@ describe('the log', () => {
     const outcomes = { refused: 0, byChain: 0 };
     await fc.assert(
       fc.asyncProperty(fc.nat(2 ** 31), async (logSeed) => {
-        const { anchor, values, entries, last } = randomLog(createRandom(logSeed));
+        const { compactionPoint, values, entries, last } = randomLog(createRandom(logSeed));
         for (const lost of values.keys()) {
           const rest = new Map([...values].filter(([key]) => key !== lost));
-          const got = await refusedOr(loadLog(databaseOf(rest), anchor));
+          const got = await refusedOr(loadLog(databaseOf(rest), compactionPoint));
           if (got === undefined) outcomes.refused++;
           // MARK holds the last entry's chain value, and a start refuses a log that has another.
           else if (got.index.at(last.index)?.chain !== last.chain) outcomes.byChain++;
@@ -76,7 +81,7 @@ describe('the table', () => {
     let refused = 0;
     await fc.assert(
       fc.asyncProperty(
-        any.cutMeta,
+        any.tableMeta,
         fc.array(any.stateRecord, { minLength: 1, maxLength: 6 }),
         any.seeds,
         async (meta, all, list) => {
@@ -117,39 +122,39 @@ function databaseOf(values: Values): Database {
 
 /** A log of several writes, some of which superseded the tail of what was there. */
 function randomLog(random: Random): {
-  anchor: ChainPosition;
+  compactionPoint: ChainPosition;
   values: Values;
   entries: readonly Entry[];
   last: { index: number; chain: number };
 } {
-  const anchor = { index: nextInt(random, 0, 9), term: 1, chain: nextInt(random, 0, 2 ** 31) };
+  const compactionPoint = { index: nextInt(random, 0, 9), term: 1, chain: nextInt(random, 0, 2 ** 31) };
   const values = new Map<string, Uint8Array>();
   const entries: Entry[] = [];
   const chains: number[] = [];
   for (let write = nextInt(random, 1, 6), term = 1; write > 0; write--) {
     const keep = nextInt(random, 0, 3) === 0 ? nextInt(random, 0, entries.length) : entries.length;
     if (keep < entries.length) term++;
-    for (const key of values.keys()) if (key > hex(blockKey(anchor.index + keep + 1))) values.delete(key);
+    for (const key of values.keys()) if (key > hex(blockKey(compactionPoint.index + keep + 1))) values.delete(key);
     entries.length = chains.length = keep;
-    const first = anchor.index + keep + 1;
+    const first = compactionPoint.index + keep + 1;
     const added = Array.from({ length: nextInt(random, 1, 4) }, (_, at): Entry => {
       const payload = Uint8Array.from({ length: nextInt(random, 0, 12) }, () => nextInt(random, 0, 255));
       return { index: first + at, term, kind: payload.length === 0 ? 'noop' : 'command', payload };
     });
-    const { value, chains: more } = encodeBlock(first, chains.at(-1) ?? anchor.chain, added);
+    const { value, chains: more } = encodeBlock(first, chains.at(-1) ?? compactionPoint.chain, added);
     values.set(hex(blockKey(first)), value);
     entries.push(...added);
     chains.push(...more);
   }
   return {
-    anchor,
+    compactionPoint,
     values,
     entries,
-    last: { index: anchor.index + entries.length, chain: chains.at(-1) ?? anchor.chain },
+    last: { index: compactionPoint.index + entries.length, chain: chains.at(-1) ?? compactionPoint.chain },
   };
 }
 
-function changedLog(values: Values, anchor: ChainPosition, random: Random): Values {
+function changedLog(values: Values, compactionPoint: ChainPosition, random: Random): Values {
   const keys = [...values.keys()];
   const key = keys[nextInt(random, 0, keys.length - 1)] ?? '';
   const other = keys[nextInt(random, 0, keys.length - 1)] ?? '';
@@ -161,15 +166,15 @@ function changedLog(values: Values, anchor: ChainPosition, random: Random): Valu
       wrong.set(other, value);
       break;
     case 1:
-      wrong.set(hex(blockKey(anchor.index + nextInt(random, 0, 20))), value);
+      wrong.set(hex(blockKey(compactionPoint.index + nextInt(random, 0, 20))), value);
       break;
     default:
-      wrong.set(key, blindly(value, another, random));
+      wrong.set(key, mutateBytes(value, another, random));
   }
   return wrong;
 }
 
-function tableOf(meta: CutMeta, all: readonly StateRecord[]): Values {
+function tableOf(meta: TableMeta, all: readonly StateRecord[]): Values {
   const prefix = 7;
   const sum = new TableSum();
   const values = new Map<string, Uint8Array>();
@@ -179,7 +184,7 @@ function tableOf(meta: CutMeta, all: readonly StateRecord[]): Values {
     values.set(hex(tableKey(prefix, key)), value);
   }
   values.set(hex(POINTER_KEY), encodePointer(prefix));
-  values.set(hex(metaKey(prefix)), encodeCutMeta({ ...meta, prefix, count: sum.count, sum: sum.sum }));
+  values.set(hex(metaKey(prefix)), encodeTableMeta({ ...meta, prefix, count: sum.count, sum: sum.sum }));
   return values;
 }
 
@@ -199,10 +204,10 @@ function changedTable(values: Values, random: Random): Values {
       break;
     case 2:
       wrong.delete(key);
-      wrong.set(hex(blindly(unhex(key), unhex(other), random)), value);
+      wrong.set(hex(mutateBytes(unhex(key), unhex(other), random)), value);
       break;
     default:
-      wrong.set(key, blindly(value, another, random));
+      wrong.set(key, mutateBytes(value, another, random));
   }
   return wrong;
 }

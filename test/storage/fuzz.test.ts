@@ -18,10 +18,10 @@ import {
   type NumberedMark,
 } from '../../src/storage/format/mark.js';
 import {
-  decodeCutMeta,
+  decodeTableMeta,
   decodeHardState,
   decodePointer,
-  encodeCutMeta,
+  encodeTableMeta,
   encodeHardState,
   encodePointer,
   sealGenesis,
@@ -29,7 +29,7 @@ import {
 } from '../../src/storage/format/records.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import * as any from '../wire/arbitraries.js';
-import { blindly } from '../wire/mutations.js';
+import { mutateBytes } from '../wire/mutations.js';
 import { expectSane } from '../wire/sane.js';
 
 interface Sealed<T> {
@@ -78,7 +78,7 @@ const records: Readonly<Record<string, Sealed<unknown>>> = {
   'hard state': sealed(hardState, encodeHardState, decodeHardState),
   Genesis: sealed(any.genesis, sealGenesis, unsealGenesis, { fixed: false }),
   pointer: sealed(any.count, encodePointer, decodePointer),
-  'meta record of a cut': sealed(any.cutMeta, encodeCutMeta, decodeCutMeta, { fixed: false }),
+  'meta record of a cut': sealed(any.tableMeta, encodeTableMeta, decodeTableMeta, { fixed: false }),
   IDENTITY: sealed(identity, encodeIdentity, decodeIdentity, { seal: checksumInLastLine }),
   'log block': sealed(
     block,
@@ -98,7 +98,7 @@ describe.each(Object.entries(records))('%s', (_name, { values, encode, decode, s
         const bytes = encode(value);
         expect(decode(bytes)).toEqual(value);
         for (const seed of list) {
-          const wrong = blindly(bytes, encode(other), createRandom(seed));
+          const wrong = mutateBytes(bytes, encode(other), createRandom(seed));
           if (isDeepStrictEqual(wrong, bytes) || isDeepStrictEqual(wrong, encode(other))) continue;
           expect(() => decode(wrong)).toThrow(CorruptBytes);
         }
@@ -112,7 +112,7 @@ describe.each(Object.entries(records))('%s', (_name, { values, encode, decode, s
     fc.assert(
       fc.property(values, values, any.seeds, (value, other, list) => {
         for (const seed of list) {
-          const wrong = seal(blindly(encode(value), encode(other), createRandom(seed)));
+          const wrong = seal(mutateBytes(encode(value), encode(other), createRandom(seed)));
           let got: unknown;
           try {
             got = decode(wrong);

@@ -102,8 +102,8 @@ describe('the first start', () => {
       memberA(directory),
     );
     const store = await openStore(path, EXPECTED);
-    const { anchor, hard, snapshot, summary } = store.loaded;
-    expect(anchor).toEqual({ index: 1_000, term: 7 });
+    const { compactionPoint, hard, snapshot, summary } = store.loaded;
+    expect(compactionPoint).toEqual({ index: 1_000, term: 7 });
     expect(hard).toEqual({ term: 7, vote: undefined });
     expect(snapshot).toMatchObject({ index: 1_000, term: 7, configurationIndex: 1_000 });
     expect(summary.holding).toBe(true);

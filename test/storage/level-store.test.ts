@@ -9,7 +9,7 @@ import { openStore } from '../../src/storage/open.js';
 import { nodeStorage } from '../../src/storage/ports.js';
 import {
   copyOf,
-  cutAt,
+  snapshotAt,
   domainRecord,
   entries,
   EXPECTED,
@@ -92,7 +92,7 @@ describe('store on disk', () => {
       const reports = new Reports();
       store.listen(reports);
       store.write(logWrite(1, 1, entries(1, 3, 1)));
-      store.cut(cutAt(3, 1, { put: [domainRecord('x', 2)] }));
+      store.saveSnapshot(snapshotAt(3, 1, { put: [domainRecord('x', 2)] }));
       await reports.until('cut 3');
       for (const chunk of await readChunks(store.openSnapshot(), 1_000)) store.stage(chunk);
       store.write(logWrite(2, 2, entries(4, 4, 2), { install: meta(3, 1) }));

@@ -10,7 +10,7 @@ import { nodeStorage } from '../../src/storage/ports.js';
 import {
   B,
   C,
-  cutAt,
+  snapshotAt,
   domainRecord,
   entries,
   EXPECTED,
@@ -72,8 +72,8 @@ export async function memberImage(stopped = false): Promise<MemberImage> {
   first.listen(earlier);
   first.write(logWrite(1, 1, entries(1, 6, 1), { hard: hard(1, B) }));
   await earlier.until('written 1');
-  first.cut(cutAt(4, 1, { put: [domainRecord('x', 2), domainRecord('y', 3), finishedRecord(4)] }));
-  first.write(logWrite(2, 2, entries(5, 8, 2), { cutFrom: 5 }));
+  first.saveSnapshot(snapshotAt(4, 1, { put: [domainRecord('x', 2), domainRecord('y', 3), finishedRecord(4)] }));
+  first.write(logWrite(2, 2, entries(5, 8, 2), { truncateFrom: 5 }));
   await earlier.until('written 2');
   await first.close();
 
@@ -82,8 +82,8 @@ export async function memberImage(stopped = false): Promise<MemberImage> {
   store.listen(reports);
   store.write(logWrite(1, 3, entries(9, 10, 3), { hard: hard(3, B) }));
   await reports.until('written 1');
-  store.cut(
-    cutAt(9, 3, { put: [domainRecord('z', 7)], remove: [{ type: 'domain', domain: 'y' as Domain }], keepFrom: 5 }),
+  store.saveSnapshot(
+    snapshotAt(9, 3, { put: [domainRecord('z', 7)], remove: [{ type: 'domain', domain: 'y' as Domain }], keepFrom: 5 }),
   );
   await reports.until('cut 9');
   const oldMark = readImage(path).get('MARK');
@@ -110,7 +110,7 @@ export async function memberImage(stopped = false): Promise<MemberImage> {
     hard: hard(5, C),
     state: {
       genesis,
-      snapshot: cutAt(9, 3).meta,
+      snapshot: snapshotAt(9, 3).meta,
       summary: store.loaded.summary,
       records: [domainRecord('x', 2), domainRecord('z', 7), finishedRecord(4)],
     },

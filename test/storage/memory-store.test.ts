@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createMemoryDisk, MemoryStore, openMemoryStore } from '../../src/testing/memory-store.js';
-import { cutAt, domainRecord, entries, GENESIS, hard, logWrite, B, Reports } from './fixtures.js';
+import { snapshotAt, domainRecord, entries, GENESIS, hard, logWrite, B, Reports } from './fixtures.js';
 import { storeSuite } from './store.suite.js';
 
 describe('memory store', () => {
@@ -40,13 +40,13 @@ describe('memory store', () => {
     });
 
     it('loses the write under way in a crash, or keeps it unreported', () => {
-      for (const underWay of ['lost', 'kept'] as const) {
+      for (const inFlight of ['lost', 'kept'] as const) {
         const { disk, store, reports } = start({ schedule: () => undefined });
         store.write(logWrite(1, 1, entries(1, 2, 1), { hard: hard(1, B) }));
-        store.crash({ lose: 'unsynced', underWay });
+        store.crash({ lose: 'unsynced', inFlight });
         const { entries: found, hard: kept } = start({}, disk).store.loaded;
-        expect(found).toEqual(underWay === 'kept' ? entries(1, 2, 1) : []);
-        expect(kept).toEqual(underWay === 'kept' ? hard(1, B) : hard(0));
+        expect(found).toEqual(inFlight === 'kept' ? entries(1, 2, 1) : []);
+        expect(kept).toEqual(inFlight === 'kept' ? hard(1, B) : hard(0));
         expect(reports.lines).toEqual([]);
       }
     });
@@ -74,10 +74,10 @@ describe('memory store', () => {
 
     it('may lose an unsynced snapshot and keep later synced ones, which a start rejects', async () => {
       let cuts = 0;
-      const { disk, store, reports } = start({ sync: (kind) => kind !== 'cut' || ++cuts > 1 });
+      const { disk, store, reports } = start({ sync: (kind) => kind !== 'saveSnapshot' || ++cuts > 1 });
       store.write(logWrite(1, 1, entries(1, 9, 1)));
-      store.cut(cutAt(3, 1, { put: [domainRecord('x', 2)] }));
-      store.cut(cutAt(5, 1, { put: [domainRecord('y', 5)] }));
+      store.saveSnapshot(snapshotAt(3, 1, { put: [domainRecord('x', 2)] }));
+      store.saveSnapshot(snapshotAt(5, 1, { put: [domainRecord('y', 5)] }));
       await reports.until('cut 5');
       store.crash();
       expect(() => openMemoryStore(disk)).toThrow(/count or sum/);

@@ -78,33 +78,33 @@ class Said {
   }
 
   /** Text that is equal when the disk holds exactly this, from `anchor` on. */
-  text(anchor: number): string {
+  text(compactionPoint: number): string {
     const records = [...this.records].sort(([a], [b]) => (a < b ? -1 : 1));
-    return JSON.stringify([this.terms.slice(anchor), this.hard, this.applied, records]);
+    return JSON.stringify([this.terms.slice(compactionPoint), this.hard, this.applied, records]);
   }
 }
 
 /** Takes in what a run said, then opens the directory and holds it against that. Returns what the disk turned out to hold. */
 async function check(path: string, before: Said, lines: readonly string[], payload: number): Promise<Said> {
   const acknowledged = before.copy();
-  let underWay: string | undefined;
+  let inFlight: string | undefined;
   for (const line of lines) {
-    if (line === 'acknowledged' && underWay !== undefined) {
-      acknowledged.apply(underWay);
+    if (line === 'acknowledged' && inFlight !== undefined) {
+      acknowledged.apply(inFlight);
       acknowledged.acknowledged++;
-      underWay = undefined;
-    } else if (/^(write|cut) /.test(line)) underWay = line;
+      inFlight = undefined;
+    } else if (/^(write|cut) /.test(line)) inFlight = line;
   }
   const withLast = acknowledged.copy();
-  if (underWay !== undefined) withLast.apply(underWay);
+  if (inFlight !== undefined) withLast.apply(inFlight);
   const store = await openStore(path, EXPECTED);
   await store.close();
-  const { anchor, entries, hard: found, snapshot, records } = store.loaded;
+  const { compactionPoint, entries, hard: found, snapshot, records } = store.loaded;
   for (const one of entries)
     expect(isDeepStrictEqual(one, entry(one.index, one.term, payload)), `entry ${one.index}`).toBe(true);
-  expect(anchor.index).toBeLessThanOrEqual(snapshot.index);
+  expect(compactionPoint.index).toBeLessThanOrEqual(snapshot.index);
   const onDisk = new Said();
-  onDisk.terms = [...acknowledged.terms.slice(0, anchor.index), ...entries.map((one) => one.term)];
+  onDisk.terms = [...acknowledged.terms.slice(0, compactionPoint.index), ...entries.map((one) => one.term)];
   onDisk.hard = found;
   onDisk.applied = snapshot.index;
   for (const record of records) {
@@ -112,7 +112,9 @@ async function check(path: string, before: Said, lines: readonly string[], paylo
     expect(record).toEqual(domainRecord(record.domain, record.lease.token));
     onDisk.records.set(record.domain, record.lease.token);
   }
-  expect([acknowledged, withLast].map((said) => said.text(anchor.index))).toContain(onDisk.text(anchor.index));
+  expect([acknowledged, withLast].map((said) => said.text(compactionPoint.index))).toContain(
+    onDisk.text(compactionPoint.index),
+  );
   onDisk.acknowledged = acknowledged.acknowledged;
   return onDisk;
 }

@@ -21,7 +21,7 @@ export interface Running {
 }
 
 /** Tracks the open stores of a suite, and closes any that a test leaves open. */
-export class Runs {
+export class OpenStores {
   readonly #open: Store[] = [];
 
   constructor() {

@@ -4,7 +4,7 @@ import type { Store } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
 import {
   B,
-  cutAt,
+  snapshotAt,
   domainRecord,
   entries,
   hard,
@@ -14,14 +14,16 @@ import {
   type Reports,
   SUMMARY,
 } from './fixtures.js';
-import { type Directory, Runs } from './runs.js';
+import { type Directory, OpenStores } from './runs.js';
 
 export function snapshotSuite(make: () => Promise<Directory>): void {
-  const runs = new Runs();
+  const runs = new OpenStores();
 
   const fill = async (store: Store, reports: Reports, count: number) => {
     store.write(logWrite(1, 1, entries(1, count + 1, 1)));
-    store.cut(cutAt(count, 1, { put: Array.from({ length: count }, (_, i) => domainRecord(`d/${1000 + i}`, i + 1)) }));
+    store.saveSnapshot(
+      snapshotAt(count, 1, { put: Array.from({ length: count }, (_, i) => domainRecord(`d/${1000 + i}`, i + 1)) }),
+    );
     await reports.until(`cut ${count}`);
   };
 
@@ -32,7 +34,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     const reader = store.openSnapshot();
     const unread = store.openSnapshot();
     const first = await reader.next(1_000);
-    store.cut(cutAt(51, 1, { put: [domainRecord('d/1049', 999), domainRecord('zz', 1000)] }));
+    store.saveSnapshot(snapshotAt(51, 1, { put: [domainRecord('d/1049', 999), domainRecord('zz', 1000)] }));
     await reports.until('cut 51');
     const rest = await readChunks(reader, 1_000);
     const late = await readChunks(unread, 1_000);
@@ -63,7 +65,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     const directory = await make();
     const target = await runs.start(directory);
     target.store.write(logWrite(1, 1, entries(1, 5, 1)));
-    target.store.cut(cutAt(2, 1, { put: [domainRecord('old', 2)] }));
+    target.store.saveSnapshot(snapshotAt(2, 1, { put: [domainRecord('old', 2)] }));
     await target.reports.until('cut 2');
     const stage = async (wanted: readonly SnapshotChunk[]) => {
       for (const chunk of wanted) target.store.stage(chunk);
@@ -83,14 +85,14 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     expect(loaded).toEqual({
       genesis: directory.genesis,
       hard: hard(6, B),
-      anchor: { index: 50, term: 1 },
+      compactionPoint: { index: 50, term: 1 },
       entries: entries(51, 52, 6),
       snapshot: meta(50, 1),
       summary: SUMMARY,
       records: expected,
     });
     const again = await runs.start(directory);
-    again.store.cut(cutAt(52, 6, { put: [domainRecord('d/1000', 52)] }));
+    again.store.saveSnapshot(snapshotAt(52, 6, { put: [domainRecord('d/1000', 52)] }));
     await again.reports.until('cut 52');
     expect((await runs.reopened(directory, again.store)).records).toEqual([
       domainRecord('d/1000', 52),
@@ -140,7 +142,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     const { chunks, directory, stage, store, reports } = await follower();
     await stage(chunks);
     store.write(logWrite(2, 6, [], { install: meta(50, 1) }));
-    store.cut(cutAt(5, 1, { put: [domainRecord('old', 5)] }));
+    store.saveSnapshot(snapshotAt(5, 1, { put: [domainRecord('old', 5)] }));
     await expect(reports.until('cut 5')).rejects.toThrow(/snapshot at 5 is older than the state table at 50/);
     const loaded = await runs.killed(directory, store);
     expect(loaded.snapshot).toEqual(meta(50, 1));

@@ -5,13 +5,13 @@ import type { Domain } from '../../src/base/ids.js';
 import type { Entry, Member } from '../../src/raft/types.js';
 import type { Store } from '../../src/replica/ports.js';
 import type { Loaded } from '../../src/replica/types.js';
-import { C, cutAt, domainRecord, entries, hard, logWrite, type Reports } from './fixtures.js';
+import { C, snapshotAt, domainRecord, entries, hard, logWrite, type Reports } from './fixtures.js';
 
 /** One operation on a store. */
 export type Step =
   | { readonly type: 'append'; readonly count: number; readonly newTerm: boolean; readonly vote: boolean }
   | { readonly type: 'truncate'; readonly back: number; readonly count: number }
-  | { readonly type: 'cut'; readonly behind: number; readonly keep: number; readonly domain: number }
+  | { readonly type: 'saveSnapshot'; readonly behind: number; readonly keep: number; readonly domain: number }
   | { readonly type: 'kill' }
   | { readonly type: 'stop' };
 
@@ -20,7 +20,7 @@ const small = (max: number) => fc.integer({ min: 0, max });
 export const stepArbitrary: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ type: fc.constant('append' as const), count: small(5), newTerm: fc.boolean(), vote: fc.boolean() }),
   fc.record({ type: fc.constant('truncate' as const), back: small(7), count: small(4) }),
-  fc.record({ type: fc.constant('cut' as const), behind: small(4), keep: small(6), domain: small(3) }),
+  fc.record({ type: fc.constant('saveSnapshot' as const), behind: small(4), keep: small(6), domain: small(3) }),
   fc.constantFrom({ type: 'kill' as const }, { type: 'stop' as const }),
 );
 
@@ -54,13 +54,13 @@ export class Model {
         this.#write(store, undefined, step.count);
         return;
       case 'truncate': {
-        const cutFrom = Math.max(this.#applied + 1, last - step.back);
+        const truncateFrom = Math.max(this.#applied + 1, last - step.back);
         this.#newTerm();
-        this.#log.length = Math.min(last, cutFrom - 1);
-        this.#write(store, Math.min(cutFrom, last + 1), step.count);
+        this.#log.length = Math.min(last, truncateFrom - 1);
+        this.#write(store, Math.min(truncateFrom, last + 1), step.count);
         return;
       }
-      case 'cut': {
+      case 'saveSnapshot': {
         const index = Math.max(this.#applied, last - step.behind);
         const domain = `d${step.domain}`;
         this.#applied = index;
@@ -72,7 +72,9 @@ export class Model {
           token === undefined
             ? { remove: [{ type: 'domain' as const, domain: domain as Domain }] }
             : { put: [domainRecord(domain, token)] };
-        store.cut(cutAt(index, this.#log[index - 1]?.term ?? 0, { ...changes, keepFrom: this.#keepFrom }));
+        store.saveSnapshot(
+          snapshotAt(index, this.#log[index - 1]?.term ?? 0, { ...changes, keepFrom: this.#keepFrom }),
+        );
         // Two snapshots at one index have identical reports, so `settled` waits for this write instead.
         this.#write(store, undefined, 0);
         return;
@@ -82,9 +84,9 @@ export class Model {
 
   compare(loaded: Loaded): void {
     expect(loaded.hard).toEqual(hard(this.#wrote ? this.#term : 0, this.#vote));
-    expect(loaded.anchor.index).toBeLessThanOrEqual(Math.max(0, this.#keepFrom - 1));
-    expect(loaded.entries).toEqual(this.#log.slice(loaded.anchor.index));
-    expect(loaded.anchor.term).toBe(this.#log[loaded.anchor.index - 1]?.term ?? 0);
+    expect(loaded.compactionPoint.index).toBeLessThanOrEqual(Math.max(0, this.#keepFrom - 1));
+    expect(loaded.entries).toEqual(this.#log.slice(loaded.compactionPoint.index));
+    expect(loaded.compactionPoint.term).toBe(this.#log[loaded.compactionPoint.index - 1]?.term ?? 0);
     expect(loaded.snapshot.index).toBe(this.#applied);
     expect(loaded.records).toEqual([...this.#records].sort().map(([domain, token]) => domainRecord(domain, token)));
   }
@@ -94,10 +96,10 @@ export class Model {
     this.#vote = undefined;
   }
 
-  #write(store: Store, cutFrom: number | undefined, count: number): void {
+  #write(store: Store, truncateFrom: number | undefined, count: number): void {
     const added = entries(this.#log.length + 1, this.#log.length + count, this.#term);
     this.#log.push(...added);
     this.#wrote = true;
-    store.write(logWrite(++this.#seq, this.#term, added, { cutFrom, hard: hard(this.#term, this.#vote) }));
+    store.write(logWrite(++this.#seq, this.#term, added, { truncateFrom, hard: hard(this.#term, this.#vote) }));
   }
 }

@@ -10,7 +10,7 @@ import {
   B,
   C,
   configurationEntry,
-  cutAt,
+  snapshotAt,
   domainRecord,
   entries,
   entry,
@@ -22,12 +22,12 @@ import {
   queueRecords,
   SUMMARY,
 } from './fixtures.js';
-import { type Directory, Runs } from './runs.js';
+import { type Directory, OpenStores } from './runs.js';
 import { snapshotSuite } from './snapshot.suite.js';
 import { Model, stepArbitrary } from './store.model.js';
 
 export function storeSuite(make: () => Promise<Directory>, sequences: number): void {
-  const runs = new Runs();
+  const runs = new OpenStores();
 
   describe('log', () => {
     it('starts from Genesis', async () => {
@@ -36,7 +36,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect(store.loaded).toEqual({
         genesis: directory.genesis,
         hard: hard(0),
-        anchor: { index: 0, term: 0 },
+        compactionPoint: { index: 0, term: 0 },
         entries: [],
         snapshot: {
           ...meta(0, 0),
@@ -64,7 +64,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       const loaded = await runs.killed(directory, store);
       expect(loaded.entries).toEqual(written);
       expect(loaded.hard).toEqual(hard(3, C));
-      expect(loaded.anchor).toEqual({ index: 0, term: 0 });
+      expect(loaded.compactionPoint).toEqual({ index: 0, term: 0 });
     });
 
     it('reports in submission order, even for merged writes', async () => {
@@ -72,10 +72,10 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 2, 1)));
       store.write(logWrite(2, 1, entries(3, 4, 1)));
-      store.cut(cutAt(3, 1, { put: [domainRecord('x', 2)] }));
-      store.write(logWrite(3, 2, entries(4, 4, 2), { cutFrom: 4 }));
+      store.saveSnapshot(snapshotAt(3, 1, { put: [domainRecord('x', 2)] }));
+      store.write(logWrite(3, 2, entries(4, 4, 2), { truncateFrom: 4 }));
       store.write(logWrite(4, 2, entries(5, 6, 2)));
-      store.write(logWrite(5, 3, entries(6, 6, 3), { cutFrom: 6 }));
+      store.write(logWrite(5, 3, entries(6, 6, 3), { truncateFrom: 6 }));
       await reports.until('written 5');
       expect(reports.lines).toEqual(['written 1', 'written 2', 'cut 3', 'written 3', 'written 4', 'written 5']);
       const loaded = await runs.killed(directory, store);
@@ -90,13 +90,13 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       await reports.until('written 1');
       store.write(logWrite(2, 1, entries(11, 20, 1)));
       await reports.until('written 2');
-      store.write(logWrite(3, 2, entries(15, 16, 2), { cutFrom: 15 }));
+      store.write(logWrite(3, 2, entries(15, 16, 2), { truncateFrom: 15 }));
       await reports.until('written 3');
-      store.write(logWrite(4, 3, entries(15, 15, 3), { cutFrom: 15 }));
+      store.write(logWrite(4, 3, entries(15, 15, 3), { truncateFrom: 15 }));
       await reports.until('written 4');
-      store.write(logWrite(5, 4, entries(4, 4, 4), { cutFrom: 4 }));
+      store.write(logWrite(5, 4, entries(4, 4, 4), { truncateFrom: 4 }));
       await reports.until('written 5');
-      store.write(logWrite(6, 4, [], { cutFrom: 3 }));
+      store.write(logWrite(6, 4, [], { truncateFrom: 3 }));
       await reports.until('written 6');
       expect((await runs.killed(directory, store)).entries).toEqual(entries(1, 2, 1));
       const again = await runs.start(directory);
@@ -108,8 +108,8 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
     it('ignores a truncation beyond its end', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
-      store.write(logWrite(1, 1, entries(1, 2, 1), { cutFrom: 1 }));
-      store.write(logWrite(2, 1, entries(3, 3, 1), { cutFrom: 3 }));
+      store.write(logWrite(1, 1, entries(1, 2, 1), { truncateFrom: 1 }));
+      store.write(logWrite(2, 1, entries(3, 3, 1), { truncateFrom: 3 }));
       await reports.until('written 2');
       expect((await runs.reopened(directory, store)).entries).toEqual(entries(1, 3, 1));
     });
@@ -120,10 +120,10 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 9, 1)));
-      store.cut(cutAt(4, 1, { put: [domainRecord('x', 2), domainRecord('y', 3), finishedRecord(3, 4)] }));
+      store.saveSnapshot(snapshotAt(4, 1, { put: [domainRecord('x', 2), domainRecord('y', 3), finishedRecord(3, 4)] }));
       const summary = { forgotten: 7 as Revision, holding: true, limits: { ...LIMITS, finishedRequests: 5 } };
-      store.cut(
-        cutAt(8, 1, {
+      store.saveSnapshot(
+        snapshotAt(8, 1, {
           summary,
           put: [domainRecord('x', 6), finishedRecord(8)],
           remove: [
@@ -145,19 +145,19 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 9, 1)));
-      store.cut(cutAt(4, 1, { put: [domainRecord('x', 2), finishedRecord(3), ...queueRecords('x', 3)] }));
-      store.cut(cutAt(6, 1, { put: queueRecords('y', 5) }));
+      store.saveSnapshot(snapshotAt(4, 1, { put: [domainRecord('x', 2), finishedRecord(3), ...queueRecords('x', 3)] }));
+      store.saveSnapshot(snapshotAt(6, 1, { put: queueRecords('y', 5) }));
       await reports.until('cut 6');
-      const [waiter, coolDown, counting, ...y] = [...queueRecords('x', 3), ...queueRecords('y', 5)];
+      const [waiter, coolDown, semaphore, ...y] = [...queueRecords('x', 3), ...queueRecords('y', 5)];
       const [held, over] = [domainRecord('x', 2), finishedRecord(3)];
       const loaded = await runs.killed(directory, store);
-      expect(new Set(loaded.records)).toEqual(new Set([held, over, waiter, coolDown, counting, ...y]));
+      expect(new Set(loaded.records)).toEqual(new Set([held, over, waiter, coolDown, semaphore, ...y]));
       const again = await runs.start(directory);
       const closed: RecordKey = { type: 'coolDown', domain: 'x' as Domain };
-      again.store.cut(cutAt(8, 1, { remove: [{ type: 'waiter', queuedAt: 3 as Revision }, closed] }));
+      again.store.saveSnapshot(snapshotAt(8, 1, { remove: [{ type: 'waiter', queuedAt: 3 as Revision }, closed] }));
       await again.reports.until('cut 8');
       const { records } = await runs.reopened(directory, again.store);
-      expect(new Set(records)).toEqual(new Set([held, over, counting, ...y]));
+      expect(new Set(records)).toEqual(new Set([held, over, semaphore, ...y]));
     });
 
     it('compacts the log up to the snapshot, as far as keepFrom allows', async () => {
@@ -167,19 +167,19 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
         store.write(logWrite(seq + 1, 1, entries(from, from + 9, 1)));
         await reports.until(`written ${seq + 1}`);
       }
-      store.cut(cutAt(25, 1, { keepFrom: 21 }));
+      store.saveSnapshot(snapshotAt(25, 1, { keepFrom: 21 }));
       await reports.until('cut 25');
       let loaded = await runs.killed(directory, store);
-      expect(loaded.anchor).toEqual({ index: 20, term: 1 });
+      expect(loaded.compactionPoint).toEqual({ index: 20, term: 1 });
       expect(loaded.entries).toEqual(entries(21, 30, 1));
       const again = await runs.start(directory);
       // Compaction stops at the snapshot, even if keepFrom allows more.
-      again.store.cut(cutAt(30, 1, { keepFrom: 100 }));
+      again.store.saveSnapshot(snapshotAt(30, 1, { keepFrom: 100 }));
       again.store.write(logWrite(1, 2, entries(31, 31, 2)));
-      again.store.cut(cutAt(30, 1, { keepFrom: 100 }));
+      again.store.saveSnapshot(snapshotAt(30, 1, { keepFrom: 100 }));
       await again.reports.until('written 1');
       loaded = await runs.reopened(directory, again.store);
-      expect(loaded.anchor).toEqual({ index: 30, term: 1 });
+      expect(loaded.compactionPoint).toEqual({ index: 30, term: 1 });
       expect(loaded.entries).toEqual(entries(31, 31, 2));
       expect(loaded.snapshot).toEqual(meta(30, 1));
     });
@@ -188,11 +188,11 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 10, 1)));
-      store.cut(cutAt(10, 1, { keepFrom: 6 }));
+      store.saveSnapshot(snapshotAt(10, 1, { keepFrom: 6 }));
       await reports.until('cut 10');
-      const { anchor, entries: kept } = await runs.killed(directory, store);
-      expect(anchor.index).toBeLessThan(6);
-      expect(kept).toEqual(entries(anchor.index + 1, 10, 1));
+      const { compactionPoint, entries: kept } = await runs.killed(directory, store);
+      expect(compactionPoint.index).toBeLessThan(6);
+      expect(kept).toEqual(entries(compactionPoint.index + 1, 10, 1));
     });
   });
 
@@ -208,11 +208,11 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       await reports.until('written 1');
       directory.breakNextWrite(store);
       store.write(logWrite(2, 1, entries(4, 4, 1), { hard: hard(1, B) }));
-      store.cut(cutAt(3, 1));
+      store.saveSnapshot(snapshotAt(3, 1));
       store.write(logWrite(3, 1, entries(5, 5, 1), { hard: hard(1, B) }));
       await expect(reports.until('written 2')).rejects.toThrow(/EIO/);
       store.write(logWrite(4, 1, entries(6, 6, 1)));
-      store.cut(cutAt(2, 1));
+      store.saveSnapshot(snapshotAt(2, 1));
       await runs.stop(store).catch(() => undefined);
       expect(reports.lines).toEqual(['written 1', 'failed']);
       const again = await runs.start(directory);

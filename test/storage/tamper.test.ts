@@ -9,9 +9,9 @@ import type { Loaded } from '../../src/replica/types.js';
 import { blockKey, HARD_KEY, metaKey, POINTER_KEY, tableKey } from '../../src/storage/format/keys.js';
 import { decodeBlock, encodeBlock } from '../../src/storage/format/log-block.js';
 import {
-  decodeCutMeta,
+  decodeTableMeta,
   decodeHardState,
-  encodeCutMeta,
+  encodeTableMeta,
   encodeHardState,
   encodePointer,
 } from '../../src/storage/format/records.js';
@@ -177,8 +177,8 @@ describe('a start', () => {
       'a table of another history',
       /different incarnation, base or start index than Genesis/,
       async (raw) => {
-        const meta = decodeCutMeta(await valueOf(raw, metaKey(1)));
-        await raw.put(metaKey(1), encodeCutMeta({ ...meta, history: { ...meta.history, start: 1 } }));
+        const meta = decodeTableMeta(await valueOf(raw, metaKey(1)));
+        await raw.put(metaKey(1), encodeTableMeta({ ...meta, history: { ...meta.history, start: 1 } }));
       },
     ],
   ];
@@ -223,6 +223,6 @@ async function rewriteHard(raw: Raw, hard: Parameters<typeof encodeHardState>[0]
 }
 
 async function moveTable(raw: Raw, index: number, term: number): Promise<void> {
-  const meta = decodeCutMeta(await valueOf(raw, metaKey(1)));
-  await raw.put(metaKey(1), encodeCutMeta({ ...meta, snapshot: { ...meta.snapshot, index, term } }));
+  const meta = decodeTableMeta(await valueOf(raw, metaKey(1)));
+  await raw.put(metaKey(1), encodeTableMeta({ ...meta, snapshot: { ...meta.snapshot, index, term } }));
 }

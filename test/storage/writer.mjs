@@ -12,10 +12,10 @@ import { openStore } from '../../dist/storage/open.js';
 const [path = '', seed = '1', payloadBytes = '8'] = process.argv.slice(2);
 const random = createRandom(Number(seed));
 const store = await openStore(path, { cluster: 'test', node: 'a' });
-const { hard, snapshot, anchor, genesis, summary } = store.loaded;
+const { hard, snapshot, compactionPoint, genesis, summary } = store.loaded;
 const terms = store.loaded.entries.map((entry) => entry.term);
-const termAt = (index) => terms[index - anchor.index - 1];
-const last = () => anchor.index + terms.length;
+const termAt = (index) => terms[index - compactionPoint.index - 1];
+const last = () => compactionPoint.index + terms.length;
 let { term } = hard;
 let applied = snapshot.index;
 let seq = 0;
@@ -27,7 +27,7 @@ function write() {
   const cuts = nextInt(random, 0, 3) === 0 && last() > applied;
   if (cuts) {
     first = nextInt(random, applied + 1, last());
-    terms.length = first - anchor.index - 1;
+    terms.length = first - compactionPoint.index - 1;
     term++;
   } else if (nextInt(random, 0, 5) === 0) term++;
   const vote = term % 2 === 0 ? genesis.members[1] : undefined;
@@ -39,7 +39,13 @@ function write() {
   });
   for (const entry of entries) terms.push(entry.term);
   say(`write ${first} ${count} ${term} ${vote?.node ?? '-'}`);
-  store.write({ seq: ++seq, hard: { term, vote }, cutFrom: cuts ? first : undefined, entries, install: undefined });
+  store.write({
+    seq: ++seq,
+    hard: { term, vote },
+    truncateFrom: cuts ? first : undefined,
+    entries,
+    install: undefined,
+  });
 }
 
 function cut() {
@@ -63,8 +69,12 @@ function cut() {
   };
   const keepFrom = Math.max(0, applied - 10);
   say(`cut ${applied} ${domain} ${token}`);
-  const meta = { ...snapshot, index: applied, term: termAt(applied) ?? (applied === anchor.index ? anchor.term : 0) };
-  store.cut({ meta, changes: { summary, put: [{ type: 'domain', domain, lease }], remove: [] }, keepFrom });
+  const meta = {
+    ...snapshot,
+    index: applied,
+    term: termAt(applied) ?? (applied === compactionPoint.index ? compactionPoint.term : 0),
+  };
+  store.saveSnapshot({ meta, changes: { summary, put: [{ type: 'domain', domain, lease }], remove: [] }, keepFrom });
 }
 
 function next() {
@@ -75,7 +85,7 @@ function next() {
 
 store.listen({
   written: next,
-  cutWritten: next,
+  snapshotWritten: next,
   staged: next,
   failed: (error) => {
     say(`failed ${error.message}`);

@@ -4,30 +4,30 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 import { type NodeId, nodeUri } from '../../src/base/ids.js';
-import { createAuthority, issue, type Order, type Pair } from '../../src/cli/cert/authority.js';
+import { createAuthority, issue, type CertificateSpec, type CertifiedKey } from '../../src/cli/cert/authority.js';
 import { createLog, type LogFields } from '../../src/node/log.js';
 import type { Port } from '../../src/node/tls/certificates.js';
 import { loadTls } from '../../src/node/tls/node-tls.js';
 import { configOf } from '../node/config/kit.js';
 
 /** One CA signs for both members and clients. That is the harder case, because the CA cannot tell them apart. */
-export const AUTHORITY = await createAuthority('ours');
-export const FOREIGN = await createAuthority('theirs');
+export const TEST_CA = await createAuthority('ours');
+export const UNTRUSTED_CA = await createAuthority('theirs');
 
 const usages = ['serverAuth', 'clientAuth'] as const;
-export const SERVER: Order = { commonName: 'n1', altNames: [{ type: 'ip', value: '127.0.0.1' }], usages };
-export const asClient = (commonName: string): Order => ({ commonName, altNames: [], usages });
-export const asMember = (node: string): Order => ({
+export const SERVER: CertificateSpec = { commonName: 'n1', altNames: [{ type: 'ip', value: '127.0.0.1' }], usages };
+export const asClient = (commonName: string): CertificateSpec => ({ commonName, altNames: [], usages });
+export const asMember = (node: string): CertificateSpec => ({
   commonName: node,
   altNames: [{ type: 'url', value: nodeUri(node) }],
   usages,
 });
 
 /** Issues a certificate with the clock shifted by `days`. */
-export async function issuedIn(days: number, order: Order): Promise<Pair> {
+export async function issuedIn(days: number, order: CertificateSpec): Promise<CertifiedKey> {
   const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + days * 86_400_000);
   try {
-    return await issue(AUTHORITY, order);
+    return await issue(TEST_CA, order);
   } finally {
     now.mockRestore();
   }
@@ -48,7 +48,11 @@ export function filesIn(folder: string): Files {
 }
 
 /** Writes a certificate, its key and the trusted CAs, by default into a new temporary folder. */
-export function written(pair: Pair, ca = AUTHORITY.cert, files = filesIn(temporaryFolder())): Files {
+export function writeCertificateFiles(
+  pair: CertifiedKey,
+  ca = TEST_CA.cert,
+  files = filesIn(temporaryFolder()),
+): Files {
   writeFileSync(files.certFile, pair.cert);
   writeFileSync(files.keyFile, pair.key);
   writeFileSync(files.caFile, ca);
@@ -75,8 +79,8 @@ export function tlsOf(port: Port, files: Files, node = 'n1') {
   const [certificates] = tls.certificates;
   if (certificates === undefined) throw new Error(`the ${port} port has no certificates`);
   const reload = async (): Promise<void> => {
-    await certificates.look();
-    await certificates.look();
+    await certificates.poll();
+    await certificates.poll();
   };
   return { ...tls, certificates, lines, reload };
 }

@@ -65,7 +65,7 @@ export class DevCluster implements AsyncDisposable {
   }
 
   /** Waits until standard output matches. Rejects with the output if the process exits first. */
-  async says(pattern: RegExp): Promise<RegExpExecArray> {
+  async waitForOutput(pattern: RegExp): Promise<RegExpExecArray> {
     for (;;) {
       const match = pattern.exec(this.#out);
       if (match !== null) return match;
@@ -76,7 +76,7 @@ export class DevCluster implements AsyncDisposable {
 
   /** Waits until the cluster is ready, and returns the endpoints that it printed. */
   async endpoints(): Promise<string> {
-    const [, endpoints = ''] = await this.says(/^clients {2,}(\S+)\n[^]*Try in another terminal/m);
+    const [, endpoints = ''] = await this.waitForOutput(/^clients {2,}(\S+)\n[^]*Try in another terminal/m);
     return endpoints;
   }
 

@@ -4,7 +4,7 @@
 export type Need = 'dynamodb' | 'mariadb' | 'postgres' | 'redis' | 's3' | 'sqlite';
 
 /** How to run one code block. */
-export interface Stage {
+export interface ExampleSetup {
   /** A string that occurs in this block and no other. */
   readonly block: string;
   /** The code that runs before the block. */
@@ -34,7 +34,7 @@ import type { ServiceDefinition } from '@grpc/grpc-js';\n`;
 const SKU = "const sku = 'a';\n";
 
 /** One entry for each block, in any order. The outbox dispatcher's block depends on the `enqueue` block's message. */
-export const STAGES: readonly Stage[] = [
+export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
   {
     block: "from 'fencepost/guard/leveldb'",
     given: '',

@@ -50,7 +50,7 @@ export class MailServer implements AsyncDisposable {
     this.#held.set(from, []);
   }
 
-  letGo(from: string): void {
+  release(from: string): void {
     for (const response of this.#held.get(from) ?? []) response.end();
     this.#held.delete(from);
   }

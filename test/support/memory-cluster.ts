@@ -30,7 +30,7 @@ export class MemoryCluster {
   readonly nodes = new Map<NodeId, ClusterNode>();
   readonly genesis: Genesis;
   /** The directed links that drop all messages, as `from>to`. */
-  readonly cutLinks = new Set<string>();
+  readonly blockedLinks = new Set<string>();
   /** The shortest and longest delay of a message, in milliseconds. */
   latency: readonly [number, number] = [0.1, 0.4];
   /** How many of 1 000 Raft messages are lost, on average. */
@@ -50,7 +50,7 @@ export class MemoryCluster {
       this.after(ms, task);
     },
     delay: () => this.#between(this.latency),
-    isCut: (from, to) => this.cutLinks.has(`${from.member.node}>${to.member.node}`),
+    isBlocked: (from, to) => this.blockedLinks.has(`${from.member.node}>${to.member.node}`),
     dispatchTo: (node, event) => {
       this.dispatchTo(node, event);
     },
@@ -177,8 +177,8 @@ export class MemoryCluster {
     node.failed = undefined;
     for (const other of this.nodes.values()) {
       if (other.running === undefined || other === node) continue;
-      this.#greet(node, other);
-      this.#greet(other, node);
+      this.#sendHello(node, other);
+      this.#sendHello(other, node);
     }
     this.#tick(node, executor);
   }
@@ -215,19 +215,19 @@ export class MemoryCluster {
     const node = this.node(name);
     node.paused = false;
     for (const event of node.inbox.splice(0)) node.running?.executor.dispatch(event);
-    for (const turn of this.#held.get(node)?.splice(0) ?? []) turn();
+    for (const turn of this.#deferredTurns.get(node)?.splice(0) ?? []) turn();
   }
 
   /** Blocks both directions between `left` and each node in `right`. */
-  cut(left: string, ...right: string[]): void {
+  partition(left: string, ...right: string[]): void {
     for (const other of right) {
-      this.cutLinks.add(`${left}>${other}`);
-      this.cutLinks.add(`${other}>${left}`);
+      this.blockedLinks.add(`${left}>${other}`);
+      this.blockedLinks.add(`${other}>${left}`);
     }
   }
 
   heal(): void {
-    this.cutLinks.clear();
+    this.blockedLinks.clear();
   }
 
   /** Sends a client call to a node. */
@@ -304,12 +304,12 @@ export class MemoryCluster {
     else node.running.executor.dispatch(event);
   }
 
-  readonly #held = new Map<ClusterNode, (() => void)[]>();
+  readonly #deferredTurns = new Map<ClusterNode, (() => void)[]>();
 
   #whenResumed(node: ClusterNode, turn: () => void): void {
-    const held = this.#held.get(node) ?? [];
+    const held = this.#deferredTurns.get(node) ?? [];
     held.push(turn);
-    this.#held.set(node, held);
+    this.#deferredTurns.set(node, held);
   }
 
   async #runUntil(end: number, condition: () => boolean): Promise<void> {
@@ -321,7 +321,7 @@ export class MemoryCluster {
       this.#transfers.check();
       if (!this.#clock.runNext(end)) return;
       // A snapshot reader is asynchronous, so it gets a turn of the event loop before virtual time advances.
-      if (this.#transfers.underWay > 0) await new Promise((resolve) => setImmediate(resolve));
+      if (this.#transfers.inFlight > 0) await new Promise((resolve) => setImmediate(resolve));
     }
   }
 
@@ -333,7 +333,7 @@ export class MemoryCluster {
     });
   }
 
-  #greet(from: ClusterNode, to: ClusterNode): void {
+  #sendHello(from: ClusterNode, to: ClusterNode): void {
     const boot = from.running?.boot;
     if (boot === undefined) return;
     this.#deliver(from, to, { type: 'hello', node: from.member.node, directory: from.member.directory, boot });
@@ -342,7 +342,7 @@ export class MemoryCluster {
   #deliver(from: ClusterNode, to: ClusterNode, event: Event): void {
     const { running } = to;
     this.after(this.#between(this.latency), () => {
-      if (to.running !== running || this.cutLinks.has(`${from.member.node}>${to.member.node}`)) return;
+      if (to.running !== running || this.blockedLinks.has(`${from.member.node}>${to.member.node}`)) return;
       this.dispatchTo(to, event);
     });
   }
@@ -405,7 +405,7 @@ export class MemoryCluster {
         this.#transfers.send(from, this.node(effect.to.node), effect);
         return;
       case 'abortSnapshot':
-      case 'refuseChunks':
+      case 'rejectChunks':
       case 'chunksDone':
         this.#transfers.end(from, effect);
     }

@@ -3,11 +3,11 @@ import type { Effect, Event } from '../../src/replica/types.js';
 import type { ClusterNode } from './cluster-node.js';
 
 /** The parts of the cluster that a transfer uses. */
-export interface TransferSurroundings {
+export interface TransferRuntime {
   readonly after: (ms: number, task: () => void) => void;
   /** Returns the delay of one message, in milliseconds. */
   readonly delay: () => number;
-  readonly isCut: (from: ClusterNode, to: ClusterNode) => boolean;
+  readonly isBlocked: (from: ClusterNode, to: ClusterNode) => boolean;
   readonly dispatchTo: (node: ClusterNode, event: Event) => void;
 }
 
@@ -19,14 +19,14 @@ const GIVE_UP_MS = 5_000;
 /** Delivers the chunks of each snapshot in order, as its own connection would. */
 export class MemoryTransfers {
   /** The number of transfers that have not ended. */
-  underWay = 0;
-  readonly #surroundings: TransferSurroundings;
+  inFlight = 0;
+  readonly #runtime: TransferRuntime;
   /** Ends the current transfer, by `sender>receiver`. As in production, an abort (undefined) is not reported. */
   readonly #ends = new Map<string, (ok: boolean | undefined) => void>();
   #failed: { readonly error: unknown } | undefined;
 
-  constructor(surroundings: TransferSurroundings) {
-    this.#surroundings = surroundings;
+  constructor(runtime: TransferRuntime) {
+    this.#runtime = runtime;
   }
 
   /** Throws when a snapshot could not be read. */
@@ -42,7 +42,7 @@ export class MemoryTransfers {
   }
 
   /** Ends a transfer that `node` has aborted as its sender, or has rejected or completed as its receiver. */
-  end(node: ClusterNode, effect: Extract<Effect, { type: 'abortSnapshot' | 'refuseChunks' | 'chunksDone' }>): void {
+  end(node: ClusterNode, effect: Extract<Effect, { type: 'abortSnapshot' | 'rejectChunks' | 'chunksDone' }>): void {
     const { node: self } = node.member;
     const key = effect.type === 'abortSnapshot' ? `${self}>${effect.to.node}` : `${effect.from.node}>${self}`;
     this.#ends.get(key)?.(effect.type === 'abortSnapshot' ? undefined : effect.type === 'chunksDone');
@@ -53,10 +53,10 @@ export class MemoryTransfers {
     target: ClusterNode,
     { to, term, request }: Extract<Effect, { type: 'sendSnapshot' }>,
   ): Promise<void> {
-    const { after, delay, isCut, dispatchTo } = this.#surroundings;
+    const { after, delay, isBlocked, dispatchTo } = this.#runtime;
     const store = from.running?.store;
     if (store === undefined) return;
-    this.underWay++;
+    this.inFlight++;
     const key = `${from.member.node}>${to.node}`;
     let ended = false;
     let index = 0;
@@ -64,7 +64,7 @@ export class MemoryTransfers {
       if (ended) return;
       ended = true;
       this.#ends.delete(key);
-      this.underWay--;
+      this.inFlight--;
       if (ok !== undefined) dispatchTo(from, { type: 'snapshotSent', to, index, ok });
     });
     const reader = store.openSnapshot();
@@ -76,7 +76,7 @@ export class MemoryTransfers {
       const event: Event = { type: 'chunk', from: from.member, chunk: { ...part, term, request, sequence } };
       const { running } = target;
       after(later, () => {
-        if (target.running === running && !isCut(from, target) && !ended) dispatchTo(target, event);
+        if (target.running === running && !isBlocked(from, target) && !ended) dispatchTo(target, event);
       });
       later += CHUNK_EVERY_MS;
     }

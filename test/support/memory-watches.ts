@@ -2,7 +2,7 @@
 import type { Header } from '../../src/base/api.js';
 import type { Failure } from '../../src/base/errors.js';
 import type { Revision } from '../../src/base/revision.js';
-import type { ChangeView, WatchNews } from '../../src/base/watch.js';
+import type { ChangeView, WatchUpdate } from '../../src/base/watch.js';
 import type { WatchEffect } from '../../src/replica/ports.js';
 import type { Event, WatchId } from '../../src/replica/types.js';
 
@@ -11,7 +11,7 @@ export interface MemoryWatch {
   readonly id: WatchId;
   readonly node: string;
   /** Every message, oldest first. */
-  readonly messages: { readonly header: Header; readonly news: WatchNews }[];
+  readonly messages: { readonly header: Header; readonly update: WatchUpdate }[];
   failure: Failure | undefined;
   /** While true, messages are consumed at once. While false, the stream is backpressured after one message. */
   reading: boolean;
@@ -53,7 +53,7 @@ export class MemoryWatches {
     const watch = this.#open.get(effect.id);
     if (watch === undefined) return;
     if (watch.node !== node) throw new Error(`${node} wrote to watch ${effect.id}, which belongs to ${watch.node}`);
-    if (watch.failure !== undefined || watch.messages.at(-1)?.news.type === 'compacted')
+    if (watch.failure !== undefined || watch.messages.at(-1)?.update.type === 'compacted')
       throw new Error(`watch ${effect.id} was sent a message after it had ended`);
     if (effect.type === 'watchFailed') {
       watch.failure = effect.failure;
@@ -61,16 +61,16 @@ export class MemoryWatches {
       return;
     }
     if (watch.waiting) throw new Error(`watch ${effect.id} was sent a message before it had consumed the last one`);
-    watch.messages.push({ header: effect.header, news: effect.news });
+    watch.messages.push({ header: effect.header, update: effect.update });
     watch.waiting = true;
-    if (effect.news.type === 'compacted') this.close(watch);
-    else if (watch.reading) this.#take(watch);
+    if (effect.update.type === 'compacted') this.close(watch);
+    else if (watch.reading) this.#consume(watch);
   }
 
   /** Resumes or pauses reading. */
   read(watch: MemoryWatch, reading: boolean): void {
     watch.reading = reading;
-    if (reading && watch.waiting) this.#take(watch);
+    if (reading && watch.waiting) this.#consume(watch);
   }
 
   /** Closes the stream, as when its client disconnects. */
@@ -83,7 +83,7 @@ export class MemoryWatches {
     for (const watch of [...this.#open.values()]) if (watch.node === node) this.#open.delete(watch.id);
   }
 
-  #take(watch: MemoryWatch): void {
+  #consume(watch: MemoryWatch): void {
     watch.waiting = false;
     this.#dispatch(watch.node, { type: 'watchReady', id: watch.id });
   }
@@ -91,7 +91,7 @@ export class MemoryWatches {
 
 /** Returns all changes that a watch has received, in order. */
 export function changesSeen({ messages }: MemoryWatch): ChangeView[] {
-  return messages.flatMap(({ news }) => (news.type === 'events' ? news.events : []));
+  return messages.flatMap(({ update }) => (update.type === 'events' ? update.events : []));
 }
 
 /** Returns the revision up to which a watch has received all changes, or 0 before its first message. */
@@ -100,7 +100,7 @@ export function seenUpTo({ messages }: MemoryWatch): number {
 }
 
 /** Formats a change as one line, for comparisons. */
-export function inWords(change: ChangeView): string {
+export function describeChange(change: ChangeView): string {
   switch (change.type) {
     case 'granted':
       return `${change.revision} granted ${change.lease.domain} to ${change.lease.holder}`;

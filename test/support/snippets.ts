@@ -69,7 +69,7 @@ export class UserProject implements AsyncDisposable {
    * Returns the compiler errors of each snippet, checked in strict mode against the built declarations. All snippets
    * are compiled together, because loading the declarations of Node and the packages takes seconds.
    */
-  async faults(codes: readonly string[]): Promise<string[][]> {
+  async typeErrors(codes: readonly string[]): Promise<string[][]> {
     const files = codes.map((_, at) => join(this.home, `snippet${at}.ts`));
     for (const [at, file] of files.entries()) await writeFile(file, codes[at] ?? '');
     const program = ts.createProgram(files, {

@@ -7,7 +7,7 @@ export type Direction = 'toTarget' | 'toClient';
 /** A loopback port, or a function that returns the destination of each new connection. */
 export type Target = number | (() => TcpNetConnectOpts);
 
-interface Way {
+interface DirectionState {
   blocked: boolean;
   delayMs: number;
 }
@@ -15,7 +15,7 @@ interface Way {
 /** Forwards connections to one target, and injects faults on request. */
 export class TcpProxy {
   readonly #target: () => TcpNetConnectOpts;
-  readonly #ways: Record<Direction, Way> = {
+  readonly #directions: Record<Direction, DirectionState> = {
     toTarget: { blocked: false, delayMs: 0 },
     toClient: { blocked: false, delayMs: 0 },
   };
@@ -56,14 +56,14 @@ export class TcpProxy {
   }
 
   /** Silently holds back all bytes in both directions, like an unplugged cable. {@link heal} delivers them late. */
-  cut(): void {
+  partition(): void {
     this.block('toTarget');
     this.block('toClient');
   }
 
   /** Holds back everything in one direction. */
   block(direction: Direction): void {
-    this.#ways[direction].blocked = true;
+    this.#directions[direction].blocked = true;
   }
 
   /** Accepts new connections but never forwards them. Open connections are not affected. */
@@ -83,8 +83,8 @@ export class TcpProxy {
 
   /** Delays everything by `ms`, in both directions. */
   delay(ms: number): void {
-    this.#ways.toTarget.delayMs = ms;
-    this.#ways.toClient.delayMs = ms;
+    this.#directions.toTarget.delayMs = ms;
+    this.#directions.toClient.delayMs = ms;
   }
 
   /** Ends all blocking, choking, silence and delay. Connections that were accepted during silence stay silent. */
@@ -92,9 +92,9 @@ export class TcpProxy {
     this.#silent = false;
     this.#chokeBytes = Infinity;
     this.delay(0);
-    for (const way of Object.values(this.#ways)) way.blocked = false;
+    for (const state of Object.values(this.#directions)) state.blocked = false;
     for (const pump of this.#pumps) {
-      pump.go();
+      pump.flush();
       if (pump.ended) this.#pumps.delete(pump);
     }
   }
@@ -138,31 +138,31 @@ export class TcpProxy {
 
   #accept(client: Socket): void {
     this.accepted += 1;
-    this.#keep(client);
+    this.#track(client);
     if (this.#silent) {
       // The socket must be read, or it would not notice when the client closes it.
       client.resume();
       return;
     }
     const target = connect(this.#target());
-    this.#keep(target);
-    this.#pipe(client, target, this.#ways.toTarget);
-    this.#pipe(target, client, this.#ways.toClient);
+    this.#track(target);
+    this.#pipe(client, target, this.#directions.toTarget);
+    this.#pipe(target, client, this.#directions.toClient);
   }
 
-  #keep(socket: Socket): void {
+  #track(socket: Socket): void {
     this.#sockets.add(socket);
     socket.setNoDelay(true);
     socket.on('error', () => undefined);
     socket.on('close', () => this.#sockets.delete(socket));
   }
 
-  #pipe(from: Socket, to: Socket, way: Way): void {
+  #pipe(from: Socket, to: Socket, state: DirectionState): void {
     const pump: Pump = new Pump(
       from,
       to,
-      () => way.blocked || pump.carried >= this.#chokeBytes,
-      () => way.delayMs,
+      () => state.blocked || pump.carried >= this.#chokeBytes,
+      () => state.delayMs,
     );
     this.#pumps.add(pump);
     from.on('close', () => {
@@ -212,7 +212,7 @@ class Pump {
   }
 
   /** Performs the deliveries that were held back, and resumes reading. */
-  go(): void {
+  flush(): void {
     for (const step of this.#waiting.splice(0)) step();
     if (!this.#from.destroyed) this.#from.resume();
   }

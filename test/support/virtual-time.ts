@@ -20,16 +20,16 @@ export class VirtualTime {
   after(ms: number, run: () => void): () => void {
     const task: Task = { at: this.now + Math.max(0, ms), order: this.#order++, run };
     const queue = this.#queue;
-    let place = queue.length;
+    let index = queue.length;
     queue.push(task);
-    while (place > 0) {
-      const parent = (place - 1) >> 1;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
       const above = queue[parent];
       if (above === undefined || !isLater(above, task)) break;
-      queue[place] = above;
-      place = parent;
+      queue[index] = above;
+      index = parent;
     }
-    queue[place] = task;
+    queue[index] = task;
     return () => {
       task.run = undefined;
     };
@@ -56,19 +56,19 @@ export class VirtualTime {
     const queue = this.#queue;
     const last = queue.pop();
     if (last === undefined || queue.length === 0) return;
-    let place = 0;
+    let index = 0;
     for (;;) {
-      let child = 2 * place + 1;
+      let child = 2 * index + 1;
       const left = queue[child];
       if (left === undefined) break;
       const right = queue[child + 1];
       if (right !== undefined && isLater(left, right)) child++;
       const smaller = queue[child];
       if (smaller === undefined || !isLater(last, smaller)) break;
-      queue[place] = smaller;
-      place = child;
+      queue[index] = smaller;
+      index = child;
     }
-    queue[place] = last;
+    queue[index] = last;
   }
 }
 

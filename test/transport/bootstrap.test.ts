@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
 import type { MemberAddress } from '../../src/raft/types.js';
 import type { FormRequest, FormResponse } from '../../src/replica/types.js';
-import { AskFailed } from '../../src/transport/bootstrap.js';
+import { FormCallError } from '../../src/transport/bootstrap.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import { addresses, addressOf, closeAll, closeLater, cluster, member, TestNode, track, until } from './harness.js';
 
@@ -18,7 +18,7 @@ const question = (node: TestNode): FormRequest => ({
 
 const placeOf = ({ self, bind }: TestNode): MemberAddress => ({ node: self.node, peerAddress: bind });
 
-async function forming(onForm: (request: FormRequest) => Promise<FormResponse>): Promise<[TestNode, TestNode]> {
+async function bootstrapping(onForm: (request: FormRequest) => Promise<FormResponse>): Promise<[TestNode, TestNode]> {
   const list = await addresses('n1', 'n2');
   const n1 = track(new TestNode('n1', addressOf(list, 'n1'), list));
   const n2 = track(new TestNode('n2', addressOf(list, 'n2'), list, { onForm }));
@@ -27,44 +27,44 @@ async function forming(onForm: (request: FormRequest) => Promise<FormResponse>):
   return [n1, n2];
 }
 
-const failed = (asked: Promise<FormResponse>): Promise<AskFailed> =>
+const failed = (asked: Promise<FormResponse>): Promise<FormCallError> =>
   asked.then(
     () => {
       throw new Error('was answered');
     },
     (error: unknown) => {
-      if (error instanceof AskFailed) return error;
+      if (error instanceof FormCallError) return error;
       throw error;
     },
   );
 
 test('a question and its answer, before either has an incarnation', async () => {
   const asked: FormRequest[] = [];
-  const [n1, n2] = await forming((request) => {
+  const [n1, n2] = await bootstrapping((request) => {
     asked.push(request);
-    return Promise.resolve({ ...question(n2), forming: true });
+    return Promise.resolve({ ...question(n2), bootstrapping: true });
   });
   const answer = await n1.transport.ask(placeOf(n2), question(n1), 5_000);
   expect(asked).toEqual([question(n1)]);
-  expect(answer).toEqual({ ...question(n2), forming: true });
+  expect(answer).toEqual({ ...question(n2), bootstrapping: true });
 });
 
 test('members that have formed still answer', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'], {
-    n2: { onForm: (request) => Promise.resolve({ ...request, forming: false }) },
+    n2: { onForm: (request) => Promise.resolve({ ...request, bootstrapping: false }) },
   })) as [TestNode, TestNode];
-  expect((await n1.transport.ask(placeOf(n2), question(n1), 5_000)).forming).toBe(false);
+  expect((await n1.transport.ask(placeOf(n2), question(n1), 5_000)).bootstrapping).toBe(false);
 });
 
 test('a refusal is told with its reason', async () => {
-  const [n1, n2] = await forming(() => Promise.reject(new Error('clocks differ by a minute')));
+  const [n1, n2] = await bootstrapping(() => Promise.reject(new Error('clocks differ by a minute')));
   const error = await failed(n1.transport.ask(placeOf(n2), question(n1), 5_000));
   expect(error.kind).toBe('refused');
   expect(error.message).toBe(`node n2 at ${n2.bind}: rejected: clocks differ by a minute`);
 });
 
 test('a handler that throws before it returns a promise is a refusal, too', async () => {
-  const [n1, n2] = await forming(() => {
+  const [n1, n2] = await bootstrapping(() => {
     throw new Error('at once');
   });
   expect((await failed(n1.transport.ask(placeOf(n2), question(n1), 5_000))).message).toContain('rejected: at once');
@@ -89,7 +89,7 @@ test('nobody listens, or nobody answers', async () => {
 });
 
 test('a question under way ends when the node stops, and none is asked afterwards', async () => {
-  const [n1, n2] = await forming(() => new Promise<FormResponse>(() => undefined));
+  const [n1, n2] = await bootstrapping(() => new Promise<FormResponse>(() => undefined));
   const asked = failed(n1.transport.ask(placeOf(n2), question(n1), 20_000));
   const closed = n1.transport.close();
   expect((await asked).kind).toBe('closed');

@@ -2,7 +2,7 @@ import { afterEach, expect, test } from 'vitest';
 import type { AcquireCall, ForwardableCall } from '../../src/base/api.js';
 import { failure, type Failure } from '../../src/base/errors.js';
 import type { Domain, NodeId, RequestId } from '../../src/base/ids.js';
-import { MAX_HELD_CALLS } from '../../src/base/limits.js';
+import { MAX_PARKED_CALLS } from '../../src/base/limits.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { CallResult } from '../../src/replica/types.js';
 import { notGranted } from '../support/answers.js';
@@ -140,10 +140,10 @@ test('both ends are told when the stream between them ends', async () => {
 
 test('calls that find no room are answered as not done, after the effect', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
-  const count = MAX_HELD_CALLS + 3;
+  const count = MAX_PARKED_CALLS + 3;
   for (let id = 1; id <= count; id += 1) forward(n1, id, get(id));
   expect(n1.all('forwardResult')).toEqual([]);
-  await until('all others have come', () => n2.all('forwarded').length === MAX_HELD_CALLS);
+  await until('all others have come', () => n2.all('forwarded').length === MAX_PARKED_CALLS);
   const refused = n1.all('forwardResult');
   expect(refused.map(({ id }) => id)).toEqual([count - 2, count - 1, count]);
   for (const { result } of refused) {

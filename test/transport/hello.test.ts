@@ -181,9 +181,9 @@ describe('two processes of one node', () => {
     await first.start();
     await first.reach(n1);
     await until('all lanes are open', () => n1.all('hello').length === 3);
-    proxy.cut();
+    proxy.partition();
     const raw = closeLater(openRaw(n1.bind, 'control', second(first)));
-    await until('the second is admitted', () => raw.answers.length > 0);
+    await until('the second is admitted', () => raw.responses.length > 0);
     expect(n1.all('streamEnded')).toHaveLength(2);
     expect(n1.all('forwarderLost')).toHaveLength(1);
     expect(n1.all('hello').at(-1)).toEqual({ type: 'hello', ...member('n2'), boot: hex(7) });

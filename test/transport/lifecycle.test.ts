@@ -45,7 +45,7 @@ test('port 0 takes a free one and says which', async () => {
   const port = await n1.transport.listen();
   n1.transport.activate(n1.hello);
   const raw = closeLater(openRaw(`127.0.0.1:${port}`, 'control', { ...n1.hello, ...member('n2') }));
-  await until('it answers', () => raw.answers.length === 1);
+  await until('it answers', () => raw.responses.length === 1);
 });
 
 test('after close no socket, no timer and no event is left, whatever was under way', async () => {
@@ -65,10 +65,10 @@ test('after close no socket, no timer and no event is left, whatever was under w
   await n2.reach(n1);
   const raw = openRaw(n1.bind, 'control', { ...n1.hello, ...member('n5') });
   const mute = openRaw(n1.bind, 'append', undefined);
-  await until('the stream is open', () => raw.answers.length === 1);
+  await until('the stream is open', () => raw.responses.length === 1);
   n1.transport.perform({ type: 'sendSnapshot', to: member('n4'), term: 1, request: 1, paced: false });
   n1.transport.perform({ type: 'probe', node: member('n4').node });
-  proxy.cut();
+  proxy.partition();
   const told = n1.events.length;
   await Promise.all([n1.transport.close(), n1.transport.close()]);
   n1.send(n1.heartbeat(n2.self, 1));

@@ -22,7 +22,7 @@ afterEach(closeAll);
 const portOf = (address: string): number => Number(address.split(':')[1]);
 
 describe('the states of a link', () => {
-  const signals: readonly LinkSignal[] = ['start', 'rest', 'accepted', 'ended', 'stuck', 'retry', 'wake', 'close'];
+  const signals: readonly LinkSignal[] = ['start', 'suspend', 'accepted', 'ended', 'stuck', 'retry', 'wake', 'close'];
   const after = (phase: LinkPhase): Record<LinkSignal, LinkPhase | 'same'> =>
     Object.fromEntries(
       signals.map((signal) => {
@@ -180,7 +180,7 @@ test('a network that swallows everything is noticed by both sides, and left when
   await n1.start();
   await n1.reach(n2);
   await until('all lanes are open', () => n2.all('hello').length === 3);
-  proxy.cut();
+  proxy.partition();
   await until('both sides know', () => n1.all('unreachable').length >= 2 && n2.all('streamEnded').length === 2);
   proxy.heal();
   const before = n2.messages.length;

@@ -160,7 +160,7 @@ describe('what no member sends', () => {
   test.each(cases)('%s ends the stream and reaches nobody', async (_name, bytes, fault) => {
     const [n1] = (await cluster(['n1'])) as [TestNode];
     const raw = closeLater(openRaw(n1.bind, 'control', { ...n1.hello, ...member('n2') }));
-    await until('the hello is answered', () => raw.answers.length === 1);
+    await until('the hello is answered', () => raw.responses.length === 1);
     raw.write(bytes(n1));
     const status = await until('the stream is ended', raw.status);
     expect(status.code).toBe(grpc.status.INVALID_ARGUMENT);
@@ -175,9 +175,9 @@ test('a newer stream of a kind replaces the older one without an ending being to
   const [n1] = (await cluster(['n1'])) as [TestNode];
   const n2 = { ...n1.hello, ...member('n2') };
   const older = closeLater(openRaw(n1.bind, 'control', n2));
-  await until('the first is answered', () => older.answers.length === 1);
+  await until('the first is answered', () => older.responses.length === 1);
   const appendStream = closeLater(openRaw(n1.bind, 'append', n2));
-  await until('the append stream is answered', () => appendStream.answers.length === 1);
+  await until('the append stream is answered', () => appendStream.responses.length === 1);
   const newer = closeLater(openRaw(n1.bind, 'control', n2));
   const status = await until('the older one is ended', older.status);
   expect(status.code).toBe(grpc.status.ABORTED);

@@ -121,7 +121,7 @@ describe('who is there?', () => {
             return Promise.resolve({
               ...request,
               hello: { ...n2.hello, incarnation },
-              forming: false,
+              bootstrapping: false,
             });
           },
         },

@@ -8,7 +8,7 @@ import { encodeHello } from '../../src/wire/peer/hello.js';
 const same = (bytes: Buffer): Buffer => bytes;
 
 export interface RawStream {
-  readonly answers: Buffer[];
+  readonly responses: Buffer[];
   /** Set when the stream has ended. */
   readonly status: () => grpc.StatusObject | undefined;
   write(bytes: Uint8Array): void;
@@ -19,9 +19,9 @@ export interface RawStream {
 export function openRaw(address: string, path: keyof typeof PATHS, hello: Hello | undefined): RawStream {
   const client = new grpc.Client(address, grpc.credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 });
   const stream = client.makeBidiStreamRequest<Buffer, Buffer>(PATHS[path], same, same);
-  const answers: Buffer[] = [];
+  const responses: Buffer[] = [];
   let status: grpc.StatusObject | undefined;
-  stream.on('data', (bytes: Buffer) => answers.push(bytes));
+  stream.on('data', (bytes: Buffer) => responses.push(bytes));
   stream.on('error', () => undefined);
   stream.on('status', (ended) => {
     status = ended;
@@ -31,7 +31,7 @@ export function openRaw(address: string, path: keyof typeof PATHS, hello: Hello 
   };
   if (hello !== undefined) write(helloFrame(encodeHello(hello)));
   return {
-    answers,
+    responses,
     status: () => status,
     write,
     close: () => {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { Outbox } from '../../src/transport/send-queue.js';
+import { SendQueue } from '../../src/transport/send-queue.js';
 
 const part = (bytes: number, fill = 0): Uint8Array => new Uint8Array(bytes).fill(fill);
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-function collect(outbox: Outbox): { readonly frames: Buffer[]; readonly flushed: (() => void)[] } {
+function collect(outbox: SendQueue): { readonly frames: Buffer[]; readonly flushed: (() => void)[] } {
   const frames: Buffer[] = [];
   const flushed: (() => void)[] = [];
   outbox.attach((frame, done) => {
@@ -15,7 +15,7 @@ function collect(outbox: Outbox): { readonly frames: Buffer[]; readonly flushed:
 }
 
 test('what is pushed in one turn leaves as one frame, in order', async () => {
-  const outbox = new Outbox({ count: 10, bytes: 1_000 });
+  const outbox = new SendQueue({ count: 10, bytes: 1_000 });
   const { frames } = collect(outbox);
   outbox.push(part(2, 1));
   outbox.push(part(3, 2));
@@ -28,7 +28,7 @@ test('what is pushed in one turn leaves as one frame, in order', async () => {
 });
 
 test('a frame ends at half a megabyte, and a greater part goes alone', async () => {
-  const outbox = new Outbox({ count: 10, bytes: 10 * 1024 * 1024 });
+  const outbox = new SendQueue({ count: 10, bytes: 10 * 1024 * 1024 });
   const { frames, flushed } = collect(outbox);
   for (const size of [200, 200, 200, 700, 100]) outbox.push(part(size * 1024));
   await turn();
@@ -37,7 +37,7 @@ test('a frame ends at half a megabyte, and a greater part goes alone', async () 
 });
 
 test('no more than a megabyte, and a frame, is handed to a stream that does not take it', async () => {
-  const outbox = new Outbox({ count: 100, bytes: 100 * 1024 * 1024 });
+  const outbox = new SendQueue({ count: 100, bytes: 100 * 1024 * 1024 });
   const { frames, flushed } = collect(outbox);
   for (let at = 0; at < 10; at += 1) outbox.push(part(500 * 1024));
   await turn();
@@ -50,9 +50,9 @@ test('no more than a megabyte, and a frame, is handed to a stream that does not 
 });
 
 test('what finds no room is refused, by count and by bytes; room comes back', async () => {
-  const byCount = new Outbox({ count: 2, bytes: 1_000 });
+  const byCount = new SendQueue({ count: 2, bytes: 1_000 });
   expect([1, 2, 3].map((size) => byCount.push(part(size)))).toEqual([true, true, false]);
-  const byBytes = new Outbox({ count: 10, bytes: 10 });
+  const byBytes = new SendQueue({ count: 10, bytes: 10 });
   expect([6, 5, 4].map((size) => byBytes.push(part(size)))).toEqual([true, false, true]);
   let empty = 0;
   byBytes.whenEmpty(() => {
@@ -67,7 +67,7 @@ test('what finds no room is refused, by count and by bytes; room comes back', as
 });
 
 test('a detached one drops what waits and hands nothing more to the old stream', async () => {
-  const outbox = new Outbox({ count: 10, bytes: 10 * 1024 * 1024 });
+  const outbox = new SendQueue({ count: 10, bytes: 10 * 1024 * 1024 });
   const old = collect(outbox);
   for (let at = 0; at < 4; at += 1) outbox.push(part(512 * 1024, at));
   await turn();
@@ -84,7 +84,7 @@ test('a detached one drops what waits and hands nothing more to the old stream',
 });
 
 test('a part that no frame could carry is rejected, and the next is queued', () => {
-  const outbox = new Outbox({ count: 10, bytes: 10 * 1024 * 1024 });
+  const outbox = new SendQueue({ count: 10, bytes: 10 * 1024 * 1024 });
   expect(outbox.push(part(4 * 1024 * 1024 + 1))).toBe(false);
   expect(outbox.empty).toBe(true);
   expect(outbox.push(part(4 * 1024 * 1024))).toBe(true);

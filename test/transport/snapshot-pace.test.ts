@@ -9,19 +9,19 @@ const leases = new Array<StateRecord>(ITEMS).fill({ type: 'domain' } as StateRec
 
 describe('the pace of a snapshot', () => {
   it('rests for what is left of the time that a chunk stands for', () => {
-    expect(paceAfter(leases, PACED_CHUNK_BYTES, 3)).toEqual({ restMs: 7, chunkBytes: PACED_CHUNK_BYTES });
+    expect(paceAfter(leases, PACED_CHUNK_BYTES, 3)).toEqual({ delayMs: 7, chunkBytes: PACED_CHUNK_BYTES });
   });
 
   it('counts each finished request, although many are one record', () => {
     const record = { type: 'finished', requests: { length: ITEMS } } as StateRecord;
-    expect(paceAfter([record], PACED_CHUNK_BYTES, 3).restMs).toBe(7);
+    expect(paceAfter([record], PACED_CHUNK_BYTES, 3).delayMs).toBe(7);
   });
 
   it('is no brake on a transfer that is behind, and returns to small chunks when it keeps up', () => {
-    let pace = { restMs: 0, chunkBytes: PACED_CHUNK_BYTES };
+    let pace = { delayMs: 0, chunkBytes: PACED_CHUNK_BYTES };
     for (let chunk = 0; chunk < 10; chunk++) pace = paceAfter(leases, pace.chunkBytes, 50);
-    expect(pace).toEqual({ restMs: 0, chunkBytes: SNAPSHOT_CHUNK_BYTES });
+    expect(pace).toEqual({ delayMs: 0, chunkBytes: SNAPSHOT_CHUNK_BYTES });
     for (let chunk = 0; chunk < 10; chunk++) pace = paceAfter(leases, pace.chunkBytes, 1);
-    expect(pace).toEqual({ restMs: 9, chunkBytes: PACED_CHUNK_BYTES });
+    expect(pace).toEqual({ delayMs: 9, chunkBytes: PACED_CHUNK_BYTES });
   });
 });

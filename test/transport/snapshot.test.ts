@@ -7,7 +7,7 @@ import type { SnapshotMeta } from '../../src/raft/types.js';
 import type { SnapshotReader } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
 import { PACED_CHUNK_BYTES } from '../../src/transport/snapshot-pace.js';
-import { asMember, AUTHORITY, tlsOf, written } from '../support/certificates.js';
+import { asMember, TEST_CA, tlsOf, writeCertificateFiles } from '../support/certificates.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import {
   addresses,
@@ -94,7 +94,7 @@ async function transfer(
 ): Promise<{ readonly n1: TestNode; readonly n2: TestNode; readonly chunks: () => SnapshotChunk[] }> {
   const nodes: TestNode[] = [];
   const tls = async (node: string) =>
-    secure ? tlsOf('peer', written(await issue(AUTHORITY, asMember(node))), node).peer : undefined;
+    secure ? tlsOf('peer', writeCertificateFiles(await issue(TEST_CA, asMember(node))), node).peer : undefined;
   const [n1, n2] = (await cluster(['n1', 'n2'], {
     n1: { tls: await tls('n1'), openSnapshot: () => (typeof snapshot === 'function' ? snapshot() : snapshot) },
     n2: {
@@ -217,7 +217,7 @@ test('a refusal reaches the sender with its reason', async () => {
   const snapshot = new Snapshot(50);
   const { n1, n2 } = await transfer(snapshot, (node, chunk) => {
     if (chunk.sequence < 2) staged(node, chunk);
-    else node.transport.perform({ type: 'refuseChunks', from: member('n1'), reason: 'an old term' });
+    else node.transport.perform({ type: 'rejectChunks', from: member('n1'), reason: 'an old term' });
   });
   send(n1, 1);
   expect(await sent(n1)).toEqual({ type: 'snapshotSent', to: member('n2'), index: 4_711, ok: false });

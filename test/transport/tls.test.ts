@@ -2,19 +2,28 @@
 import { createSecureContext } from 'node:tls';
 import { afterEach, expect, test } from 'vitest';
 import { nodeUri } from '../../src/base/ids.js';
-import { issue, type Pair } from '../../src/cli/cert/authority.js';
+import { issue, type CertifiedKey } from '../../src/cli/cert/authority.js';
 import { identityRequest } from '../../src/transport/bootstrap.js';
 import type { PeerTls } from '../../src/transport/peer-tls.js';
-import { asClient, asMember, AUTHORITY, FOREIGN, issuedIn, tlsOf, written } from '../support/certificates.js';
+import {
+  asClient,
+  asMember,
+  TEST_CA,
+  UNTRUSTED_CA,
+  issuedIn,
+  tlsOf,
+  writeCertificateFiles,
+} from '../support/certificates.js';
 import { closeAll, cluster, type TestNode, until } from './harness.js';
 
 afterEach(closeAll);
 
-const memberTls = async (node: string) => tlsOf('peer', written(await issue(AUTHORITY, asMember(node))), node);
+const memberTls = async (node: string) =>
+  tlsOf('peer', writeCertificateFiles(await issue(TEST_CA, asMember(node))), node);
 
 /** Dials with what no node would start with, and takes no connection. */
-const showing = (pair: Partial<Pair>): PeerTls => ({
-  context: createSecureContext({ ...pair, ca: AUTHORITY.cert }),
+const showing = (pair: Partial<CertifiedKey>): PeerTls => ({
+  context: createSecureContext({ ...pair, ca: TEST_CA.cert }),
   acceptor: () => (socket) => socket.destroy(),
 });
 
@@ -47,11 +56,11 @@ const SMUGGLED = { ...asClient('n2'), altNames: [{ type: 'dns', value: `a, URI:$
 test.each([
   [
     "a client's certificate with a member's name as its subject",
-    showing(await issue(AUTHORITY, asClient('n2'))),
+    showing(await issue(TEST_CA, asClient('n2'))),
     'is not a member certificate',
   ],
-  ["a member's URI within another name", showing(await issue(AUTHORITY, SMUGGLED)), 'is not a member certificate'],
-  ['another authority', showing(await issue(FOREIGN, asMember('n2'))), 'not from a trusted CA'],
+  ["a member's URI within another name", showing(await issue(TEST_CA, SMUGGLED)), 'is not a member certificate'],
+  ['another authority', showing(await issue(UNTRUSTED_CA, asMember('n2'))), 'not from a trusted CA'],
   ['an expired certificate', showing(await issuedIn(-400, asMember('n2'))), 'has expired'],
   ['no certificate', showing({}), 'presented no certificate'],
   ['no TLS', undefined, 'does not use TLS'],
@@ -77,7 +86,7 @@ test('a member cannot be another: not when it dials, asks to form, or is dialled
 
 test('a node that asks to form says once why it does not trust the other', async () => {
   const { n2, ask } = await meeting(
-    tlsOf('peer', written(await issue(FOREIGN, asMember('n2')), FOREIGN.cert), 'n2').peer,
+    tlsOf('peer', writeCertificateFiles(await issue(UNTRUSTED_CA, asMember('n2')), UNTRUSTED_CA.cert), 'n2').peer,
   );
   n2.dial([]);
   await expect(ask()).rejects.toThrow('not from a trusted CA');

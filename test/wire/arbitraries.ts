@@ -7,7 +7,7 @@ import type { Command } from '../../src/lease/commands.js';
 import type {
   ChangeableLimits,
   CoolDown,
-  CountingName,
+  Semaphore,
   FinishedRequest,
   Lease,
   StateLimits,
@@ -17,7 +17,7 @@ import type {
 } from '../../src/lease/types.js';
 import type { Configuration, Entry, Member, Message, Position, SnapshotMeta } from '../../src/raft/types.js';
 import type { FormRequest, FormResponse, Genesis, Hello, SnapshotChunk } from '../../src/replica/types.js';
-import type { CutMeta } from '../../src/storage/format/records.js';
+import type { TableMeta } from '../../src/storage/format/records.js';
 import { encodeConfiguration } from '../../src/wire/record/configuration.js';
 
 /** An integer from 0 to 2^53 − 1, biased towards both ends. */
@@ -108,7 +108,7 @@ const limits: fc.Arbitrary<StateLimits> = fc.record({
   queue: uint32,
   leasesPerPrincipal: uint32,
   waitersPerPrincipal: uint32,
-  countingNames: uint32,
+  semaphores: uint32,
   prefixes: quotas,
 });
 const limitsChange: fc.Arbitrary<Partial<ChangeableLimits>> = fc.record(
@@ -164,7 +164,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     type: fc.constant('checkpoint' as const),
     leases: fc.array(fc.record({ ...key, leftMs: count }), { maxLength: 4 }),
   }),
-  fc.record({ type: fc.constant('void' as const), leases: fc.array(fc.record(key), { maxLength: 4 }) }),
+  fc.record({ type: fc.constant('clearCheckpoint' as const), leases: fc.array(fc.record(key), { maxLength: 4 }) }),
   fc.record({ type: fc.constant('endHold' as const), term: count }),
   fc.record({ type: fc.constant('limits' as const), change: limitsChange, by: text }),
 );
@@ -190,7 +190,7 @@ export const waiter: fc.Arbitrary<Waiter> = fc.record({
   queuedAtUnixMs: count,
 });
 export const coolDown: fc.Arbitrary<CoolDown> = fc.record({ domain: leasedDomain, since: token, ms: ttlMs });
-export const counting: fc.Arbitrary<CountingName> = fc.record({ name: countingName, slots, principal: name });
+export const semaphore: fc.Arbitrary<Semaphore> = fc.record({ name: countingName, slots, principal: name });
 export const finishedRequest: fc.Arbitrary<FinishedRequest> = fc.record({
   requestId,
   domain: leasedDomain,
@@ -206,7 +206,7 @@ export const stateRecord: fc.Arbitrary<StateRecord> = fc.oneof(
   lease.map((value) => ({ type: 'domain' as const, domain: value.domain, lease: value })),
   waiter.map((value) => ({ type: 'waiter' as const, queuedAt: value.queuedAt, waiter: value })),
   coolDown.map((value) => ({ type: 'coolDown' as const, domain: value.domain, coolDown: value })),
-  counting.map((value) => ({ type: 'counting' as const, domain: value.name, counting: value })),
+  semaphore.map((value) => ({ type: 'semaphore' as const, domain: value.name, semaphore: value })),
   fc.array(finishedRequest, { minLength: 1, maxLength: 4 }).map((requests) => {
     const sorted = requests.sort((left, right) => left.finishedAt - right.finishedAt);
     const last = sorted.at(-1);
@@ -245,7 +245,7 @@ const formParts = {
   listedDirectory: fc.oneof(fc.constant('' as const), directoryId),
 };
 export const formRequest: fc.Arbitrary<FormRequest> = fc.record(formParts);
-export const formResponse: fc.Arbitrary<FormResponse> = fc.record({ ...formParts, forming: fc.boolean() });
+export const formResponse: fc.Arbitrary<FormResponse> = fc.record({ ...formParts, bootstrapping: fc.boolean() });
 
 const envelope = { from: member, to: member, term: count };
 export const message: fc.Arbitrary<Message> = fc.oneof(
@@ -278,7 +278,7 @@ export const message: fc.Arbitrary<Message> = fc.oneof(
     ...envelope,
     request: count,
     result: fc.oneof(
-      fc.record({ type: fc.constant('proved' as const), index: count }),
+      fc.record({ type: fc.constant('matched' as const), index: count }),
       fc.record({ type: fc.constant('conflict' as const), hint: position }),
     ),
     durable: count,
@@ -300,12 +300,12 @@ export const chunk: fc.Arbitrary<SnapshotChunk> = fc.record({
   total: fc.option(fc.record({ count, digest }), { nil: undefined }),
 });
 
-export const cutMeta: fc.Arbitrary<CutMeta> = fc.record({
+export const tableMeta: fc.Arbitrary<TableMeta> = fc.record({
   prefix: count,
   snapshot: meta,
   incarnation,
   history: fc.record({ base: revision, start: count }),
-  anchor: fc.record({ index: count, term: count, chain: uint32 }),
+  compactionPoint: fc.record({ index: count, term: count, chain: uint32 }),
   count,
   sum: fc.record({ high: uint32, low: uint32 }),
   summary,

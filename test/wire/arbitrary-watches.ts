@@ -1,6 +1,6 @@
 /** Random watches and their messages, all within the limits. */
 import fc from 'fast-check';
-import type { ChangeView, WatchCall, WatchNews } from '../../src/base/watch.js';
+import type { ChangeView, WatchCall, WatchUpdate } from '../../src/base/watch.js';
 import type { WatchMessage } from '../../src/wire/public/watch.js';
 import * as any from './arbitraries.js';
 import { ended, header, leaseView } from './arbitrary-answers.js';
@@ -24,10 +24,10 @@ export const change: fc.Arbitrary<ChangeView> = fc.oneof(
   }),
 );
 
-export const news: fc.Arbitrary<WatchNews> = fc.oneof(
+export const update: fc.Arbitrary<WatchUpdate> = fc.oneof(
   fc.record({ type: fc.constant('events' as const), events: fc.array(change, { minLength: 1, maxLength: 4 }) }),
   fc.record({ type: fc.constant('progress' as const) }),
   fc.record({ type: fc.constant('compacted' as const), oldest: any.token }),
 );
 
-export const watchMessage: fc.Arbitrary<WatchMessage> = fc.record({ header, news });
+export const watchMessage: fc.Arbitrary<WatchMessage> = fc.record({ header, update });

@@ -49,7 +49,7 @@ import * as any from './arbitraries.js';
 import { answer, call, header, LIMITS } from './arbitrary-answers.js';
 import { forwardedCall, forwardedResult } from './arbitrary-forwards.js';
 import { watchMessage } from './arbitrary-watches.js';
-import { blindly, deep, structurally } from './mutations.js';
+import { mutateBytes, deeplyNested, mutateFields } from './mutations.js';
 import { expectSane } from './sane.js';
 
 interface Decoder<T> {
@@ -155,8 +155,8 @@ const decoders: Readonly<Record<string, Decoder<unknown>>> = {
     watchMessage,
     (message) => WATCH_METHOD.responseSerialize(message),
     (bytes) => {
-      const { header: around, news } = WATCH_METHOD.responseDeserialize(Buffer.from(bytes));
-      return { header: around, news: news ?? { type: 'progress' } };
+      const { header: around, update } = WATCH_METHOD.responseDeserialize(Buffer.from(bytes));
+      return { header: around, update: update ?? { type: 'progress' } };
     },
     { refusal: UnexpectedResponse, texts: false },
   ),
@@ -182,14 +182,14 @@ function mutated(one: Decoder<unknown>, bytes: Uint8Array, other: Uint8Array, se
   let wrong = bytes;
   for (let times = nextInt(random, 1, 3); times > 0; times--) {
     const from = nextInt(random, 0, 3) === 0 ? undefined : one.from(wrong);
-    if (from === undefined) wrong = blindly(wrong, other, random);
-    else wrong = Uint8Array.from([...wrong.subarray(0, from), ...structurally(wrong.subarray(from), random)]);
+    if (from === undefined) wrong = mutateBytes(wrong, other, random);
+    else wrong = Uint8Array.from([...wrong.subarray(0, from), ...mutateFields(wrong.subarray(from), random)]);
   }
   return one.mend !== undefined && nextInt(random, 0, 9) > 0 ? one.mend(wrong) : wrong;
 }
 
 /** Deeper than any stack. */
-const NESTED = deep(100_000);
+const NESTED = deeplyNested(100_000);
 const seeds = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 
 describe.each(Object.entries(decoders))('%s', (_name, one) => {
@@ -246,18 +246,19 @@ describe('a request', () => {
   const types = Object.keys(METHOD_OF) as (keyof typeof METHOD_OF)[];
 
   it('made wrong has faults, or is a call within all limits', () => {
-    const count = { faults: 0, read: 0 };
+    const count = { problems: 0, read: 0 };
     fc.assert(
       fc.property(call, call, fc.array(seeds, { minLength: 10, maxLength: 10 }), (made, other, list) => {
         for (const seed of list) {
           const random = createRandom(seed);
-          const bytes = nextInt(random, 0, 3) === 0 ? blindly(encodeCall(made), encodeCall(other), random) : undefined;
+          const bytes =
+            nextInt(random, 0, 3) === 0 ? mutateBytes(encodeCall(made), encodeCall(other), random) : undefined;
           const method = METHOD_OF[nextInt(random, 0, 9) === 0 ? other.type : made.type];
-          const wrong = Buffer.from(bytes ?? structurally(encodeCall(made), random));
+          const wrong = Buffer.from(bytes ?? mutateFields(encodeCall(made), random));
           const parsed = parseRequest(method.requestDeserialize(wrong), LIMITS);
-          if ('faults' in parsed) {
-            expect(parsed.faults.length).toBeGreaterThan(0);
-            count.faults++;
+          if ('problems' in parsed) {
+            expect(parsed.problems.length).toBeGreaterThan(0);
+            count.problems++;
             continue;
           }
           const { ok } = parsed;
@@ -270,7 +271,7 @@ describe('a request', () => {
       }),
       { numRuns: 100 },
     );
-    expect(count.faults).toBeGreaterThan(50);
+    expect(count.problems).toBeGreaterThan(50);
     expect(count.read).toBeGreaterThan(50);
   });
 
@@ -278,7 +279,7 @@ describe('a request', () => {
     for (const type of types) {
       for (const bytes of NESTED) {
         const parsed = parseRequest(METHOD_OF[type].requestDeserialize(Buffer.from(bytes)), LIMITS);
-        expect('ok' in parsed || parsed.faults.length > 0).toBe(true);
+        expect('ok' in parsed || parsed.problems.length > 0).toBe(true);
       }
     }
   });

@@ -52,7 +52,7 @@ const TEXTS: readonly (string | readonly number[])[] = [
 ];
 
 /** Applies one byte-level mutation. `other` is a second valid message, which supplies bytes for splices. */
-export function blindly(bytes: Uint8Array, other: Uint8Array, random: Random): Uint8Array {
+export function mutateBytes(bytes: Uint8Array, other: Uint8Array, random: Random): Uint8Array {
   const at = nextInt(random, 0, bytes.length);
   const end = nextInt(random, at, Math.min(bytes.length, at + 20));
   const otherAt = nextInt(random, 0, other.length);
@@ -77,20 +77,20 @@ export function blindly(bytes: Uint8Array, other: Uint8Array, random: Random): U
 }
 
 /** Changes, drops, duplicates, moves or adds one field of the message, at any depth. */
-export function structurally(bytes: Uint8Array, random: Random): Uint8Array {
+export function mutateFields(bytes: Uint8Array, random: Random): Uint8Array {
   const fields = fieldsOf(bytes);
   const at = nextInt(random, 0, (fields?.length ?? 0) - 1);
   const field = fields?.[at];
   if (fields === undefined || field === undefined) return encodeField(unknownField(random));
   const inner = field.wire === LENGTH_DELIMITED && nextInt(random, 0, 2) > 0 ? fieldsOf(field.body) : undefined;
   if (inner !== undefined && inner.length > 0) {
-    return encode(fields.with(at, { ...field, body: structurally(field.body, random) }));
+    return encode(fields.with(at, { ...field, body: mutateFields(field.body, random) }));
   }
   return encode(changed(fields, at, field, random));
 }
 
 /** Returns deeply nested groups and deeply nested messages, which could overflow a recursive decoder's stack. */
-export function deep(depth: number): readonly Uint8Array[] {
+export function deeplyNested(depth: number): readonly Uint8Array[] {
   // The headers are built from the inside out, because each holds the length of the bytes after it.
   const heads: Uint8Array[] = [];
   for (let level = 0, length = 0; level < depth; level++) {

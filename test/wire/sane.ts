@@ -37,7 +37,7 @@ export function expectSane(value: unknown, texts: boolean, key = ''): void {
   }
 }
 
-interface Placed {
+interface WithEntries {
   /** Set in an Append. */
   readonly prev?: { readonly index: number };
   /** Set in a log block. */
@@ -45,7 +45,7 @@ interface Placed {
   readonly entries?: readonly { readonly index: number }[];
 }
 
-function expectConsecutive({ prev, first, entries }: Placed): void {
+function expectConsecutive({ prev, first, entries }: WithEntries): void {
   const start = prev === undefined ? first : prev.index + 1;
   if (start === undefined || entries === undefined) return;
   for (const [at, { index }] of entries.entries()) if (index !== start + at) expect(index).toBe(start + at);

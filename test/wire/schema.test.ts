@@ -126,7 +126,7 @@ const limitsChange: Kind<wire.WireChangeLimitsRequest> = {
 };
 
 const memberName: Kind<wire.WireMemberName> = { nodeId: 'string' };
-const memberPlace: Kind<wire.WireMemberPlace> = { nodeId: 'string', peerAddress: 'string' };
+const memberPlace: Kind<wire.WireMemberAddress> = { nodeId: 'string', peerAddress: 'string' };
 
 const MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   LeaseRef: ref,

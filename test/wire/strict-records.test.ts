@@ -82,18 +82,23 @@ describe('a state record', () => {
     ['cool-down of a newer format', { type: 'coolDown', domain: A }, 'CoolDownRecord', { format: 2, since: 5, ms: 5 }],
     [
       'counting name of no slots',
-      { type: 'counting', domain: A },
-      'CountingRecord',
+      { type: 'semaphore', domain: A },
+      'SemaphoreRecord',
       { format: 1, slots: 0, principal: 'p' },
     ],
     [
       'counting name of too many',
-      { type: 'counting', domain: A },
-      'CountingRecord',
+      { type: 'semaphore', domain: A },
+      'SemaphoreRecord',
       { format: 1, slots: 1_001, principal: 'p' },
     ],
-    ['counting name of nobody', { type: 'counting', domain: A }, 'CountingRecord', { format: 1, slots: 2 }],
-    ['counting name without a format', { type: 'counting', domain: A }, 'CountingRecord', { slots: 2, principal: 'p' }],
+    ['counting name of nobody', { type: 'semaphore', domain: A }, 'SemaphoreRecord', { format: 1, slots: 2 }],
+    [
+      'counting name without a format',
+      { type: 'semaphore', domain: A },
+      'SemaphoreRecord',
+      { slots: 2, principal: 'p' },
+    ],
   ])('of a %s is refused', (_name, key, message, fields) => {
     expect(() => decodeStateRecord(recordKey(key), made(message, fields))).toThrow(CorruptBytes);
   });
@@ -108,11 +113,11 @@ describe('a state record', () => {
       domain: 'a#7',
       coolDown: { domain: 'a#7', since: 5, ms: 6 },
     });
-    const counting = { format: 1, slots: 2, principal: 'p' };
-    expect(read({ type: 'counting', domain: A }, 'CountingRecord', counting)).toEqual({
-      type: 'counting',
+    const semaphore = { format: 1, slots: 2, principal: 'p' };
+    expect(read({ type: 'semaphore', domain: A }, 'SemaphoreRecord', semaphore)).toEqual({
+      type: 'semaphore',
       domain: 'a',
-      counting: { name: 'a', slots: 2, principal: 'p' },
+      semaphore: { name: 'a', slots: 2, principal: 'p' },
     });
   });
 
@@ -122,7 +127,7 @@ describe('a state record', () => {
     expect(decodeStateRecord(key, value)).toEqual({ type: 'domain', domain: 'a#999', lease: slot });
     // 'n', then a#1.
     expect(() =>
-      decodeStateRecord(unhex('6e612331'), made('CountingRecord', { format: 1, slots: 2, principal: 'p' })),
+      decodeStateRecord(unhex('6e612331'), made('SemaphoreRecord', { format: 1, slots: 2, principal: 'p' })),
     ).toThrow(CorruptBytes);
   });
 
@@ -130,7 +135,7 @@ describe('a state record', () => {
     const keys: RecordKey[] = [
       { type: 'domain', domain: A },
       { type: 'coolDown', domain: A },
-      { type: 'counting', domain: A },
+      { type: 'semaphore', domain: A },
       { type: 'waiter', queuedAt: SINCE },
       { type: 'finished', lastRevision: SINCE },
     ];
@@ -151,7 +156,7 @@ describe('a state record', () => {
     for (const record of [
       { type: 'waiter', queuedAt: 6 as Revision, waiter },
       { type: 'coolDown', domain: b, coolDown: { domain: A, since: SINCE, ms: 5 } },
-      { type: 'counting', domain: b, counting: { name: A, slots: 2, principal: 'p' } },
+      { type: 'semaphore', domain: b, semaphore: { name: A, slots: 2, principal: 'p' } },
     ] satisfies StateRecord[]) {
       expect(() => encodeStateRecord(record)).toThrow(AssertionFailed);
     }
@@ -171,7 +176,7 @@ describe('the formats of waiters, cool-downs and counting names on disk', () => 
       [
         { type: 'waiter', queuedAt: SINCE, waiter },
         { type: 'coolDown', domain: A, coolDown: { domain: A, since: SINCE, ms: 6 } },
-        { type: 'counting', domain: A, counting: { name: A, slots: 2, principal: 'p' } },
+        { type: 'semaphore', domain: A, semaphore: { name: A, slots: 2, principal: 'p' } },
       ] satisfies StateRecord[]
     ).map((record) => hex(encodeStateRecord(record).value));
     expect(values).toEqual([

@@ -5,13 +5,13 @@ import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto
 import * as x509 from '@peculiar/x509';
 
 /** A certificate and its private key, as PEM. */
-export interface Pair {
+export interface CertifiedKey {
   readonly cert: string;
   readonly key: string;
 }
 
 /** The subject and the extensions of a certificate to issue. */
-export interface Order {
+export interface CertificateSpec {
   readonly commonName: string;
   readonly altNames: readonly { readonly type: 'dns' | 'ip' | 'url'; readonly value: string }[];
   readonly usages: readonly ('serverAuth' | 'clientAuth')[];
@@ -25,7 +25,7 @@ const SKEW_MS = 3_600_000;
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
 /** Creates a root CA. Its name gets a random suffix, so that two CAs in one bundle can be told apart. */
-export async function createAuthority(name: string): Promise<Pair> {
+export async function createAuthority(name: string): Promise<CertifiedKey> {
   const keys = await newKeys();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     name: [{ CN: [`${name} ${randomBytes(4).toString('hex')}`] }],
@@ -42,7 +42,10 @@ export async function createAuthority(name: string): Promise<Pair> {
 }
 
 /** Generates a key and a certificate for it, signed by a CA from {@link createAuthority}. */
-export async function issue(authority: Pair, { commonName, altNames, usages }: Order): Promise<Pair> {
+export async function issue(
+  authority: CertifiedKey,
+  { commonName, altNames, usages }: CertificateSpec,
+): Promise<CertifiedKey> {
   const issuer = new x509.X509Certificate(authority.cert);
   const der = createPrivateKey(authority.key).export({ type: 'pkcs8', format: 'der' });
   const keys = await newKeys();
@@ -72,7 +75,7 @@ function validity(days: number): { notBefore: Date; notAfter: Date } {
   return { notBefore: new Date(Date.now() - SKEW_MS), notAfter: new Date(Date.now() + days * DAY_MS) };
 }
 
-function pairOf(certificate: x509.X509Certificate, key: webcrypto.CryptoKey): Pair {
+function pairOf(certificate: x509.X509Certificate, key: webcrypto.CryptoKey): CertifiedKey {
   return {
     // The final newline lets `cat` join certificates into a bundle.
     cert: `${certificate.toString('pem')}\n`,

@@ -5,10 +5,10 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { nodeUri } from '../../base/ids.js';
-import { createAuthority, issue, type Order, type Pair } from './authority.js';
+import { createAuthority, issue, type CertificateSpec, type CertifiedKey } from './authority.js';
 
 /** The subdirectory that holds the CAs. */
-export const AUTHORITIES = 'ca';
+export const CA_DIRECTORY = 'ca';
 
 /** A node, and the host names and IP addresses that clients use to reach it. */
 export interface NodeHosts {
@@ -20,16 +20,20 @@ export interface NodeHosts {
  * Issues new certificates for the given nodes and clients, and creates the CAs if they do not exist. Rejects with an
  * Error that names the file.
  */
-export async function fillFolder(dir: string, nodes: readonly NodeHosts[], clients: readonly string[]): Promise<void> {
-  const ca = await authorityAt(join(dir, AUTHORITIES, 'ca'), 'Fencepost development CA');
-  const peerCa = await authorityAt(join(dir, AUTHORITIES, 'peer-ca'), 'Fencepost development peer CA');
+export async function writeCertificates(
+  dir: string,
+  nodes: readonly NodeHosts[],
+  clients: readonly string[],
+): Promise<void> {
+  const ca = await loadOrCreateCa(join(dir, CA_DIRECTORY, 'ca'), 'Fencepost development CA');
+  const peerCa = await loadOrCreateCa(join(dir, CA_DIRECTORY, 'peer-ca'), 'Fencepost development peer CA');
   for (const { name, hosts } of nodes) {
-    const server: Order = {
+    const server: CertificateSpec = {
       commonName: name,
       altNames: hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
       usages: ['serverAuth'],
     };
-    const peer: Order = {
+    const peer: CertificateSpec = {
       commonName: name,
       altNames: [{ type: 'url', value: nodeUri(name) }],
       usages: ['serverAuth', 'clientAuth'],
@@ -40,14 +44,14 @@ export async function fillFolder(dir: string, nodes: readonly NodeHosts[], clien
     await writePair(join(dir, name, 'peer'), await issue(peerCa, peer));
   }
   for (const name of clients) {
-    const client: Order = { commonName: name, altNames: [], usages: ['clientAuth'] };
+    const client: CertificateSpec = { commonName: name, altNames: [], usages: ['clientAuth'] };
     await replace(join(dir, name, 'ca.pem'), ca.cert);
     await writePair(join(dir, name, 'client'), await issue(ca, client));
   }
 }
 
 /** Loads or creates a CA. An incomplete CA is never replaced, because that would invalidate all its certificates. */
-async function authorityAt(stem: string, name: string): Promise<Pair> {
+async function loadOrCreateCa(stem: string, name: string): Promise<CertifiedKey> {
   const [certFile, keyFile] = [`${stem}.pem`, `${stem}-key.pem`];
   if (!existsSync(certFile) && !existsSync(keyFile)) await writePair(stem, await createAuthority(name));
   try {
@@ -61,7 +65,7 @@ async function authorityAt(stem: string, name: string): Promise<Pair> {
   }
 }
 
-async function writePair(stem: string, { cert, key }: Pair): Promise<void> {
+async function writePair(stem: string, { cert, key }: CertifiedKey): Promise<void> {
   await replace(`${stem}-key.pem`, key, 0o600);
   await replace(`${stem}.pem`, cert);
 }

@@ -3,8 +3,8 @@ import type { AcquireAnswer } from '../../base/api.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { DEFAULT_TTL_MS } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
-import { FencepostError, retold } from '../../client/errors.js';
-import { ACQUIRE_OPTIONS, readAsked } from '../acquire-options.js';
+import { FencepostError, rewrapError } from '../../client/errors.js';
+import { ACQUIRE_OPTIONS, readAcquireArgs } from '../acquire-options.js';
 import type { Cluster } from '../cluster.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
@@ -15,12 +15,12 @@ import { print } from '../print.js';
 import { StartupWait } from '../startup-wait.js';
 import { endedJson, holderRows, leaseJson, leaseRows, NOT_GRANTED, REASONS } from '../views.js';
 
-const OVER = 'This request has ended: it was granted earlier or withdrawn. Use a new request id.';
+const REQUEST_ENDED = 'This request has ended: it was granted earlier or withdrawn. Use a new request id.';
 const LEFT_QUEUE =
   'The request has left the queue: its client stopped polling, or its wait timed out. Use a new request id.';
 
 /** A TTL of 0 selects the cluster's configured default. */
-const CLUSTERS_DEFAULT = 0;
+const CLUSTER_DEFAULT_TTL = 0;
 
 /** `fencepost acquire <domain>`. */
 export const spec: CommandSpec = {
@@ -43,21 +43,21 @@ export const spec: CommandSpec = {
   notes:
     'The lease is not renewed automatically. Run `fencepost renew` within its TTL, counted from when you started this\ncommand. Pass the token to every resource that you change.',
   async run(input, io) {
-    const asked = read(input);
+    const args = read(input);
     const where = readEndpoints(input, io);
     input.finish('acquire');
     return await withCluster(io, where, async (cluster) => {
-      const requestId = asked.requestId ?? (randomUUID() as string as RequestId);
-      const wait = new StartupWait(asked.waitMs);
+      const requestId = args.requestId ?? (randomUUID() as string as RequestId);
+      const wait = new StartupWait(args.waitMs);
       const seenRevision =
-        asked.requestId === undefined
-          ? await wait.repeat(() => greatestRevision(cluster, asked.domain))
-          : asked.seenRevision;
+        args.requestId === undefined
+          ? await wait.repeat(() => readSeenRevision(cluster, args.domain))
+          : args.seenRevision;
       const json = input.has('json');
       try {
-        let { waitMs } = asked;
+        let { waitMs } = args;
         const ask = async (): Promise<AcquireAnswer['outcome']> =>
-          (await cluster.call({ ...asked, type: 'acquire', waitMs, requestId, seenRevision })).answer.outcome;
+          (await cluster.call({ ...args, type: 'acquire', waitMs, requestId, seenRevision })).answer.outcome;
         let outcome = await wait.repeat(() => {
           waitMs = wait.leftMs();
           return ask();
@@ -77,24 +77,26 @@ export const spec: CommandSpec = {
 };
 
 function read(input: Input) {
-  const { ttlMs = CLUSTERS_DEFAULT, ...asked } = readAsked(input);
+  const { ttlMs = CLUSTER_DEFAULT_TTL, ...args } = readAcquireArgs(input);
   const requestId = input.requestId('request-id');
   const seenRevision = input.revision('seen-revision');
-  if (seenRevision !== undefined && requestId === undefined) input.fault('--seen-revision requires --request-id');
-  return { ...asked, ttlMs, requestId, seenRevision: seenRevision ?? ZERO_REVISION };
+  if (seenRevision !== undefined && requestId === undefined) input.addProblem('--seen-revision requires --request-id');
+  return { ...args, ttlMs, requestId, seenRevision: seenRevision ?? ZERO_REVISION };
 }
 
 /**
  * Reads a revision to send with a new request id. It lets the cluster reject a delayed duplicate of the request after
  * the cluster has forgotten the id.
  */
-async function greatestRevision(cluster: Cluster, domain: Domain): Promise<Revision> {
+async function readSeenRevision(cluster: Cluster, domain: Domain): Promise<Revision> {
   try {
     const { header } = await cluster.call({ type: 'get', domain, freshness: 'local' });
     return header?.revision ?? ZERO_REVISION;
   } catch (error) {
     // No acquire has been sent yet, so the outcome is `not-done` however this read failed.
-    throw error instanceof FencepostError ? retold(error, error.message, { outcome: 'not-done', cause: error }) : error;
+    throw error instanceof FencepostError
+      ? rewrapError(error, error.message, { outcome: 'not-done', cause: error })
+      : error;
   }
 }
 
@@ -138,7 +140,7 @@ function show(requestId: RequestId, outcome: Outcome, seen: Revision, json: bool
     case 'ended':
       print(io, json, { outcome: 'ended', requestId, seenRevision, ended: endedJson(outcome.ended) }, [
         ['granted', { text: 'no', tone: 'bad' }],
-        ['why', outcome.ended.reason === 'left_queue' ? LEFT_QUEUE : OVER],
+        ['why', outcome.ended.reason === 'left_queue' ? LEFT_QUEUE : REQUEST_ENDED],
         ['ended', REASONS[outcome.ended.reason]],
       ]);
       return EXIT.no;

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { loadConfig } from '../../node/config/load.js';
-import { UsageFaults } from '../../node/usage-error.js';
+import { UsageError } from '../../node/usage-error.js';
 import type { CommandSpec } from '../command.js';
 import { isFree, type LocalNode, runLocalCluster } from '../local-cluster.js';
 
@@ -30,27 +30,32 @@ export const spec: CommandSpec = {
     'Exit codes: 0 stopped by a signal; 2 usage error, invalid configuration or a port in use. If all nodes exit by\nthemselves, the highest of their exit codes (see fencepost start --help).',
   async run(input, io) {
     const nodes = input.text('nodes') ?? '3';
-    if (nodes !== '1' && nodes !== '3') input.fault(`--nodes must be 1 or 3, not ${JSON.stringify(nodes)}`);
+    if (nodes !== '1' && nodes !== '3') input.addProblem(`--nodes must be 1 or 3, not ${JSON.stringify(nodes)}`);
     const dataDir = input.text('data-dir');
     const configDir = input.text('config-dir');
     if (configDir !== undefined && (dataDir !== undefined || input.has('nodes')))
-      input.fault('--config-dir cannot be combined with --data-dir or --nodes: its files define the nodes');
+      input.addProblem('--config-dir cannot be combined with --data-dir or --nodes: its files define the nodes');
     input.finish('dev');
     const stop = stopSignals();
     if (configDir !== undefined) {
-      const found = await nodesIn(configDir);
+      const found = await loadNodes(configDir);
       const folders = found.map(({ config }) => config.dataDir);
       return await runLocalCluster(found, { folder: folders.join(' ') }, io, stop);
     }
     if (dataDir !== undefined) {
       const folder = resolve(dataDir);
-      return await runLocalCluster(await nodesUnder(folder, Number(nodes)), { folder }, io, stop);
+      return await runLocalCluster(await loadOrCreateNodes(folder, Number(nodes)), { folder }, io, stop);
     }
-    const thrownAway = await mkdtemp(join(tmpdir(), 'fencepost-dev-'));
+    const temporaryDir = await mkdtemp(join(tmpdir(), 'fencepost-dev-'));
     try {
-      return await runLocalCluster(await nodesUnder(thrownAway, Number(nodes)), { folder: undefined }, io, stop);
+      return await runLocalCluster(
+        await loadOrCreateNodes(temporaryDir, Number(nodes)),
+        { folder: undefined },
+        io,
+        stop,
+      );
     } finally {
-      await rm(thrownAway, { recursive: true, force: true });
+      await rm(temporaryDir, { recursive: true, force: true });
     }
   },
 };
@@ -66,36 +71,36 @@ function stopSignals(): AbortSignal {
 }
 
 /** Loads the node configurations in `directory`. Reports the problems of all files in one error. */
-async function nodesIn(directory: string): Promise<LocalNode[]> {
-  const faults: string[] = [];
+async function loadNodes(directory: string): Promise<LocalNode[]> {
+  const problems: string[] = [];
   let names: string[] = [];
   try {
     names = (await readdir(directory)).filter((name) => name.endsWith('.json')).sort();
-    if (names.length === 0) faults.push(`${directory} has no .json file`);
+    if (names.length === 0) problems.push(`${directory} has no .json file`);
   } catch (error) {
-    faults.push(`${directory} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    problems.push(`${directory} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }
   const nodes = names.flatMap((name): LocalNode[] => {
     const file = join(directory, name);
     try {
       return [{ file, config: loadConfig({ file, environment: {}, flags: {} }) }];
     } catch (error) {
-      if (!(error instanceof UsageFaults)) throw error;
-      faults.push(...error.faults);
+      if (!(error instanceof UsageError)) throw error;
+      problems.push(...error.problems);
       return [];
     }
   });
-  if (faults.length > 0) throw new UsageFaults('The nodes cannot be run', faults);
+  if (problems.length > 0) throw new UsageError('The nodes cannot be run', problems);
   return nodes;
 }
 
 /** Loads the cluster under `directory`. If there is none, writes its configuration first, using free ports. */
-async function nodesUnder(directory: string, count: number): Promise<LocalNode[]> {
+async function loadOrCreateNodes(directory: string, count: number): Promise<LocalNode[]> {
   const configs = join(directory, 'config');
   if (existsSync(configs)) {
-    const nodes = await nodesIn(configs);
+    const nodes = await loadNodes(configs);
     if (nodes.length !== count)
-      throw new UsageFaults('The nodes cannot be run', [
+      throw new UsageError('The nodes cannot be run', [
         `${directory} holds a ${nodes.length}-node cluster: give --nodes ${nodes.length}, or another --data-dir`,
       ]);
     return nodes;
@@ -127,7 +132,7 @@ async function nodesUnder(directory: string, count: number): Promise<LocalNode[]
         2,
       )}\n`,
     );
-  return await nodesIn(configs);
+  return await loadNodes(configs);
 }
 
 /** Returns a loopback address with the port `preferred` if it is free, otherwise with a port that the OS assigns. */

@@ -2,7 +2,7 @@ import { MAX_NOTE_BYTES } from '../../base/limits.js';
 import type { ResetRequest } from '../../guard/admin/store.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints } from '../endpoints.js';
-import { examine } from '../fence/doctor.js';
+import { doctor } from '../fence/doctor.js';
 import { migrate, printMigration } from '../fence/migrate.js';
 import { reset } from '../fence/reset.js';
 import { ADDRESS_FORMS, readResource, withResource } from '../fence/resources.js';
@@ -13,7 +13,7 @@ const ACTIONS = ['migrate', 'show', 'reset', 'doctor'] as const;
 type Action = (typeof ACTIONS)[number];
 
 /** The flags that apply to only one subcommand. */
-const OWN_FLAGS: Readonly<Record<string, Action>> = {
+const SUBCOMMAND_FLAGS: Readonly<Record<string, Action>> = {
   print: 'migrate',
   note: 'reset',
   incarnation: 'reset',
@@ -66,12 +66,12 @@ Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pg
     // Unreachable: `finish` throws if `--at` is missing or invalid.
     if (resource === undefined) throw new Error('no resource');
     if (action === 'migrate' && input.has('print')) return printMigration(resource.kind, io, json);
-    const surroundings = { folder: io.folder, timeoutMs: where.timeoutMs };
-    return await withResource(resource, surroundings, async (store) => {
+    const openOptions = { folder: io.folder, timeoutMs: where.timeoutMs };
+    return await withResource(resource, openOptions, async (store) => {
       if (action === 'migrate') return await migrate(store, resource.kind, io, json);
       if (action === 'show') return await show(store, domain, io, json);
       if (request !== undefined) return await reset(store, request, io, json);
-      return await examine(store, input.value('endpoints') === undefined ? undefined : where, io, json);
+      return await doctor(store, input.value('endpoints') === undefined ? undefined : where, io, json);
     });
   },
 };
@@ -81,12 +81,12 @@ function readAction(input: Input): Action | undefined {
   const action = ACTIONS.find((each) => each === word);
   if (action === undefined && word !== '') {
     // The word may be the value of an unknown flag, such as `--password`.
-    const typed = input.faults.length === 0 ? `, not ${JSON.stringify(word)}` : '';
-    input.fault(`the subcommand must be one of ${ACTIONS.join(', ')}${typed}`);
+    const typed = input.problems.length === 0 ? `, not ${JSON.stringify(word)}` : '';
+    input.addProblem(`the subcommand must be one of ${ACTIONS.join(', ')}${typed}`);
   }
   if (action !== undefined)
-    for (const [flag, owner] of Object.entries(OWN_FLAGS))
-      if (input.has(flag) && owner !== action) input.fault(`--${flag} applies only to ${owner}`);
+    for (const [flag, owner] of Object.entries(SUBCOMMAND_FLAGS))
+      if (input.has(flag) && owner !== action) input.addProblem(`--${flag} applies only to ${owner}`);
   return action;
 }
 
@@ -94,7 +94,7 @@ function readReset(input: Input): ResetRequest {
   // A fence may belong to another issuer, so its domain need not follow Fencepost's syntax.
   const domain = input.operand('the domain');
   if (Buffer.byteLength(domain) > MAX_DOMAIN_BYTES)
-    input.fault(`the domain must be at most ${MAX_DOMAIN_BYTES} bytes long`);
+    input.addProblem(`the domain must be at most ${MAX_DOMAIN_BYTES} bytes long`);
   const token = BigInt(input.token());
   return { domain, token, note: input.note(), incarnation: input.text('incarnation') };
 }

@@ -3,11 +3,11 @@ import {
   LIMIT_RANGES,
   type LimitsChange,
   type PrefixQuota,
-  quotaFaults,
+  quotaProblems,
   type SharedLimits,
 } from '../../base/shared-limits.js';
 import { errorWith } from '../../client/errors.js';
-import { FIELDS, flagName, readText } from '../../node/config/fields.js';
+import { FIELDS, flagName, parseSetting } from '../../node/config/fields.js';
 import type { Cluster } from '../cluster.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
@@ -15,7 +15,7 @@ import type { Input } from '../input.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../print.js';
 import type { Cell } from '../table.js';
-import { ask } from './status.js';
+import { queryStatus } from './status.js';
 
 const NAMES = [...LIMIT_NAMES, 'prefixQuotas'] as const;
 const FLAGS = NAMES.map((name) => flagName(name).slice(2));
@@ -37,11 +37,12 @@ export const spec: CommandSpec = {
   async run(input, io) {
     const operand = input.optionalOperand();
     if (operand !== undefined && operand !== 'set')
-      input.fault(`the only subcommand of limits is set, not ${JSON.stringify(operand)}`);
+      input.addProblem(`the only subcommand of limits is set, not ${JSON.stringify(operand)}`);
     const change = readChange(input);
     const given = FLAGS.filter((flag) => input.value(flag) !== undefined);
-    if (operand === 'set' && given.length === 0) input.fault(`set needs at least one of --${FLAGS.join(', --')}`);
-    if (operand === undefined && given.length > 0) input.fault(`--${given[0] ?? ''} needs set: fencepost limits set …`);
+    if (operand === 'set' && given.length === 0) input.addProblem(`set needs at least one of --${FLAGS.join(', --')}`);
+    if (operand === undefined && given.length > 0)
+      input.addProblem(`--${given[0] ?? ''} needs set: fencepost limits set …`);
     const where = readEndpoints(input, io);
     input.finish('limits');
     const json = input.has('json');
@@ -54,8 +55,8 @@ export const spec: CommandSpec = {
 async function set(cluster: Cluster, change: LimitsChange, io: Io, json: boolean): Promise<number> {
   const { answer } = await cluster.call({ type: 'changeLimits', change });
   const { before, after } = answer;
-  const was = texts(before);
-  const rows = Object.entries(texts(after)).map(([name, now]): readonly [string, Cell] => {
+  const was = formatLimits(before);
+  const rows = Object.entries(formatLimits(after)).map(([name, now]): readonly [string, Cell] => {
     const old = was[name] ?? '';
     return [name, old === now ? now : { text: `${now} (was ${old})`, tone: 'good' }];
   });
@@ -64,7 +65,7 @@ async function set(cluster: Cluster, change: LimitsChange, io: Io, json: boolean
 }
 
 async function show(cluster: Cluster, io: Io, json: boolean): Promise<number> {
-  const nodes = await Promise.all(cluster.endpoints.map((endpoint) => ask(cluster, endpoint)));
+  const nodes = await Promise.all(cluster.endpoints.map((endpoint) => queryStatus(cluster, endpoint)));
   let newest: { readonly limits: SharedLimits; readonly at: number } | undefined;
   for (const node of nodes) {
     if (!('answered' in node)) continue;
@@ -78,12 +79,12 @@ async function show(cluster: Cluster, io: Io, json: boolean): Promise<number> {
     );
     throw errorWith('UNREACHABLE', `no node knows the limits (${why.join('; ')})`, { outcome: 'not-done' });
   }
-  print(io, json, newest.limits, Object.entries(texts(newest.limits)));
+  print(io, json, newest.limits, Object.entries(formatLimits(newest.limits)));
   return EXIT.ok;
 }
 
 /** Formats the limits in the syntax of the flags and environment variables. */
-function texts(limits: SharedLimits): Readonly<Record<string, string>> {
+function formatLimits(limits: SharedLimits): Readonly<Record<string, string>> {
   const quotas = limits.prefixQuotas.map(({ prefix, leases, waiters }) => `${prefix}=${leases}/${waiters}`);
   return {
     ...Object.fromEntries(LIMIT_NAMES.map((name) => [name, String(limits[name])] as const)),
@@ -108,12 +109,12 @@ function readQuotas(input: Input): readonly PrefixQuota[] | undefined {
   const text = input.text(flag.slice(2));
   if (text === undefined) return undefined;
   if (text === 'none') return [];
-  const read = readText('quotas', text) as readonly (PrefixQuota | string)[];
+  const read = parseSetting('quotas', text) as readonly (PrefixQuota | string)[];
   const quotas = read.filter((each) => typeof each !== 'string');
   for (const part of read) {
     if (typeof part === 'string')
-      input.fault(`${flag} must be PREFIX=LEASES/WAITERS,… or none; ${JSON.stringify(part)} is not one`);
+      input.addProblem(`${flag} must be PREFIX=LEASES/WAITERS,… or none; ${JSON.stringify(part)} is not one`);
   }
-  for (const fault of quotaFaults(flag, quotas)) input.fault(fault);
+  for (const problem of quotaProblems(flag, quotas)) input.addProblem(problem);
   return quotas;
 }

@@ -9,7 +9,7 @@ import { EXIT, type Io } from '../io.js';
 import { membersAsJson, memberTable } from '../members.js';
 import { printable, printableJson } from '../printable.js';
 import { toned } from '../table.js';
-import { ask, membersOf } from './status.js';
+import { queryStatus, membersOf } from './status.js';
 
 const ACTIONS = ['list', 'add', 'promote', 'remove', 'replace', 'set-address'] as const;
 
@@ -40,13 +40,13 @@ It is safe to interrupt: run the same command again to resume.`,
   async run(input, io) {
     const change = readChange(input);
     const force = input.has('force');
-    if (change === undefined && force) input.fault('--force applies only to a membership change');
+    if (change === undefined && force) input.addProblem('--force applies only to a membership change');
     const where = readEndpoints(input, io);
     input.finish('member');
     const json = input.has('json');
     return await withCluster(io, where, async (cluster) => {
       if (change === undefined) return await list(cluster, io, json);
-      const { progress, members } = await carryOut(cluster, change, force, io);
+      const { progress, members } = await applyChange(cluster, change, force, io);
       const known = { fromLeader: true, members };
       if (json) io.out(printableJson({ progress, members: membersAsJson(known) }));
       else io.out(`${toned(progress, 'good', io.colour)}\n\n${memberTable(known, io.colour)}`);
@@ -56,7 +56,7 @@ It is safe to interrupt: run the same command again to resume.`,
 };
 
 async function list(cluster: Cluster, io: Io, json: boolean): Promise<number> {
-  const nodes = await Promise.all(cluster.endpoints.map((endpoint) => ask(cluster, endpoint)));
+  const nodes = await Promise.all(cluster.endpoints.map((endpoint) => queryStatus(cluster, endpoint)));
   const known = membersOf(nodes);
   if (json) io.out(printableJson(membersAsJson(known)));
   else if (known.members.length > 0) io.out(memberTable(known, io.colour));
@@ -65,15 +65,20 @@ async function list(cluster: Cluster, io: Io, json: boolean): Promise<number> {
 }
 
 /** Repeats the call until the change is complete. The cluster long-polls each call while the change is pending. */
-async function carryOut(cluster: Cluster, change: MemberChange, force: boolean, io: Io): Promise<ChangeMembersAnswer> {
+async function applyChange(
+  cluster: Cluster,
+  change: MemberChange,
+  force: boolean,
+  io: Io,
+): Promise<ChangeMembersAnswer> {
   let forced = false;
-  let told = '';
+  let lastProgress = '';
   for (;;) {
     try {
       const { answer } = await cluster.call({ type: 'changeMembers', change, force: forced });
       if (answer.done) return answer;
-      if (answer.progress !== told) io.err(printable(answer.progress));
-      told = answer.progress;
+      if (answer.progress !== lastProgress) io.err(printable(answer.progress));
+      lastProgress = answer.progress;
     } catch (error) {
       // Force the change only after a rejection that `--force` can override, and print the reason first.
       if (!(error instanceof FencepostError) || !force || forced) throw error;
@@ -88,7 +93,8 @@ function readChange(input: Input): MemberChange | undefined {
   const word = input.operand('the subcommand');
   const action = ACTIONS.find((each) => each === word);
   if (action === undefined) {
-    if (word !== '') input.fault(`the subcommand must be one of ${ACTIONS.join(', ')}, not ${JSON.stringify(word)}`);
+    if (word !== '')
+      input.addProblem(`the subcommand must be one of ${ACTIONS.join(', ')}, not ${JSON.stringify(word)}`);
     return undefined;
   }
   if (action === 'list') return undefined;
@@ -110,6 +116,6 @@ function readChange(input: Input): MemberChange | undefined {
 
 function readAddress(input: Input, text: string): string {
   if (text !== '' && parseAddress(text) === undefined)
-    input.fault(`the address must be HOST:PORT with a port from 1 to 65535, not ${JSON.stringify(text)}`);
+    input.addProblem(`the address must be HOST:PORT with a port from 1 to 65535, not ${JSON.stringify(text)}`);
   return text;
 }

@@ -4,7 +4,7 @@ import type { Client } from '../../client/client.js';
 import { FencepostError, NotGrantedError } from '../../client/errors.js';
 import { connect } from '../../client/index.js';
 import type { Lease } from '../../client/lease/lease.js';
-import { ACQUIRE_OPTIONS, type Asked, readAsked } from '../acquire-options.js';
+import { ACQUIRE_OPTIONS, type AcquireArgs, readAcquireArgs } from '../acquire-options.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, JSON_OPTION, readEndpoints } from '../endpoints.js';
 import { printFailure } from '../failure.js';
@@ -29,9 +29,9 @@ export const RUN_EXIT = {
 } as const;
 
 /** The default of `--kill-after-ms`, as a fraction of the TTL. */
-const DEFAULT_STOP = 1 / 5;
+const DEFAULT_KILL_AFTER_FRACTION = 1 / 5;
 /** The maximum fraction. A renewal is sent after a third of the TTL and needs time for retries. */
-const MAX_STOP = 1 / 3;
+const MAX_KILL_AFTER_FRACTION = 1 / 3;
 
 /**
  * The signals that are forwarded to the command. Unhandled, they could end this process and leave the command running
@@ -69,16 +69,16 @@ If this process gets SIGKILL, the command keeps running, and only a guard at the
 ${RUN_EXIT.lost} the lease was lost before the command ended; ${RUN_EXIT.failed} the cluster was unreachable or returned an error;
 ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} the command was not found; ${EXIT.usage} usage error, nothing was run.`,
   async run(input, io) {
-    const orders = read(input);
+    const options = read(input);
     const { endpoints, timeoutMs: callTimeoutMs, tls } = readEndpoints(input, io);
     input.finish('run');
     const signals = new Signals();
-    const client = connect({ endpoints, callTimeoutMs, tls, holder: orders.holder });
+    const client = connect({ endpoints, callTimeoutMs, tls, holder: options.holder });
     try {
-      const lease = await acquire(client, orders, signals);
+      const lease = await acquire(client, options, signals);
       if (lease === undefined) return signals.exitCode();
       const outcome = await supervise(lease, {
-        ...orders,
+        ...options,
         environment: environmentOf(lease, io),
         say: (text) => {
           io.err(`fencepost run: ${printable(text)}`);
@@ -89,11 +89,11 @@ ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} t
       });
       // A signal lets the user skip the wait for the release.
       await Promise.race([lease.release(), signals.next()]);
-      return exitCodeOf(outcome, orders.command, io);
+      return exitCodeOf(outcome, options.command, io);
     } catch (error) {
       if (error instanceof NotGrantedError) {
         const { reason, current } = error;
-        io.err(`fencepost run: ${orders.domain} was not granted: ${NOT_GRANTED[reason]}`);
+        io.err(`fencepost run: ${options.domain} was not granted: ${NOT_GRANTED[reason]}`);
         if (current !== undefined)
           io.err(
             `held by ${printable(current.holder)}, token ${current.token}, since ${current.grantedAt.toISOString()}`,
@@ -109,37 +109,37 @@ ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} t
   },
 };
 
-interface RunOrders extends Asked {
+interface RunOptions extends AcquireArgs {
   readonly command: readonly string[];
   readonly ttlMs: number;
   readonly stopSignal: NodeJS.Signals;
   readonly killAfterMs: number;
 }
 
-function read(input: Input): RunOrders {
-  const command = input.behindDashes();
-  const asked = readAsked(input);
-  const ttlMs = asked.ttlMs ?? DEFAULT_TTL_MS;
-  if (command.length === 0) input.fault('the command is missing: fencepost run <domain> -- <command> [argument…]');
-  if (command[0] === '') input.fault('the command must not be empty');
-  if (process.platform === 'win32') input.fault('run needs process groups, which Windows does not have');
+function read(input: Input): RunOptions {
+  const command = input.afterDashes();
+  const args = readAcquireArgs(input);
+  const ttlMs = args.ttlMs ?? DEFAULT_TTL_MS;
+  if (command.length === 0) input.addProblem('the command is missing: fencepost run <domain> -- <command> [argument…]');
+  if (command[0] === '') input.addProblem('the command must not be empty');
+  if (process.platform === 'win32') input.addProblem('run needs process groups, which Windows does not have');
   const name = input.text('signal') ?? 'SIGTERM';
-  if (!isSignal(name)) input.fault(`--signal must be a signal name such as SIGTERM, not ${JSON.stringify(name)}`);
-  const killAfterMs = input.integer('kill-after-ms', 0, MAX_TTL_MS) ?? Math.floor(ttlMs * DEFAULT_STOP);
-  const most = Math.floor(ttlMs * MAX_STOP);
+  if (!isSignal(name)) input.addProblem(`--signal must be a signal name such as SIGTERM, not ${JSON.stringify(name)}`);
+  const killAfterMs = input.integer('kill-after-ms', 0, MAX_TTL_MS) ?? Math.floor(ttlMs * DEFAULT_KILL_AFTER_FRACTION);
+  const most = Math.floor(ttlMs * MAX_KILL_AFTER_FRACTION);
   if (killAfterMs > most)
-    input.fault(
+    input.addProblem(
       `--kill-after-ms must be at most a third of the TTL (${most}), not ${killAfterMs}; lower it or raise --ttl-ms`,
     );
-  return { ...asked, command, ttlMs, stopSignal: name as NodeJS.Signals, killAfterMs };
+  return { ...args, command, ttlMs, stopSignal: name as NodeJS.Signals, killAfterMs };
 }
 
 /** Returns undefined if a signal interrupted the wait. */
-async function acquire(client: Client, orders: RunOrders, signals: Signals): Promise<Lease | undefined> {
-  const { domain, ttlMs, waitMs, slots, coolDownMs, metadata } = orders;
-  const given = new AbortController();
+async function acquire(client: Client, options: RunOptions, signals: Signals): Promise<Lease | undefined> {
+  const { domain, ttlMs, waitMs, slots, coolDownMs, metadata } = options;
+  const interrupted = new AbortController();
   signals.receive = () => {
-    given.abort();
+    interrupted.abort();
   };
   try {
     return await client.acquire(domain, {
@@ -148,10 +148,10 @@ async function acquire(client: Client, orders: RunOrders, signals: Signals): Pro
       slots,
       coolDownMs,
       metadata: Object.fromEntries(metadata),
-      signal: given.signal,
+      signal: interrupted.signal,
     });
   } catch (error) {
-    if (given.signal.aborted) return undefined;
+    if (interrupted.signal.aborted) return undefined;
     throw error;
   }
 }

@@ -31,8 +31,8 @@ export const spec: CommandSpec = {
       const value = input.value(flagName(name).slice(2));
       if (value !== undefined) flags[name] = value;
     }
-    input.refuseRest();
-    const config = loadConfig({ file, environment: io.environment, flags, usageFaults: input.faults });
+    input.rejectExtraOperands();
+    const config = loadConfig({ file, environment: io.environment, flags, usageProblems: input.problems });
     return await runNode(config, unknownVariables(io.environment, config));
   },
 };

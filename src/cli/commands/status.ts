@@ -1,7 +1,7 @@
 import type { GetStatusAnswer, GetStatusCall, MemberView } from '../../base/api.js';
 import { HANDSHAKE_FAILED } from '../../base/handshake.js';
 import type { NodeId } from '../../base/ids.js';
-import type { Answered, Cluster } from '../cluster.js';
+import type { CallResponse, Cluster } from '../cluster.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
 import { EXIT, type Io } from '../io.js';
@@ -11,7 +11,7 @@ import { type Cell, pairs, table, toned } from '../table.js';
 
 /** The status response of one endpoint, or the reason why there is none. */
 export type NodeStatus =
-  | { readonly endpoint: string; readonly answered: Answered<GetStatusCall> }
+  | { readonly endpoint: string; readonly answered: CallResponse<GetStatusCall> }
   | { readonly endpoint: string; readonly error: string };
 
 /** `fencepost status`. */
@@ -25,7 +25,7 @@ export const spec: CommandSpec = {
     const where = readEndpoints(input, io);
     input.finish('status');
     return await withCluster(io, where, async (cluster) => {
-      const nodes = await Promise.all(cluster.endpoints.map((endpoint) => ask(cluster, endpoint)));
+      const nodes = await Promise.all(cluster.endpoints.map((endpoint) => queryStatus(cluster, endpoint)));
       const leader = leaderOf(nodes);
       if (input.has('json')) io.out(printableJson(asJson(nodes, leader)));
       else show(nodes, leader, io);
@@ -37,13 +37,13 @@ export const spec: CommandSpec = {
 /** Returns the leader that the nodes report. If they disagree, the node with the highest term wins. */
 export function leaderOf(nodes: readonly NodeStatus[]): NodeId | undefined {
   let best: GetStatusAnswer | undefined;
-  for (const { answer } of answersOf(nodes))
+  for (const { answer } of responsesOf(nodes))
     if (answer.leader !== undefined && (best === undefined || answer.term > best.term)) best = answer;
   return best?.leader;
 }
 
 /** Queries one node. A failure is returned instead of thrown, because it is part of the status. */
-export async function ask(cluster: Cluster, endpoint: string): Promise<NodeStatus> {
+export async function queryStatus(cluster: Cluster, endpoint: string): Promise<NodeStatus> {
   try {
     return { endpoint, answered: await cluster.ask(endpoint, { type: 'getStatus' }) };
   } catch (error) {
@@ -58,19 +58,19 @@ function withNextStep(why: string): string {
   return why.startsWith(HANDSHAKE_FAILED) ? why : `${why}; start the node, check its log, or correct the address`;
 }
 
-function answersOf(nodes: readonly NodeStatus[]): Answered<GetStatusCall>[] {
+function responsesOf(nodes: readonly NodeStatus[]): CallResponse<GetStatusCall>[] {
   return nodes.flatMap((node) => ('answered' in node ? [node.answered] : []));
 }
 
 /** Returns the members as the leader reports them, or else as the first responding node does. */
 export function membersOf(nodes: readonly NodeStatus[]): Members {
-  const answers = answersOf(nodes).map(({ answer }) => answer);
+  const answers = responsesOf(nodes).map(({ answer }) => answer);
   const leading = answers.find((answer) => answer.role === 'leader');
   return { fromLeader: leading !== undefined, members: (leading ?? answers[0])?.members ?? [] };
 }
 
 function show(nodes: readonly NodeStatus[], leader: NodeId | undefined, io: Io): void {
-  const header = answersOf(nodes).find((answered) => answered.header !== undefined)?.header;
+  const header = responsesOf(nodes).find((answered) => answered.header !== undefined)?.header;
   io.out(
     pairs(
       [
@@ -124,18 +124,18 @@ function show(nodes: readonly NodeStatus[], leader: NodeId | undefined, io: Io):
 
 /** Compares the responding voters with the quorum. Counts endpoints instead if no node reports the membership. */
 function noLeader(nodes: readonly NodeStatus[], members: readonly MemberView[]): string {
-  const answering = new Set(answersOf(nodes).map(({ answer }) => answer.node));
+  const responding = new Set(responsesOf(nodes).map(({ answer }) => answer.node));
   const voters = members.filter((member) => member.voter);
   if (voters.length === 0)
-    return `no leader: ${answering.size} of ${nodes.length} endpoints responded, and none reported the members`;
-  const up = voters.filter((member) => answering.has(member.node)).length;
+    return `no leader: ${responding.size} of ${nodes.length} endpoints responded, and none reported the members`;
+  const up = voters.filter((member) => responding.has(member.node)).length;
   const needed = Math.floor(voters.length / 2) + 1;
   const next = up < needed ? 'start more nodes' : 'wait a few seconds, then check their logs';
   return `no leader: ${up} of ${voters.length} voters responded, ${needed} are needed; ${next}`;
 }
 
 function asJson(nodes: readonly NodeStatus[], leader: NodeId | undefined): unknown {
-  const header = answersOf(nodes).find((answered) => answered.header !== undefined)?.header;
+  const header = responsesOf(nodes).find((answered) => answered.header !== undefined)?.header;
   return {
     cluster: header?.cluster ?? null,
     incarnation: header === undefined || header.incarnation === '' ? null : header.incarnation,

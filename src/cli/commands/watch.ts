@@ -26,7 +26,8 @@ export const spec: CommandSpec = {
   async run(input, io) {
     const prefix = input.optionalOperand() ?? '';
     const bytes = Buffer.byteLength(prefix);
-    if (bytes > MAX_DOMAIN_BYTES) input.fault(`the prefix has ${bytes} bytes; at most ${MAX_DOMAIN_BYTES} are allowed`);
+    if (bytes > MAX_DOMAIN_BYTES)
+      input.addProblem(`the prefix has ${bytes} bytes; at most ${MAX_DOMAIN_BYTES} are allowed`);
     const from = input.revision('from');
     const where = readEndpoints(input, io);
     input.finish('watch');

@@ -1,10 +1,10 @@
 import { UnexpectedAnswerError } from '../../client/errors.js';
 import type { FenceStore, Finding, StoredFence } from '../../guard/admin/store.js';
-import { type Where, withCluster } from '../endpoints.js';
+import { type ConnectionSettings, withCluster } from '../endpoints.js';
 import { EXIT, type Io } from '../io.js';
 import { printable, printableJson } from '../printable.js';
 import { type Cell, pairs, toned } from '../table.js';
-import { aboveCluster, type ComparedCluster, type Floor, floorsOf, greatestFloor, poisoned } from './floor.js';
+import { aboveCluster, type ComparedCluster, type Floor, floorsOf, maxFloor, beyondMaxFloor } from './floor.js';
 import { dateOf, tokenText } from './views.js';
 
 interface Report {
@@ -17,16 +17,21 @@ interface Report {
 }
 
 /** Runs `fence doctor`. Returns 0 if it finds no problem; notes do not count. */
-export async function examine(store: FenceStore, where: Where | undefined, io: Io, json: boolean): Promise<number> {
+export async function doctor(
+  store: FenceStore,
+  where: ConnectionSettings | undefined,
+  io: Io,
+  json: boolean,
+): Promise<number> {
   const { findings, readable } = await store.diagnose();
   const fences: StoredFence[] = [];
   if (readable) for await (const fence of store.fences()) fences.push(fence);
   // Read the revision after the fences, so that it covers every legitimate token among them.
   const cluster = where === undefined ? undefined : await clusterAt(where, io);
-  const limit = greatestFloor(Date.now());
+  const limit = maxFloor(Date.now());
   const all = [
     ...findings,
-    ...poisoned(fences, limit),
+    ...beyondMaxFloor(fences, limit),
     ...(cluster === undefined ? [] : aboveCluster(fences, cluster, limit)),
   ];
   const report: Report = {
@@ -42,7 +47,7 @@ export async function examine(store: FenceStore, where: Where | undefined, io: I
 }
 
 /** Uses a linearizable read, because the revision of a lagging follower would make a valid token look forged. */
-async function clusterAt(where: Where, io: Io): Promise<ComparedCluster> {
+async function clusterAt(where: ConnectionSettings, io: Io): Promise<ComparedCluster> {
   return await withCluster(io, where, async (cluster) => {
     const { header } = await cluster.call({
       type: 'list',
@@ -57,7 +62,7 @@ async function clusterAt(where: Where, io: Io): Promise<ComparedCluster> {
 }
 
 function show({ resource, fences, cluster, floors, findings }: Report, io: Io): void {
-  const faults = findings.filter(({ weight }) => weight === 'fault').length;
+  const problemCount = findings.filter(({ weight }) => weight === 'fault').length;
   const rows: (readonly [string, Cell])[] = [
     ['resource', resource],
     ['fences', fences === undefined ? { text: 'cannot be read', tone: 'bad' } : String(fences)],
@@ -65,7 +70,7 @@ function show({ resource, fences, cluster, floors, findings }: Report, io: Io): 
       ? []
       : [['cluster', `${cluster.name}, revision ${tokenText(cluster.revision)}`] as const]),
     ...floors.map(({ issuer, floor }) => ['floor', `${tokenText(floor)}, ${issuer ?? 'no issuer named'}`] as const),
-    ['found', faults === 0 ? { text: 'nothing', tone: 'good' } : { text: String(faults), tone: 'bad' }],
+    ['found', problemCount === 0 ? { text: 'nothing', tone: 'good' } : { text: String(problemCount), tone: 'bad' }],
   ];
   io.out(pairs(rows, io.colour));
   for (const { code, subject, message, weight } of findings) {

@@ -19,12 +19,12 @@ export interface Floor {
 }
 
 /** Returns the highest floor that a cluster accepts at the wall-clock time `nowMs`. No valid token is higher. */
-export function greatestFloor(nowMs: number): bigint {
+export function maxFloor(nowMs: number): bigint {
   return BigInt(Math.floor(nowMs)) * 1_000n + BigInt(MAX_FLOOR_AHEAD_US);
 }
 
 /** Whether the fence may come from a Fencepost cluster. A fence without an issuer may. */
-function isOurs({ issuer }: StoredFence): boolean {
+function mayBeFencepost({ issuer }: StoredFence): boolean {
   return issuer === undefined || issuer.startsWith('fencepost:');
 }
 
@@ -34,20 +34,20 @@ function isOurs({ issuer }: StoredFence): boolean {
  * {@link beyondMaxFloor} reports them.
  */
 export function floorsOf(fences: readonly StoredFence[], limit: bigint): readonly Floor[] {
-  const greatest = new Map<string | undefined, bigint>();
-  for (const { issuer, token } of fences.filter(isOurs))
-    if (token <= limit && token > (greatest.get(issuer) ?? 0n)) greatest.set(issuer, token);
-  const unnamed = greatest.get(undefined) ?? 0n;
-  if (greatest.size > 1) greatest.delete(undefined);
-  return [...greatest]
+  const highest = new Map<string | undefined, bigint>();
+  for (const { issuer, token } of fences.filter(mayBeFencepost))
+    if (token <= limit && token > (highest.get(issuer) ?? 0n)) highest.set(issuer, token);
+  const unnamed = highest.get(undefined) ?? 0n;
+  if (highest.size > 1) highest.delete(undefined);
+  return [...highest]
     .map(([issuer, floor]) => ({ issuer, floor: floor > unnamed ? floor : unnamed }))
     .sort((a, b) => ((a.issuer ?? '') < (b.issuer ?? '') ? -1 : 1));
 }
 
 /** Reports the fences above `limit`, whose tokens no cluster can have granted. */
-export function poisoned(fences: readonly StoredFence[], limit: bigint): readonly Finding[] {
+export function beyondMaxFloor(fences: readonly StoredFence[], limit: bigint): readonly Finding[] {
   return fences
-    .filter((fence) => isOurs(fence) && fence.token > limit)
+    .filter((fence) => mayBeFencepost(fence) && fence.token > limit)
     .map(({ domain, token }) =>
       fault(
         'fence-beyond-floor',

@@ -12,13 +12,13 @@ import {
   ClosedError,
   ClusterError,
   type FencepostError,
-  retold,
+  rewrapError,
   UnexpectedAnswerError,
 } from '../errors.js';
 import type { AcquireSettings } from '../options.js';
 import { pause } from '../pause.js';
 import type { CallOutcome, OpenCall, Transport } from '../rpc/retry.js';
-import type { Surroundings } from '../runtime.js';
+import type { Runtime } from '../runtime.js';
 import { leftMs } from './deadline.js';
 import type { FirstHeader } from './first-header.js';
 
@@ -35,7 +35,7 @@ export interface AcquirePorts {
   readonly transport: Transport;
   readonly firstHeader: FirstHeader;
   readonly timeline: Timeline;
-  readonly surroundings: Surroundings;
+  readonly runtime: Runtime;
   readonly holder: string;
   readonly callTimeoutMs: number;
   /** Registers work that continues after the caller has its result. `close` waits briefly for such work. */
@@ -47,7 +47,7 @@ type Attempt =
   Granted | NotGranted | { readonly type: 'again'; readonly error: FencepostError; readonly seen: Revision };
 
 /** The fields of an Acquire call that are fixed when its request id is created. */
-interface Asked {
+interface RequestIdentity {
   readonly requestId: RequestId;
   readonly seenRevision: Revision;
   /** The remaining wait when the id was created, in milliseconds. */
@@ -61,27 +61,27 @@ const PAUSE_MS = 200;
  * finds an open call. It is shorter than the 5 s for which a disconnected waiter keeps its queue position, so there is
  * time to try another node if this one stops responding. All other attempts start with the usual, shorter timeout.
  */
-const HELD_ATTEMPT_MS = 4_000;
+const LONG_POLL_MS = 4_000;
 /** The timeout of a background withdrawal, in milliseconds. */
 const WITHDRAW_MS = 30_000;
 
 /** Requests a lease, and waits in the queue for up to `settings.waitMs`. Throws {@link FencepostError}. */
 export async function acquire(ports: AcquirePorts, settings: AcquireSettings): Promise<Granted | NotGranted> {
   const startMs = ports.timeline.now().monotonicMs;
-  const passedMs = (): number => ports.timeline.now().monotonicMs - startMs;
+  const waitedMs = (): number => ports.timeline.now().monotonicMs - startMs;
   /** The hard deadline of the whole acquire. */
   const endsAtMs = startMs + settings.waitMs + ports.callTimeoutMs;
-  if (ports.transport.seenRevision === ZERO_REVISION) await readHeader(ports, settings, passedMs);
+  if (ports.transport.seenRevision === ZERO_REVISION) await readHeader(ports, settings, waitedMs);
   let seen = ZERO_REVISION;
   for (;;) {
     throwIfAborted(settings.signal);
     const { seenRevision } = ports.transport;
-    const attempt = await attempts(ports, settings, endsAtMs, {
-      requestId: ports.surroundings.newRequestId(),
+    const attempt = await acquireWithId(ports, settings, endsAtMs, {
+      requestId: ports.runtime.newRequestId(),
       seenRevision: seen > seenRevision ? seen : seenRevision,
-      waitMs: Math.ceil(Math.max(0, settings.waitMs - passedMs())),
+      waitMs: Math.ceil(Math.max(0, settings.waitMs - waitedMs())),
     });
-    if (attempt.type === 'notGranted') return asWaited(attempt, settings, passedMs());
+    if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings, waitedMs());
     if (attempt.type !== 'again') return attempt;
     if (ports.timeline.now().monotonicMs >= endsAtMs) throw attempt.error;
     seen = attempt.seen;
@@ -93,33 +93,33 @@ export async function acquire(ports: AcquirePorts, settings: AcquireSettings): P
  * If `waitMs` ran out between two attempts, the last attempt does not queue and returns `held` or `cool_down`. This
  * function reports that as `wait_over`.
  */
-function asWaited(refused: NotGranted, { waitMs }: AcquireSettings, passedMs: number): NotGranted {
-  const inTheWay = refused.reason === 'held' || refused.reason === 'cool_down';
-  return waitMs > 0 && passedMs >= waitMs && inTheWay ? { ...refused, reason: 'wait_over' } : refused;
+function withWaitOverReason(rejection: NotGranted, { waitMs }: AcquireSettings, waitedMs: number): NotGranted {
+  const unavailable = rejection.reason === 'held' || rejection.reason === 'cool_down';
+  return waitMs > 0 && waitedMs >= waitMs && unavailable ? { ...rejection, reason: 'wait_over' } : rejection;
 }
 
 /**
  * Repeats the call with one request id until it is granted, is rejected or has ended. If the id may still hold a lease
  * or a queue position that the caller does not get, it is withdrawn.
  */
-async function attempts(
+async function acquireWithId(
   ports: AcquirePorts,
   settings: AcquireSettings,
   endsAtMs: number,
-  asked: Asked,
+  request: RequestIdentity,
 ): Promise<Attempt> {
   /** Whether the cluster may have recorded this request id. */
   let known = false;
   /** Whether the last response was `queued`. */
   let queuedNow = false;
   const giveBack = (): void => {
-    withdraw(ports, settings.domain, asked.requestId);
+    withdraw(ports, settings.domain, request.requestId);
   };
   for (;;) {
     const leftMs = endsAtMs - ports.timeline.now().monotonicMs;
     const limitMs = Math.max(1, Math.min(ports.callTimeoutMs, leftMs));
-    const call = callOf(ports, settings, asked);
-    const open = ports.transport.call(call, limitMs, queuedNow ? HELD_ATTEMPT_MS : undefined);
+    const call = callOf(ports, settings, request);
+    const open = ports.transport.call(call, limitMs, queuedNow ? LONG_POLL_MS : undefined);
     const outcome = await abortable(open, settings.signal);
     queuedNow = false;
     if (outcome.type === 'failed') {
@@ -152,12 +152,16 @@ async function attempts(
         if (answer.outcome.reason !== 'wait_over' && (known || outcome.earlierUnknown)) giveBack();
         return answer.outcome;
       case 'ended':
-        return { type: 'again', error: overBefore(settings.domain, answer.outcome.ended.reason), seen: ZERO_REVISION };
+        return {
+          type: 'again',
+          error: endedBeforeGrantError(settings.domain, answer.outcome.ended.reason),
+          seen: ZERO_REVISION,
+        };
       case 'granted': {
         const { lease } = answer.outcome;
         if (
           header === undefined ||
-          answer.requestId !== asked.requestId ||
+          answer.requestId !== request.requestId ||
           (settings.slots === 1 ? lease.domain : nameOf(lease.domain)) !== settings.domain
         ) {
           giveBack();
@@ -166,7 +170,7 @@ async function attempts(
           );
         }
         try {
-          const confirmedAt = await confirmed(ports, lease, sentAt, endsAtMs, settings.signal);
+          const confirmedAt = await confirmGrant(ports, lease, sentAt, endsAtMs, settings.signal);
           throwIfAborted(settings.signal);
           if (confirmedAt !== undefined) return { type: 'granted', lease, header, sentAt: confirmedAt };
         } catch (error) {
@@ -174,18 +178,18 @@ async function attempts(
           throw error;
         }
         giveBack();
-        const over = new ClusterError('TIMED_OUT', `${lease.domain}: the lease ended before it could be used.`, {
+        const endedError = new ClusterError('TIMED_OUT', `${lease.domain}: the lease ended before it could be used.`, {
           outcome: 'not-done',
         });
-        return { type: 'again', error: over, seen: ZERO_REVISION };
+        return { type: 'again', error: endedError, seen: ZERO_REVISION };
       }
     }
   }
 }
 
-function callOf(ports: AcquirePorts, settings: AcquireSettings, asked: Asked): AcquireCall {
+function callOf(ports: AcquirePorts, settings: AcquireSettings, request: RequestIdentity): AcquireCall {
   const { domain, ttlMs, metadata, coolDownMs, slots } = settings;
-  return { type: 'acquire', domain, holder: ports.holder, ttlMs, metadata, coolDownMs, slots, ...asked };
+  return { type: 'acquire', domain, holder: ports.holder, ttlMs, metadata, coolDownMs, slots, ...request };
 }
 
 /** The result when the request is still queued at the client's own deadline. */
@@ -194,7 +198,7 @@ function queuedTooLong({ position, current }: { position: number; current: Lease
 }
 
 /** The error when the request has already ended: the response with its grant was lost, or it left the queue. */
-function overBefore(domain: Domain, reason: EndReason): FencepostError {
+function endedBeforeGrantError(domain: Domain, reason: EndReason): FencepostError {
   return new ClusterError('TIMED_OUT', `${domain}: the request ended (${reason}) before the client received a grant.`, {
     outcome: 'not-done',
   });
@@ -205,7 +209,7 @@ function overBefore(domain: Domain, reason: EndReason): FencepostError {
  * TTL, the lease is renewed before the caller gets it. Throws if that renewal fails or comes too late. Returns
  * undefined if the cluster reports that the lease has already ended.
  */
-async function confirmed(
+async function confirmGrant(
   ports: AcquirePorts,
   lease: LeaseView,
   grantSentAt: Moment,
@@ -237,23 +241,23 @@ async function confirmed(
 }
 
 /** Reads a response header, so that the client's first request id also has a `seenRevision`. See `FirstHeader`. */
-async function readHeader(ports: AcquirePorts, settings: AcquireSettings, passedMs: () => number): Promise<void> {
+async function readHeader(ports: AcquirePorts, settings: AcquireSettings, waitedMs: () => number): Promise<void> {
   const { domain, signal, waitMs } = settings;
   const limitMs = Math.max(ports.callTimeoutMs, waitMs);
   for (;;) {
-    const read = ports.firstHeader.read(domain, Math.min(ports.callTimeoutMs, limitMs - passedMs()));
+    const read = ports.firstHeader.read(domain, Math.min(ports.callTimeoutMs, limitMs - waitedMs()));
     const outcome = await abortable(read, signal);
     if (outcome.type === 'answer') return;
     // A shared read has the timeout of the acquire that started it, which may end before ours.
-    if (read.joined && signal?.aborted !== true && passedMs() < ports.callTimeoutMs) continue;
+    if (read.joined && signal?.aborted !== true && waitedMs() < ports.callTimeoutMs) continue;
     // `waitMs` also covers a cluster that has not started yet.
-    if (outcome.error.retryable && waitMs > ports.callTimeoutMs && passedMs() + PAUSE_MS < waitMs) {
+    if (outcome.error.retryable && waitMs > ports.callTimeoutMs && waitedMs() + PAUSE_MS < waitMs) {
       settings.retrying?.(outcome.error);
       await pauseBriefly(ports, settings);
       throwIfAborted(signal);
       continue;
     }
-    throw retold(outcome.error, outcome.error.message, { outcome: 'not-done', cause: outcome.error });
+    throw rewrapError(outcome.error, outcome.error.message, { outcome: 'not-done', cause: outcome.error });
   }
 }
 
@@ -278,8 +282,8 @@ async function abortable<C extends Parameters<Transport['call']>[0]>(
   }
 }
 
-function pauseBriefly({ surroundings }: AcquirePorts, { signal }: AcquireSettings): Promise<void> {
-  return pause(surroundings.timers, PAUSE_MS * (0.5 + surroundings.random() / 2), signal);
+function pauseBriefly({ runtime }: AcquirePorts, { signal }: AcquireSettings): Promise<void> {
+  return pause(runtime.timers, PAUSE_MS * (0.5 + runtime.random() / 2), signal);
 }
 
 function throwIfAborted(signal: AbortSignal | undefined): void {

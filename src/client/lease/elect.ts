@@ -4,7 +4,7 @@ import { follow } from '../abort.js';
 import { FencepostError } from '../errors.js';
 import type { AcquireOptions } from '../options.js';
 import { pause } from '../pause.js';
-import type { Surroundings } from '../runtime.js';
+import type { Runtime } from '../runtime.js';
 import type { Lease } from './lease.js';
 
 /** The options of {@link Client.elect}. There is no `waitMs`, because a candidate waits without a time limit. */
@@ -24,7 +24,7 @@ export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal'> 
 
 /** The dependencies of {@link elect}. */
 export interface ElectPorts {
-  readonly surroundings: Pick<Surroundings, 'timers' | 'random'>;
+  readonly runtime: Pick<Runtime, 'timers' | 'random'>;
   /** Aborts when the client is closed. The election rejects with its reason. */
   readonly close: AbortSignal;
   /** Acquires the lease, and calls `retrying` with each error after which it retries. */
@@ -38,14 +38,14 @@ const PAUSE_MS = 1_000;
 
 /** Implements `Client.elect`, which documents the behaviour. */
 export async function elect<T>(ports: ElectPorts, options: ElectOptions, lead: Lead<T>): Promise<T | undefined> {
-  const { signal, onRetry, ...asked } = options;
+  const { signal, onRetry, ...acquireOptions } = options;
   const quit = new AbortController();
   const unlink = [follow(ports.close, quit), follow(signal, quit)];
   try {
     for (;;) {
       ports.close.throwIfAborted();
       if (signal?.aborted === true) return undefined;
-      const lease = await campaign(ports, { ...asked, waitMs: MAX_WAIT_MS }, quit, onRetry);
+      const lease = await campaign(ports, { ...acquireOptions, waitMs: MAX_WAIT_MS }, quit, onRetry);
       const term = lease === undefined ? undefined : await leadOnce(lease, quit.signal, lead);
       if (term !== undefined) return term.value;
     }
@@ -56,7 +56,7 @@ export async function elect<T>(ports: ElectPorts, options: ElectOptions, lead: L
 
 /** Waits for the lease. Returns undefined after a retryable error, or if `quit` aborted. */
 async function campaign(
-  { surroundings, acquire }: ElectPorts,
+  { runtime, acquire }: ElectPorts,
   options: AcquireOptions,
   quit: AbortController,
   onRetry: ElectOptions['onRetry'],
@@ -65,10 +65,10 @@ async function campaign(
   const retrying = (error: FencepostError): void => {
     try {
       onRetry?.(error);
-    } catch (fault) {
+    } catch (callbackError) {
       // Abort the acquire first, so that its request is withdrawn before the error is rethrown.
-      thrown ??= { error: fault };
-      quit.abort(fault);
+      thrown ??= { error: callbackError };
+      quit.abort(callbackError);
     }
   };
   try {
@@ -78,7 +78,7 @@ async function campaign(
     if (quit.signal.aborted) return undefined;
     if (!(error instanceof FencepostError) || !error.retryable) throw error;
     onRetry?.(error);
-    await pause(surroundings.timers, PAUSE_MS * (0.5 + surroundings.random() / 2), quit.signal);
+    await pause(runtime.timers, PAUSE_MS * (0.5 + runtime.random() / 2), quit.signal);
     return undefined;
   }
 }
@@ -91,7 +91,7 @@ async function leadOnce<T>(lease: Lease, quit: AbortSignal, lead: Lead<T>): Prom
     const value = await lead(lease, stop.signal);
     return lease.state === 'lost' && !quit.aborted ? undefined : { value };
   } catch (error) {
-    if (!stop.signal.aborted || !cameOf(error, stop.signal.reason)) throw error;
+    if (!stop.signal.aborted || !isCausedByAbort(error, stop.signal.reason)) throw error;
     return undefined;
   } finally {
     for (const end of unlink) end();
@@ -100,7 +100,7 @@ async function leadOnce<T>(lease: Lease, quit: AbortSignal, lead: Lead<T>): Prom
 }
 
 /** Whether `error` comes from an operation that a signal aborted with `reason`. */
-function cameOf(error: unknown, reason: unknown): boolean {
+function isCausedByAbort(error: unknown, reason: unknown): boolean {
   if (error === reason) return true;
   return error instanceof Error && (error.name === 'AbortError' || error.cause === reason);
 }

@@ -4,12 +4,12 @@ import type { Timeline } from '../clock.js';
 import { ClosedError, type FencepostError, NotGrantedError } from '../errors.js';
 import { type AcquireOptions, acquireSettings, type ClientSettings } from '../options.js';
 import type { Transport } from '../rpc/retry.js';
-import type { Surroundings } from '../runtime.js';
+import type { Runtime } from '../runtime.js';
 import { leaseInfo } from '../views.js';
 import { abortedError, acquire, type AcquirePorts, type Granted } from './acquire.js';
 import { FirstHeader } from './first-header.js';
 import { holdLease, type Lease } from './lease.js';
-import { type Kept, Renewer, type RenewReply } from './renewer.js';
+import { type TrackedLease, Renewer, type RenewReply } from './renewer.js';
 
 interface Held {
   readonly type: 'held';
@@ -22,7 +22,7 @@ const CLOSE_MS = 2_000;
 /** The leases of one client, from the acquire through the renewals to the release. */
 export class Holdings {
   readonly #settings: ClientSettings;
-  readonly #surroundings: Surroundings;
+  readonly #runtime: Runtime;
   readonly #transport: Transport;
   readonly #renewer: Renewer;
   readonly #background = new Set<Promise<unknown>>();
@@ -30,28 +30,28 @@ export class Holdings {
   readonly #acquirePorts: AcquirePorts;
   #closing = false;
 
-  constructor(settings: ClientSettings, surroundings: Surroundings, timeline: Timeline, transport: Transport) {
+  constructor(settings: ClientSettings, runtime: Runtime, timeline: Timeline, transport: Transport) {
     this.#settings = settings;
-    this.#surroundings = surroundings;
+    this.#runtime = runtime;
     this.#transport = transport;
     this.#renewer = new Renewer({
       timeline,
-      timers: surroundings.timers,
-      random: () => surroundings.random(),
+      timers: runtime.timers,
+      random: () => runtime.random(),
       renew: (leases, timeoutMs, done) => {
-        surface(this.#renewOnce(leases, timeoutMs).then(done));
+        throwIfRejected(this.#renewOnce(leases, timeoutMs).then(done));
       },
     });
     this.#acquirePorts = {
       transport,
       firstHeader: new FirstHeader(transport),
       timeline,
-      surroundings,
+      runtime,
       holder: settings.holder,
       callTimeoutMs: settings.callTimeoutMs,
       background: (work) => {
         this.#background.add(work);
-        surface(work.finally(() => this.#background.delete(work)));
+        throwIfRejected(work.finally(() => this.#background.delete(work)));
       },
     };
   }
@@ -61,19 +61,19 @@ export class Holdings {
     this.#closing = true;
     for (const abort of [...this.#acquiring.keys()]) abort.abort(closed);
     const releases = this.#renewer
-      .kept()
-      .filter((kept) => this.#renewer.release(kept))
-      .map((kept) => this.#sendRelease(kept));
-    const tidied = async (): Promise<void> => {
+      .trackedLeases()
+      .filter((tracked) => this.#renewer.release(tracked))
+      .map((tracked) => this.#sendRelease(tracked));
+    const cleanUp = async (): Promise<void> => {
       // An aborted acquire starts its background withdrawal only as it settles.
       await Promise.allSettled(this.#acquiring.values());
       await Promise.all([...releases, ...this.#background]);
     };
     let cancel: () => void = () => undefined;
-    const enough = new Promise<void>((resolve) => {
-      cancel = this.#surroundings.timers.set(CLOSE_MS, resolve);
+    const timeout = new Promise<void>((resolve) => {
+      cancel = this.#runtime.timers.set(CLOSE_MS, resolve);
     });
-    await Promise.race([tidied(), enough]);
+    await Promise.race([cleanUp(), timeout]);
     cancel();
     this.#transport.close();
   }
@@ -121,7 +121,7 @@ export class Holdings {
     const own =
       (reason === 'held' || reason === 'wait_over') &&
       current.holder === this.#settings.holder &&
-      this.#renewer.kept().some(({ ref }) => ref.domain === current.domain && ref.token === current.token);
+      this.#renewer.trackedLeases().some(({ ref }) => ref.domain === current.domain && ref.token === current.token);
     return new NotGrantedError(domain, reason, leaseInfo(current), waitMs, own);
   }
 
@@ -129,7 +129,7 @@ export class Holdings {
     return holdLease(
       {
         renewer: this.#renewer,
-        sendRelease: (kept) => this.#sendRelease(kept),
+        sendRelease: (tracked) => this.#sendRelease(tracked),
         background: this.#acquirePorts.background,
       },
       granted,
@@ -137,13 +137,13 @@ export class Holdings {
     );
   }
 
-  async #sendRelease(kept: Kept): Promise<void> {
-    const call = { type: 'release', lease: kept.ref } as const;
-    const waitedMs = Math.min(kept.ttlMs, this.#settings.callTimeoutMs);
+  async #sendRelease(tracked: TrackedLease): Promise<void> {
+    const call = { type: 'release', lease: tracked.ref } as const;
+    const waitedMs = Math.min(tracked.ttlMs, this.#settings.callTimeoutMs);
     const outcome = await this.#transport.call(call, waitedMs).result;
-    if (outcome.type === 'answer' || !outcome.error.retryable || waitedMs === kept.ttlMs) return;
+    if (outcome.type === 'answer' || !outcome.error.retryable || waitedMs === tracked.ttlMs) return;
     // The caller stops waiting here. Keep trying until the lease expires, because the next holder is still blocked.
-    this.#acquirePorts.background(this.#transport.call(call, kept.ttlMs - waitedMs).result);
+    this.#acquirePorts.background(this.#transport.call(call, tracked.ttlMs - waitedMs).result);
   }
 
   async #renewOnce(leases: readonly LeaseRef[], timeoutMs: number): Promise<RenewReply> {
@@ -155,10 +155,10 @@ export class Holdings {
 }
 
 /** Rethrows a rejection of `work` as an uncaught exception. It would be a bug in the client and must not be hidden. */
-function surface(work: Promise<unknown>): void {
-  work.catch((defect: unknown) => {
+function throwIfRejected(work: Promise<unknown>): void {
+  work.catch((error: unknown) => {
     queueMicrotask(() => {
-      throw defect;
+      throw error;
     });
   });
 }

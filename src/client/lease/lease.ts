@@ -4,7 +4,7 @@ import { serializable } from '../../base/json.js';
 import { LeaseLostError } from '../errors.js';
 import { endInfo, leaseInfo, type LeaseInfo } from '../views.js';
 import type { Granted } from './acquire.js';
-import type { Kept, Renewer } from './renewer.js';
+import type { TrackedLease, Renewer } from './renewer.js';
 import type { LossCause } from './state.js';
 
 /**
@@ -55,7 +55,7 @@ export interface Lease extends LeaseInfo, AsyncDisposable {
 export interface LeasePorts {
   readonly renewer: Renewer;
   /** Sends Release and retries for at most one TTL. Never rejects. */
-  sendRelease(kept: Kept): Promise<void>;
+  sendRelease(tracked: TrackedLease): Promise<void>;
   /** Registers work that no caller awaits. `close` waits briefly for such work. */
   readonly background: (work: Promise<unknown>) => void;
 }
@@ -67,11 +67,11 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
   const info = leaseInfo(lease);
   const ref = { domain: lease.domain, token: lease.token };
   let releasing: Promise<void> | undefined;
-  const kept = ports.renewer.keep(ref, lease.ttlMs, granted.sentAt, (cause) => {
+  const tracked = ports.renewer.track(ref, lease.ttlMs, granted.sentAt, (cause) => {
     // The last renewal may have succeeded although its response was lost. Release, so that the next holder need not
     // wait for the expiry. A lease with a cool-down must expire instead, because only an expiry starts the cool-down
     // that lets unfinished work end.
-    if (cause.type === 'deadline' && coolDownMs === 0) ports.background(ports.sendRelease(kept));
+    if (cause.type === 'deadline' && coolDownMs === 0) ports.background(ports.sendRelease(tracked));
     abort.abort(new LeaseLostError(info.domain, info.token, endOf(cause)));
   });
   return serializable<Lease>({
@@ -80,12 +80,12 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
     incarnation: header.incarnation,
     signal: abort.signal,
     get state() {
-      return ports.renewer.look(kept).type;
+      return ports.renewer.check(tracked).type;
     },
-    isHeld: () => ports.renewer.look(kept).type === 'held',
-    leftMs: () => ports.renewer.leftMs(kept),
+    isHeld: () => ports.renewer.check(tracked).type === 'held',
+    leftMs: () => ports.renewer.leftMs(tracked),
     release() {
-      releasing ??= ports.renewer.release(kept) ? ports.sendRelease(kept) : Promise.resolve();
+      releasing ??= ports.renewer.release(tracked) ? ports.sendRelease(tracked) : Promise.resolve();
       return releasing;
     },
     [Symbol.asyncDispose]() {

@@ -46,13 +46,13 @@ export class ReleaseOrder {
       if (releases.size === 0) this.#releases.delete(name);
       for (const deferred of waiting) if (--deferred.releases === 0) deferred.start();
     };
-    const giveUp = this.#send(call, timeoutMs, (reply) => {
+    const cancel = this.#send(call, timeoutMs, (reply) => {
       ended();
       done(reply);
     });
     this.#releases.set(name, releases.add(waiting));
     return () => {
-      const reached = giveUp();
+      const reached = cancel();
       ended();
       return reached;
     };
@@ -65,7 +65,7 @@ export class ReleaseOrder {
     done: (reply: Reply) => void,
   ): () => boolean {
     const deadline = performance.now() + timeoutMs;
-    let giveUp: (() => boolean) | undefined;
+    let cancel: (() => boolean) | undefined;
     const leave = (): void => {
       clearTimeout(timer);
       for (const waiting of earlier) waiting.delete(deferred);
@@ -74,11 +74,11 @@ export class ReleaseOrder {
       releases: earlier.length,
       start: () => {
         leave();
-        giveUp = this.#send(call, Math.max(1, deadline - performance.now()), done);
+        cancel = this.#send(call, Math.max(1, deadline - performance.now()), done);
       },
       fail: (why) => {
         leave();
-        done({ type: 'silent', reached: false, why });
+        done({ type: 'noResponse', reached: false, why });
       },
     };
     const timer = setTimeout(() => {
@@ -87,7 +87,7 @@ export class ReleaseOrder {
     for (const waiting of earlier) waiting.add(deferred);
     return () => {
       leave();
-      return giveUp?.() ?? false;
+      return cancel?.() ?? false;
     };
   }
 }

@@ -28,7 +28,7 @@ export interface RenewerPorts {
 }
 
 /** The renewal state of one lease. Only {@link Renewer} writes to it. */
-export interface Kept {
+export interface TrackedLease {
   readonly ref: LeaseRef;
   readonly ttlMs: number;
   /** Called once when the lease is lost. It is not called on a release. */
@@ -45,13 +45,13 @@ export interface Kept {
 /** A renewal starts up to this fraction before TTL/3, so that many clients do not renew in step. */
 const JITTER = 0.15;
 /** Leases that are due within this fraction of their TTL join the same call. */
-const GATHER = 1 / 24;
+const BATCH_WINDOW = 1 / 24;
 /** The loop checks the clocks at least this many times per TTL. */
-const LOOKS_PER_TTL = 12;
+const CHECKS_PER_TTL = 12;
 /** The longest interval between two checks of the clocks, in milliseconds. */
-const MAX_LOOK_MS = 1_000;
+const MAX_CHECK_INTERVAL_MS = 1_000;
 /** The timeout of one renewal attempt, as a fraction of the TTL. The bounds below are in milliseconds. */
-const ATTEMPT = 1 / 6;
+const ATTEMPT_FRACTION = 1 / 6;
 const MIN_ATTEMPT_MS = 400;
 const MAX_ATTEMPT_MS = 2_000;
 /** The delay after the second failure in a row, in milliseconds. It then doubles. The first is retried at once. */
@@ -61,19 +61,19 @@ const MAX_BACKOFF_MS = 1_000;
 /** Renews leases until they are lost or released. */
 export class Renewer {
   readonly #ports: RenewerPorts;
-  readonly #leases = new Set<Kept>();
+  readonly #leases = new Set<TrackedLease>();
   #calls = 0;
   #cancelTimer: (() => void) | undefined;
   /** When the timer is due, on the monotonic clock. Undefined while no timer is set. */
-  #plannedMs: number | undefined;
+  #timerDueMs: number | undefined;
 
   constructor(ports: RenewerPorts) {
     this.#ports = ports;
   }
 
   /** Starts to renew a lease whose granting call was sent at `sentAt`. */
-  keep(ref: LeaseRef, ttlMs: number, sentAt: Moment, onLost: (cause: LossCause) => void): Kept {
-    const kept: Kept = {
+  track(ref: LeaseRef, ttlMs: number, sentAt: Moment, onLost: (cause: LossCause) => void): TrackedLease {
+    const tracked: TrackedLease = {
       ref,
       ttlMs,
       onLost,
@@ -82,110 +82,112 @@ export class Renewer {
       call: 0,
       failures: 0,
     };
-    this.#leases.add(kept);
-    this.#plan(this.#ports.timeline.now(), [kept]);
-    return kept;
+    this.#leases.add(tracked);
+    this.#schedule(this.#ports.timeline.now(), [tracked]);
+    return tracked;
   }
 
   /** Reads the clocks and returns the lease's current state. If the lease is now lost, calls `onLost` first. */
-  look(kept: Kept): HandleState {
+  check(tracked: TrackedLease): HandleState {
     const now = this.#ports.timeline.now();
-    this.#input(kept, { type: 'looked', now, lateMs: this.#lateMs(now) }, now);
-    return kept.state;
+    this.#input(tracked, { type: 'checked', now, lateMs: this.#lateMs(now) }, now);
+    return tracked.state;
   }
 
   /** Returns the milliseconds until the safe deadline, or 0 if the lease has ended. May call `onLost`. */
-  leftMs(kept: Kept): number {
-    const state = this.look(kept);
+  leftMs(tracked: TrackedLease): number {
+    const state = this.check(tracked);
     if (state.type !== 'held' && state.type !== 'jeopardy') return 0;
-    return Math.max(0, leftMs(state.sentAt, kept.ttlMs, this.#ports.timeline.now()));
+    return Math.max(0, leftMs(state.sentAt, tracked.ttlMs, this.#ports.timeline.now()));
   }
 
   /** Stops renewing the lease. Returns false if it had already ended; the caller must then send no Release. */
-  release(kept: Kept): boolean {
-    const before = this.look(kept);
-    this.#input(kept, { type: 'released' }, this.#ports.timeline.now());
-    return kept.state !== before && kept.state.type === 'released';
+  release(tracked: TrackedLease): boolean {
+    const before = this.check(tracked);
+    this.#input(tracked, { type: 'released' }, this.#ports.timeline.now());
+    return tracked.state !== before && tracked.state.type === 'released';
   }
 
   /** Returns the leases that are being renewed. */
-  kept(): readonly Kept[] {
+  trackedLeases(): readonly TrackedLease[] {
     return [...this.#leases];
   }
 
-  #input(kept: Kept, input: HandleInput, now: Moment): void {
-    const before = kept.state;
-    kept.state = nextState(before, kept.ttlMs, input);
-    if (kept.state === before) return;
-    switch (kept.state.type) {
+  #input(tracked: TrackedLease, input: HandleInput, now: Moment): void {
+    const before = tracked.state;
+    tracked.state = nextState(before, tracked.ttlMs, input);
+    if (tracked.state === before) return;
+    switch (tracked.state.type) {
       case 'held':
         return;
       case 'jeopardy':
         if (before.type === 'jeopardy') return;
         // Renew at once. A renewal in flight was sent before the jeopardy began, so it cannot end the jeopardy.
-        kept.call = 0;
-        kept.dueAtMs = now.monotonicMs;
-        this.#plan(now, [kept]);
+        tracked.call = 0;
+        tracked.dueAtMs = now.monotonicMs;
+        this.#schedule(now, [tracked]);
         return;
       case 'released':
-        this.#forget(kept);
+        this.#forget(tracked);
         return;
       case 'lost':
-        this.#forget(kept);
-        kept.onLost(kept.state.cause);
+        this.#forget(tracked);
+        tracked.onLost(tracked.state.cause);
         return;
     }
   }
 
-  #forget(kept: Kept): void {
-    this.#leases.delete(kept);
+  #forget(tracked: TrackedLease): void {
+    this.#leases.delete(tracked);
     if (this.#leases.size > 0) return;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    this.#plannedMs = undefined;
+    this.#timerDueMs = undefined;
   }
 
   #wake(): void {
     const now = this.#ports.timeline.now();
     const lateMs = this.#lateMs(now);
-    this.#plannedMs = undefined;
+    this.#timerDueMs = undefined;
     this.#cancelTimer = undefined;
-    for (const kept of this.kept()) this.#input(kept, { type: 'looked', now, lateMs }, now);
+    for (const tracked of this.trackedLeases()) this.#input(tracked, { type: 'checked', now, lateMs }, now);
     this.#send(now);
-    this.#plan(now);
+    this.#schedule(now);
   }
 
   #send(now: Moment): void {
-    const due = this.kept().filter(
-      (kept) => kept.call === 0 && kept.dueAtMs <= now.monotonicMs + (kept.failures === 0 ? kept.ttlMs * GATHER : 0),
+    const due = this.trackedLeases().filter(
+      (tracked) =>
+        tracked.call === 0 &&
+        tracked.dueAtMs <= now.monotonicMs + (tracked.failures === 0 ? tracked.ttlMs * BATCH_WINDOW : 0),
     );
     // Send the most urgent leases first. The order matters when they do not fit into one call.
     due.sort((a, b) => urgency(a, now) - urgency(b, now));
     for (let at = 0; at < due.length; at += MAX_RENEW_LEASES) this.#sendOne(due.slice(at, at + MAX_RENEW_LEASES));
   }
 
-  #sendOne(batch: readonly Kept[]): void {
+  #sendOne(batch: readonly TrackedLease[]): void {
     const call = ++this.#calls;
     let shortestTtlMs = Infinity;
-    for (const kept of batch) {
-      kept.call = call;
-      shortestTtlMs = Math.min(shortestTtlMs, kept.ttlMs);
+    for (const tracked of batch) {
+      tracked.call = call;
+      shortestTtlMs = Math.min(shortestTtlMs, tracked.ttlMs);
     }
-    const timeoutMs = Math.min(Math.max(shortestTtlMs * ATTEMPT, MIN_ATTEMPT_MS), MAX_ATTEMPT_MS);
+    const timeoutMs = Math.min(Math.max(shortestTtlMs * ATTEMPT_FRACTION, MIN_ATTEMPT_MS), MAX_ATTEMPT_MS);
     this.#ports.renew(
-      batch.map((kept) => kept.ref),
+      batch.map((tracked) => tracked.ref),
       timeoutMs,
       (reply) => {
-        this.#answered(batch, call, reply);
+        this.#onReply(batch, call, reply);
       },
     );
   }
 
-  #answered(batch: readonly Kept[], call: number, reply: RenewReply): void {
+  #onReply(batch: readonly TrackedLease[], call: number, reply: RenewReply): void {
     const now = this.#ports.timeline.now();
-    for (const [at, kept] of batch.entries()) {
-      const ours = kept.call === call;
-      if (ours) kept.call = 0;
+    for (const [at, tracked] of batch.entries()) {
+      const ours = tracked.call === call;
+      if (ours) tracked.call = 0;
       switch (reply.type) {
         case 'answer': {
           const result = reply.results[at];
@@ -194,25 +196,25 @@ export class Renewer {
             () => `the response to a renewal of ${batch.length} leases has ${reply.results.length} results`,
           );
           if (result.type === 'ended') {
-            this.#input(kept, { type: 'ended', ended: result.ended }, now);
+            this.#input(tracked, { type: 'ended', ended: result.ended }, now);
             break;
           }
-          kept.failures = 0;
-          this.#input(kept, { type: 'renewed', sentAt: reply.sentAt, now }, now);
-          if (kept.state.type === 'held' && kept.call === 0) {
-            kept.dueAtMs = this.#dueAfter(kept.state.sentAt, kept.ttlMs);
+          tracked.failures = 0;
+          this.#input(tracked, { type: 'renewed', sentAt: reply.sentAt, now }, now);
+          if (tracked.state.type === 'held' && tracked.call === 0) {
+            tracked.dueAtMs = this.#dueAfter(tracked.state.sentAt, tracked.ttlMs);
           }
           break;
         }
         case 'failed':
-          this.#input(kept, { type: 'looked', now, lateMs: 0 }, now);
+          this.#input(tracked, { type: 'checked', now, lateMs: 0 }, now);
           if (!ours) break;
-          kept.failures++;
-          kept.dueAtMs = now.monotonicMs + this.#backoffMs(kept.failures);
+          tracked.failures++;
+          tracked.dueAtMs = now.monotonicMs + this.#backoffMs(tracked.failures);
           break;
       }
     }
-    this.#plan(now, batch);
+    this.#schedule(now, batch);
   }
 
   #backoffMs(failures: number): number {
@@ -225,38 +227,38 @@ export class Renewer {
   }
 
   #lateMs(now: Moment): number {
-    return this.#plannedMs === undefined ? 0 : Math.max(0, now.monotonicMs - this.#plannedMs);
+    return this.#timerDueMs === undefined ? 0 : Math.max(0, now.monotonicMs - this.#timerDueMs);
   }
 
   /**
    * Sets the timer to the next check or renewal of `leases`, unless it is already set to an earlier time. An overdue
    * timer is kept, because its delay is the evidence of a stalled event loop.
    */
-  #plan(now: Moment, leases: Iterable<Kept> = this.#leases): void {
+  #schedule(now: Moment, leases: Iterable<TrackedLease> = this.#leases): void {
     let delayMs = Infinity;
-    for (const kept of leases) {
-      if (kept.state.type !== 'held' && kept.state.type !== 'jeopardy') continue;
+    for (const tracked of leases) {
+      if (tracked.state.type !== 'held' && tracked.state.type !== 'jeopardy') continue;
       delayMs = Math.min(
         delayMs,
-        MAX_LOOK_MS,
-        kept.ttlMs / LOOKS_PER_TTL,
-        leftMs(kept.state.sentAt, kept.ttlMs, now),
-        kept.call === 0 ? kept.dueAtMs - now.monotonicMs : Infinity,
+        MAX_CHECK_INTERVAL_MS,
+        tracked.ttlMs / CHECKS_PER_TTL,
+        leftMs(tracked.state.sentAt, tracked.ttlMs, now),
+        tracked.call === 0 ? tracked.dueAtMs - now.monotonicMs : Infinity,
       );
     }
     if (delayMs === Infinity) return;
     const plannedMs = now.monotonicMs + Math.max(0, delayMs);
-    if (this.#plannedMs !== undefined && this.#plannedMs <= plannedMs) return;
+    if (this.#timerDueMs !== undefined && this.#timerDueMs <= plannedMs) return;
     this.#cancelTimer?.();
-    this.#plannedMs = plannedMs;
+    this.#timerDueMs = plannedMs;
     this.#cancelTimer = this.#ports.timers.set(plannedMs - now.monotonicMs, () => {
       this.#wake();
     });
   }
 }
 
-function urgency(kept: Kept, now: Moment): number {
-  return kept.state.type === 'held' || kept.state.type === 'jeopardy'
-    ? leftMs(kept.state.sentAt, kept.ttlMs, now)
+function urgency(tracked: TrackedLease, now: Moment): number {
+  return tracked.state.type === 'held' || tracked.state.type === 'jeopardy'
+    ? leftMs(tracked.state.sentAt, tracked.ttlMs, now)
     : Infinity;
 }

@@ -29,7 +29,7 @@ export type HandleState =
 /** An input of the state machine. */
 export type HandleInput =
   /** The clocks were read. `lateMs` is how far the renewal timer is overdue, or 0 if it is not. */
-  | { readonly type: 'looked'; readonly now: Moment; readonly lateMs: number }
+  | { readonly type: 'checked'; readonly now: Moment; readonly lateMs: number }
   /** A renewal sent at `sentAt` returned `live`. */
   | { readonly type: 'renewed'; readonly sentAt: Moment; readonly now: Moment }
   /** A call returned `ended`. */
@@ -41,13 +41,13 @@ export type HandleInput =
 export function nextState(state: HandleState, ttlMs: number, input: HandleInput): HandleState {
   if (state.type === 'lost' || state.type === 'released') return state;
   switch (input.type) {
-    case 'looked':
-      return look(state, ttlMs, input.now, input.lateMs);
+    case 'checked':
+      return checkClocks(state, ttlMs, input.now, input.lateMs);
     case 'renewed': {
       // A response that arrives after the safe deadline must not revive the lease.
-      const looked = look(state, ttlMs, input.now, 0);
-      if (looked.type !== 'held' && looked.type !== 'jeopardy') return looked;
-      return renew(looked, ttlMs, input.sentAt, input.now);
+      const checked = checkClocks(state, ttlMs, input.now, 0);
+      if (checked.type !== 'held' && checked.type !== 'jeopardy') return checked;
+      return renew(checked, ttlMs, input.sentAt, input.now);
     }
     case 'ended':
       return { type: 'lost', cause: { type: 'ended', ended: input.ended } };
@@ -59,7 +59,7 @@ export function nextState(state: HandleState, ttlMs: number, input: HandleInput)
 /** A state in which the client may still hold the lease. */
 type Alive = Extract<HandleState, { readonly sentAt: Moment }>;
 
-function look(state: Alive, ttlMs: number, now: Moment, lateMs: number): HandleState {
+function checkClocks(state: Alive, ttlMs: number, now: Moment, lateMs: number): HandleState {
   if (leftMs(state.sentAt, ttlMs, now) <= 0) return { type: 'lost', cause: { type: 'deadline' } };
   if (state.type === 'jeopardy') return state;
   const limitMs = ttlMs / 3;
@@ -74,7 +74,7 @@ function look(state: Alive, ttlMs: number, now: Moment, lateMs: number): HandleS
 function renew(state: Alive, ttlMs: number, sentAt: Moment, now: Moment): HandleState {
   // Two renewals may be in flight at once. The one that was sent last gives the later deadline.
   const later = sentAt.monotonicMs > state.sentAt.monotonicMs ? sentAt : state.sentAt;
-  if (state.type === 'held') return look({ type: 'held', sentAt: later }, ttlMs, now, 0);
-  if (sentAt.monotonicMs >= state.since.monotonicMs) return look({ type: 'held', sentAt: later }, ttlMs, now, 0);
+  if (state.type === 'held') return checkClocks({ type: 'held', sentAt: later }, ttlMs, now, 0);
+  if (sentAt.monotonicMs >= state.since.monotonicMs) return checkClocks({ type: 'held', sentAt: later }, ttlMs, now, 0);
   return { ...state, sentAt: later };
 }

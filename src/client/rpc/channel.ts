@@ -18,9 +18,9 @@ export type Reply =
    * No response arrived: the connection failed or broke, or the call timed out. `reached` is false only if the call was
    * certainly never sent; otherwise its outcome is unknown. `why` is human-readable and does not name the endpoint.
    */
-  | { readonly type: 'silent'; readonly reached: boolean; readonly why: string }
+  | { readonly type: 'noResponse'; readonly reached: boolean; readonly why: string }
   /** The response is not one that a Fencepost node would send. */
-  | { readonly type: 'foreign'; readonly why: string };
+  | { readonly type: 'unexpected'; readonly why: string };
 
 /** A connection to one endpoint. It connects on demand, and reconnects after a failure. */
 export interface Channel {

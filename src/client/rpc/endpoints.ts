@@ -20,7 +20,7 @@ export interface Endpoint {
   /** Until this time on the monotonic clock, the endpoint is chosen only if all others are being avoided too. */
   avoidUntilMs: number;
   /** The number of consecutive attempts without a response. */
-  faults: number;
+  failures: number;
 }
 
 /** How long an unresponsive endpoint is avoided, in milliseconds. Each further failure doubles the time. */
@@ -29,7 +29,7 @@ const MAX_AVOID_MS = 10_000;
 /** How long an endpoint of an older incarnation is avoided, in milliseconds. */
 const AVOID_OLD_MS = 60_000;
 /** How long an endpoint that responds but cannot serve calls now is avoided, in milliseconds. */
-const AVOID_HELPLESS_MS = 100;
+const AVOID_UNAVAILABLE_MS = 100;
 
 /** The endpoints of one client, and its knowledge of the cluster behind them. */
 export class Endpoints {
@@ -46,7 +46,7 @@ export class Endpoints {
       channel,
       node: undefined,
       avoidUntilMs: -Infinity,
-      faults: 0,
+      failures: 0,
     }));
     this.#preferred = first;
   }
@@ -101,22 +101,22 @@ export class Endpoints {
   }
 
   /** Records a valid response. */
-  worked(endpoint: Endpoint): void {
-    endpoint.faults = 0;
+  markHealthy(endpoint: Endpoint): void {
+    endpoint.failures = 0;
     endpoint.avoidUntilMs = -Infinity;
   }
 
   /** Records an attempt that got no usable response in time. */
-  silent(endpoint: Endpoint, nowMs: number): void {
-    this.#avoid(endpoint, nowMs + Math.min(AVOID_MS * 2 ** Math.min(endpoint.faults, 10), MAX_AVOID_MS));
-    endpoint.faults++;
+  markUnresponsive(endpoint: Endpoint, nowMs: number): void {
+    this.#avoid(endpoint, nowMs + Math.min(AVOID_MS * 2 ** Math.min(endpoint.failures, 10), MAX_AVOID_MS));
+    endpoint.failures++;
   }
 
   /** Records an error response. The endpoint is avoided if another node might do better. */
-  failed(endpoint: Endpoint, reason: Reason, nowMs: number): void {
+  markFailed(endpoint: Endpoint, reason: Reason, nowMs: number): void {
     switch (reason) {
       case 'TIMED_OUT':
-        this.silent(endpoint, nowMs);
+        this.markUnresponsive(endpoint, nowMs);
         return;
       case 'NO_LEADER':
       case 'LEADER_CHANGED':
@@ -125,7 +125,7 @@ export class Endpoints {
       case 'NOT_FORMED':
       case 'NODE_BEHIND':
         this.#leader = undefined;
-        this.#avoid(endpoint, nowMs + AVOID_HELPLESS_MS);
+        this.#avoid(endpoint, nowMs + AVOID_UNAVAILABLE_MS);
         return;
       // Another node would not help: it would forward the call to the same leader, or the error is not retryable.
       case 'OVERLOADED':

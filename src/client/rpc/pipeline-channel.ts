@@ -49,7 +49,7 @@ class PipelineChannel implements Channel {
     // Fail these first, because the end of a release would start the calls that wait for it.
     this.#order.failDeferred(why);
     // Closing a grpc-js client does not end its streams.
-    for (const stream of this.#streams.values()) stream.abort({ type: 'silent', reached: true, why });
+    for (const stream of this.#streams.values()) stream.abort({ type: 'noResponse', reached: true, why });
     this.#connection.close();
   }
 
@@ -60,43 +60,44 @@ class PipelineChannel implements Channel {
     const kind = call.type === 'renew' || call.type === 'release' ? 'holders' : 'contenders';
     let stream = this.#streams.get(kind);
     if (stream?.usable !== true) {
-      stream = this.#begin();
+      stream = this.#openStream();
       this.#streams.set(kind, stream);
     }
     return stream.send(call, timeoutMs, done);
   }
 
-  #begin(): PipelineStream {
+  #openStream(): PipelineStream {
     const link = this.#connection.link();
     const mayHaveSent = link.mayHaveSent();
     const stream = new PipelineStream(link.client, {
       ended: (end, open) => {
         unwatch();
         unsubscribe();
-        if (end.code === status.UNIMPLEMENTED && end.metadata.get('fencepost-reason').length === 0) this.#goUnary(open);
+        if (end.code === status.UNIMPLEMENTED && end.metadata.get('fencepost-reason').length === 0)
+          this.#fallBackToUnary(open);
         else this.#fail(end, open, mayHaveSent());
       },
       hasConnected: mayHaveSent,
       connectingPhase: () => this.connectingPhase(),
-      deserted: () => {
+      abandoned: () => {
         if (this.#connection.dropUnlessReady(link))
-          stream.abort({ type: 'silent', reached: false, why: 'no connection' });
+          stream.abort({ type: 'noResponse', reached: false, why: 'no connection' });
       },
     });
     const unsubscribe = link.onReady(() => {
       stream.connected();
     });
     const unwatch = this.#connection.watch(link, (why) => {
-      stream.abort({ type: 'silent', reached: mayHaveSent(), why });
+      stream.abort({ type: 'noResponse', reached: mayHaveSent(), why });
     });
     return stream;
   }
 
   /** Resends the open operations as unary calls. The node does not implement Pipeline, so none of them took effect. */
-  #goUnary(open: readonly OpenOperation[]): void {
+  #fallBackToUnary(open: readonly OpenOperation[]): void {
     this.#unaryUntil = performance.now() + UNARY_MS;
     for (const operation of open) {
-      operation.instead((call, timeoutMs, done) => sendUnary(this.#connection, call, timeoutMs, done));
+      operation.resend((call, timeoutMs, done) => sendUnary(this.#connection, call, timeoutMs, done));
     }
   }
 
@@ -104,7 +105,7 @@ class PipelineChannel implements Channel {
     for (const { done, sent } of open) {
       const reply = replyFor(end, connected, 0);
       // An operation that was never written to the stream cannot have taken effect.
-      done(reply.type === 'silent' && !sent ? { ...reply, reached: false } : reply);
+      done(reply.type === 'noResponse' && !sent ? { ...reply, reached: false } : reply);
     }
   }
 }

@@ -16,7 +16,7 @@ export interface OpenOperation {
   /** Whether the call has been written to the stream. */
   readonly sent: boolean;
   /** Sends the call through `send` instead, with its remaining time. Cancelling the call then cancels that attempt. */
-  instead(send: Send): void;
+  resend(send: Send): void;
 }
 
 /** The stream's interface to its channel. */
@@ -27,7 +27,7 @@ export interface PipelineOwner {
   hasConnected(): boolean;
   connectingPhase(): Phase | undefined;
   /** Called when the last open call is cancelled, if it was sent or was waiting for the connection. */
-  deserted(): void;
+  abandoned(): void;
 }
 
 /**
@@ -44,7 +44,7 @@ export class PipelineStream {
   #id = 0;
   #usable = true;
   #scheduled = false;
-  #clogged = false;
+  #backpressured = false;
   #awaitsConnection = false;
   #usedAt = 0;
   #idle: NodeJS.Timeout | undefined;
@@ -60,13 +60,13 @@ export class PipelineStream {
       this.#received(bytes);
     });
     this.#raw.on('drain', () => {
-      this.#clogged = false;
+      this.#backpressured = false;
       this.#flush();
     });
     // The status event reports every ending. The error event only needs a listener so that it does not throw.
     this.#raw.on('error', () => undefined);
     this.#raw.on('status', (status: StatusObject) => {
-      const open = this.#over();
+      const open = this.#finish();
       owner.ended(status, open);
     });
   }
@@ -85,7 +85,7 @@ export class PipelineStream {
     this.#waiting.push(operation);
     this.#schedule();
     if (operation.deadline < this.#deadlineAt) this.#setDeadline(operation.deadline);
-    return () => this.#giveUp(operation);
+    return () => this.#cancel(operation);
   }
 
   /** Sends the calls that have waited for the connection. */
@@ -94,9 +94,9 @@ export class PipelineStream {
   }
 
   /** Ends the stream at once. Each open call gets `reply`, with `reached: false` if it was never sent. */
-  abort(reply: Extract<Reply, { readonly type: 'silent' | 'foreign' }>): void {
-    for (const operation of this.#over()) {
-      operation.done(reply.type === 'silent' && !operation.sent ? { ...reply, reached: false } : reply);
+  abort(reply: Extract<Reply, { readonly type: 'noResponse' | 'unexpected' }>): void {
+    for (const operation of this.#finish()) {
+      operation.done(reply.type === 'noResponse' && !operation.sent ? { ...reply, reached: false } : reply);
     }
     this.#raw.cancel();
   }
@@ -109,7 +109,7 @@ export class PipelineStream {
 
   /** Flushes after this turn of the event loop, so that all calls of the turn share a message. */
   #schedule(): void {
-    if (this.#scheduled || this.#clogged) return;
+    if (this.#scheduled || this.#backpressured) return;
     this.#scheduled = true;
     setImmediate(() => {
       this.#scheduled = false;
@@ -123,7 +123,7 @@ export class PipelineStream {
     if (this.#awaitsConnection) return;
     const waiting = this.#waiting;
     let at = 0;
-    for (; at < waiting.length && !this.#clogged && this.#usable; at++) {
+    for (; at < waiting.length && !this.#backpressured && this.#usable; at++) {
       const operation = waiting[at];
       // The call was cancelled before it was sent.
       if (operation === undefined || !this.#open.has(operation.id)) continue;
@@ -136,7 +136,7 @@ export class PipelineStream {
   }
 
   #write(): void {
-    this.#clogged = !this.#raw.write(this.#batch.finish());
+    this.#backpressured = !this.#raw.write(this.#batch.finish());
   }
 
   #received(bytes: Buffer): void {
@@ -145,7 +145,7 @@ export class PipelineStream {
       read = readResults(bytes);
     } catch (error) {
       const why = `the response cannot be decoded: ${error instanceof Error ? error.message : String(error)}`;
-      this.abort({ type: 'foreign', why });
+      this.abort({ type: 'unexpected', why });
       return;
     }
     const { header, results } = read;
@@ -157,34 +157,34 @@ export class PipelineStream {
       if (result.type === 'answer') operation.done({ type: 'answer', header, answer: result.answer, version: '' });
       else operation.done({ type: 'failure', failure: result.failure, retryDelayMs: result.retryDelayMs });
     }
-    this.#restSoon();
+    this.#endWhenIdle();
   }
 
-  #giveUp(operation: Operation): boolean {
-    if (operation.givenUp !== undefined) return operation.givenUp();
+  #cancel(operation: Operation): boolean {
+    if (operation.cancelResend !== undefined) return operation.cancelResend();
     if (!this.#open.delete(operation.id)) return operation.sent;
-    this.#restSoon();
-    if ((operation.sent || this.#awaitsConnection) && this.#open.size === 0) this.#owner.deserted();
+    this.#endWhenIdle();
+    if ((operation.sent || this.#awaitsConnection) && this.#open.size === 0) this.#owner.abandoned();
     return operation.sent;
   }
 
   /** Ends the stream if it stays idle for `IDLE_MS`. */
-  #restSoon(): void {
+  #endWhenIdle(): void {
     if (this.#open.size > 0 || this.#idle !== undefined || !this.#usable) return;
-    const rest = (afterMs: number): void => {
+    const checkIdleAfter = (afterMs: number): void => {
       this.#idle = setTimeout(() => {
         this.#idle = undefined;
         if (this.#open.size > 0 || !this.#usable) return;
         const leftMs = this.#usedAt + IDLE_MS - performance.now();
         if (leftMs > 1) {
-          rest(leftMs);
+          checkIdleAfter(leftMs);
           return;
         }
         this.#usable = false;
         this.#raw.end();
       }, afterMs).unref();
     };
-    rest(IDLE_MS);
+    checkIdleAfter(IDLE_MS);
   }
 
   #setDeadline(at: number): void {
@@ -195,13 +195,13 @@ export class PipelineStream {
     this.#deadline = setTimeout(() => {
       // Process pending I/O first. After a process pause, a response may already have arrived.
       setImmediate(() => {
-        this.#endLate();
+        this.#timeOutOverdue();
       });
     }, afterMs).unref();
   }
 
   /** Times out the overdue operations, and sets the one shared timer to the next deadline. */
-  #endLate(): void {
+  #timeOutOverdue(): void {
     const now = performance.now();
     this.#deadlineAt = Infinity;
     let next = Infinity;
@@ -213,13 +213,13 @@ export class PipelineStream {
         continue;
       }
       const why = timeoutReason(operation.timeoutMs, operation.sent ? undefined : this.#owner.connectingPhase());
-      operation.done({ type: 'silent', reached: this.#giveUp(operation), why });
+      operation.done({ type: 'noResponse', reached: this.#cancel(operation), why });
     }
     if (next < this.#deadlineAt) this.#setDeadline(next);
   }
 
   /** Marks the stream as ended, and returns the operations that were open. */
-  #over(): Operation[] {
+  #finish(): Operation[] {
     this.#usable = false;
     clearTimeout(this.#idle);
     clearTimeout(this.#deadline);
@@ -239,7 +239,7 @@ class Operation implements OpenOperation {
   readonly done: (reply: Reply) => void;
   sent = false;
   /** Cancels the attempt that `resend` started, if any. */
-  givenUp: (() => boolean) | undefined;
+  cancelResend: (() => boolean) | undefined;
 
   constructor(id: number, call: PipelineCall, timeoutMs: number, deadline: number, done: (reply: Reply) => void) {
     this.id = id;
@@ -249,7 +249,7 @@ class Operation implements OpenOperation {
     this.done = done;
   }
 
-  instead(send: Send): void {
-    this.givenUp = send(this.call, Math.max(1, this.deadline - performance.now()), this.done);
+  resend(send: Send): void {
+    this.cancelResend = send(this.call, Math.max(1, this.deadline - performance.now()), this.done);
   }
 }

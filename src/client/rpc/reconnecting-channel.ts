@@ -19,7 +19,7 @@ export class ReconnectingChannel implements Channel {
   readonly #open: () => Channel;
   readonly #nowMs: () => number;
   #channel: Channel;
-  #heardAt = -Infinity;
+  #lastResponseAt = -Infinity;
   /** The send time of the first call that has timed out since the last response. */
   #silentSince: number | undefined;
   #limitMs = SILENCE_MS;
@@ -35,19 +35,19 @@ export class ReconnectingChannel implements Channel {
   send(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
     const channel = this.#channel;
     const sentAt = this.#nowMs();
-    const unanswered = (reached: boolean): void => {
+    const onNoResponse = (reached: boolean): void => {
       // A node delays its response to a long poll on purpose, but responds before the deadline. Only timeouts count.
       const timedOut = this.#nowMs() >= sentAt + timeoutMs - TIMER_SLACK_MS;
       if (reached && timedOut && channel === this.#channel) this.#timedOut(sentAt);
     };
-    const giveUp = channel.send(call, timeoutMs, (reply) => {
-      if (reply.type === 'silent') unanswered(reply.reached);
-      else if (channel === this.#channel) this.#heard(sentAt);
+    const cancel = channel.send(call, timeoutMs, (reply) => {
+      if (reply.type === 'noResponse') onNoResponse(reply.reached);
+      else if (channel === this.#channel) this.#onResponse(sentAt);
       done(reply);
     });
     return () => {
-      const reached = giveUp();
-      unanswered(reached);
+      const reached = cancel();
+      onNoResponse(reached);
       return reached;
     };
   }
@@ -61,14 +61,14 @@ export class ReconnectingChannel implements Channel {
     this.#channel.close();
   }
 
-  #heard(sentAt: number): void {
-    this.#heardAt = this.#nowMs();
+  #onResponse(sentAt: number): void {
+    this.#lastResponseAt = this.#nowMs();
     this.#silentSince = undefined;
-    if (this.#heardAt - sentAt < SILENCE_MS / 2) this.#limitMs = SILENCE_MS;
+    if (this.#lastResponseAt - sentAt < SILENCE_MS / 2) this.#limitMs = SILENCE_MS;
   }
 
   #timedOut(sentAt: number): void {
-    this.#silentSince ??= Math.max(sentAt, this.#heardAt);
+    this.#silentSince ??= Math.max(sentAt, this.#lastResponseAt);
     if (this.#closed || this.#nowMs() - this.#silentSince < this.#limitMs) return;
     const dead = this.#channel;
     this.#channel = this.#open();

@@ -8,9 +8,9 @@ import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
 import {
   ClosedError,
-  errorOf,
+  errorFromFailure,
   type FencepostError,
-  retold,
+  rewrapError,
   UnexpectedAnswerError,
   UnreachableError,
 } from '../errors.js';
@@ -19,12 +19,12 @@ import { type OpenChannel, type Reply, timeoutReason } from './channel.js';
 import { type Endpoint, Endpoints } from './endpoints.js';
 
 /** The response type of a call. */
-export type AnswerTo<C extends Call> = Extract<Answer, { readonly type: C['type'] }>;
+export type ResponseTo<C extends Call> = Extract<Answer, { readonly type: C['type'] }>;
 
 /** A call that succeeded. */
-export interface Answered<C extends Call> {
+export interface Succeeded<C extends Call> {
   readonly type: 'answer';
-  readonly answer: AnswerTo<C>;
+  readonly answer: ResponseTo<C>;
   /** Undefined for the few responses that have no header. */
   readonly header: Header | undefined;
   /** The time just before the successful attempt was sent. */
@@ -45,7 +45,7 @@ export interface Failed {
 }
 
 /** The result of a call after all its retries. */
-export type CallOutcome<C extends Call> = Answered<C> | Failed;
+export type CallOutcome<C extends Call> = Succeeded<C> | Failed;
 
 /** A call in flight. */
 export interface OpenCall<C extends Call> {
@@ -106,8 +106,8 @@ export class Transport {
       const endpoint =
         this.#endpoints.all.find((candidate) => candidate.address === address) ?? this.#endpoints.choose(this.#nowMs());
       return this.#send(endpoint, call, timeoutMs, (reply, sentAt) => {
-        const judged = this.#judge(call, endpoint, reply, sentAt);
-        end(judged.type === 'answer' ? judged : failed(judged.error));
+        const verdict = this.#classify(call, endpoint, reply, sentAt);
+        end(verdict.type === 'answer' ? verdict : failed(verdict.error));
       });
     });
   }
@@ -152,12 +152,12 @@ export class Transport {
     let attemptMs = FIRST_ATTEMPT_MS;
     let unknown = false;
     /** The number of consecutive attempts without a response. */
-    let silences = 0;
+    let noResponseCount = 0;
     let last: FencepostError | undefined;
     /** The reason for each endpoint whose latest attempt got no response. */
-    const silence = new Map<Endpoint, string>();
+    const noResponseReasons = new Map<Endpoint, string>();
     /** Whether `last` came from a node's response. */
-    let answeredLast = false;
+    let lastFromNode = false;
     let stop: () => void = () => undefined;
     const fail = (error: FencepostError, revision = ZERO_REVISION): void => {
       end({ type: 'failed', error: unknown ? asUnknown(error) : error, revision });
@@ -172,33 +172,33 @@ export class Transport {
       const endpoint = this.#endpoints.choose(this.#nowMs());
       const limitMs = Math.min(attempts === 1 ? firstAttemptMs : attemptMs, leftMs);
       stop = this.#send(endpoint, call, limitMs, (reply, sentAt) => {
-        const judged = this.#judge(call, endpoint, reply, sentAt);
-        if (judged.type === 'answer') {
-          end({ ...judged, earlierUnknown: unknown });
+        const verdict = this.#classify(call, endpoint, reply, sentAt);
+        if (verdict.type === 'answer') {
+          end({ ...verdict, earlierUnknown: unknown });
           return;
         }
-        unknown ||= judged.error.outcome === 'unknown';
-        const silent = reply.type === 'silent';
-        if (silent) silence.set(endpoint, judged.error.message);
-        else silence.delete(endpoint);
-        const cut = silent && limitMs === leftMs;
-        silences = silent ? silences + 1 : 0;
+        unknown ||= verdict.error.outcome === 'unknown';
+        const noResponse = reply.type === 'noResponse';
+        if (noResponse) noResponseReasons.set(endpoint, verdict.error.message);
+        else noResponseReasons.delete(endpoint);
+        const shortenedByDeadline = noResponse && limitMs === leftMs;
+        noResponseCount = noResponse ? noResponseCount + 1 : 0;
         // An error from a node is more informative than a timeout. Keep it until every endpoint has failed to respond.
-        if (!answeredLast || !silent || (!cut && silences >= this.#endpoints.all.length)) {
-          last = silent ? noAnswer(silence, judged.error) : judged.error;
-          answeredLast = !silent;
+        if (!lastFromNode || !noResponse || (!shortenedByDeadline && noResponseCount >= this.#endpoints.all.length)) {
+          last = noResponse ? noResponseError(noResponseReasons, verdict.error) : verdict.error;
+          lastFromNode = !noResponse;
         }
-        if (judged.error.code === 'OLD_CLUSTER' || judged.error.code === 'UNEXPECTED_ANSWER') wrong.add(endpoint);
-        if (judged.type === 'stop' || wrong.size === this.#endpoints.all.length) {
-          fail(silent ? noAnswer(silence, judged.error) : judged.error, judged.revision);
+        if (verdict.error.code === 'OLD_CLUSTER' || verdict.error.code === 'UNEXPECTED_ANSWER') wrong.add(endpoint);
+        if (verdict.type === 'stop' || wrong.size === this.#endpoints.all.length) {
+          fail(noResponse ? noResponseError(noResponseReasons, verdict.error) : verdict.error, verdict.revision);
           return;
         }
         // Lengthen the timeout, so that retries do not add load to a cluster that is already slow.
         if (this.#nowMs() - sentAt.monotonicMs >= limitMs / 2 && limitMs <= attemptMs) {
           attemptMs = Math.min(attemptMs * 2, MAX_ATTEMPT_MS);
         }
-        const pauseMs = this.#pauseMs(judged.delayMs, attempts);
-        if (this.#nowMs() + pauseMs > endsAtMs - MIN_ATTEMPT_MS) fail(last ?? judged.error);
+        const pauseMs = this.#pauseMs(verdict.delayMs, attempts);
+        if (this.#nowMs() + pauseMs > endsAtMs - MIN_ATTEMPT_MS) fail(last ?? verdict.error);
         else stop = this.#ports.timers.set(pauseMs, attempt);
       });
     };
@@ -209,9 +209,9 @@ export class Transport {
   }
 
   /** A node's retry delay applies to that node, so it is capped until each endpoint could have been tried once. */
-  #pauseMs(askedMs: number, attempts: number): number {
+  #pauseMs(requestedMs: number, attempts: number): number {
     const first = attempts < this.#endpoints.all.length;
-    const delayMs = first ? Math.min(askedMs, ROUND_PAUSE_MS) : askedMs;
+    const delayMs = first ? Math.min(requestedMs, ROUND_PAUSE_MS) : requestedMs;
     const pauseMs = this.#endpoints.anyUsable(this.#nowMs()) ? delayMs : Math.max(delayMs, ROUND_PAUSE_MS);
     return pauseMs * (0.75 + this.#ports.random() / 2);
   }
@@ -228,29 +228,29 @@ export class Transport {
     };
     const cancelTimer = this.#ports.timers.set(timeoutMs, () => {
       const phase = endpoint.channel.connectingPhase?.();
-      const reached = giveUp();
-      finish({ type: 'silent', reached, why: timeoutReason(timeoutMs, reached ? undefined : phase) });
+      const reached = cancelSend();
+      finish({ type: 'noResponse', reached, why: timeoutReason(timeoutMs, reached ? undefined : phase) });
     });
-    const giveUp = endpoint.channel.send(call, timeoutMs, finish);
+    const cancelSend = endpoint.channel.send(call, timeoutMs, finish);
     return () => {
       if (!open) return;
       open = false;
       cancelTimer();
-      giveUp();
+      cancelSend();
     };
   }
 
-  #judge<C extends Call>(call: C, endpoint: Endpoint, reply: Reply, sentAt: Moment): Judged<C> {
+  #classify<C extends Call>(call: C, endpoint: Endpoint, reply: Reply, sentAt: Moment): AttemptResult<C> {
     const nowMs = this.#nowMs();
     switch (reply.type) {
       case 'answer': {
         const { header, answer, version } = reply;
         // Accept diagnostics from an older incarnation too, because an operator needs them to find such a node.
-        const lookedAt = call.type === 'getStatus' || call.type === 'getStateHash' ? undefined : header;
-        const old = lookedAt === undefined ? undefined : this.#endpoints.learn(endpoint, lookedAt, nowMs);
+        const checkedHeader = call.type === 'getStatus' || call.type === 'getStateHash' ? undefined : header;
+        const old = checkedHeader === undefined ? undefined : this.#endpoints.learn(endpoint, checkedHeader, nowMs);
         if (old !== undefined) return { type: 'retry', error: old, revision: ZERO_REVISION, delayMs: 0 };
-        this.#endpoints.worked(endpoint);
-        if (answers(call, answer)) {
+        this.#endpoints.markHealthy(endpoint);
+        if (isResponseTo(call, answer)) {
           return { type: 'answer', answer, header, sentAt, version, earlierUnknown: false };
         }
         const error = new UnexpectedAnswerError(`${endpoint.address} responded to ${call.type} with ${answer.type}.`);
@@ -258,24 +258,24 @@ export class Transport {
       }
       case 'failure': {
         const { failure } = reply;
-        const error = errorOf(failure, endpoint.address);
+        const error = errorFromFailure(failure, endpoint.address);
         const revision = (failure.revision ?? 0) as Revision;
-        this.#endpoints.failed(endpoint, failure.reason, nowMs);
-        const repeat = ERRORS[failure.reason].retryable && (failure.outcome === 'not-done' || mayRepeat(call));
+        this.#endpoints.markFailed(endpoint, failure.reason, nowMs);
+        const repeat = ERRORS[failure.reason].retryable && (failure.outcome === 'not-done' || isSafeToRetry(call));
         if (!repeat) return { type: 'stop', error, revision };
         return { type: 'retry', error, revision, delayMs: reply.retryDelayMs };
       }
-      case 'silent': {
-        this.#endpoints.silent(endpoint, nowMs);
+      case 'noResponse': {
+        this.#endpoints.markUnresponsive(endpoint, nowMs);
         const outcome = reply.reached ? 'unknown' : 'not-done';
         const error = new UnreachableError(`${endpoint.address}: ${reply.why}`, { outcome });
-        const repeat = !reply.reached || mayRepeat(call);
+        const repeat = !reply.reached || isSafeToRetry(call);
         return { type: repeat ? 'retry' : 'stop', error, revision: ZERO_REVISION, delayMs: 0 };
       }
-      case 'foreign': {
-        this.#endpoints.silent(endpoint, nowMs);
+      case 'unexpected': {
+        this.#endpoints.markUnresponsive(endpoint, nowMs);
         const error = new UnexpectedAnswerError(`${endpoint.address}: ${reply.why}.`);
-        return { type: mayRepeat(call) ? 'retry' : 'stop', error, revision: ZERO_REVISION, delayMs: 0 };
+        return { type: isSafeToRetry(call) ? 'retry' : 'stop', error, revision: ZERO_REVISION, delayMs: 0 };
       }
     }
   }
@@ -285,8 +285,8 @@ export class Transport {
   }
 }
 
-type Judged<C extends Call> =
-  | Answered<C>
+type AttemptResult<C extends Call> =
+  | Succeeded<C>
   | {
       readonly type: 'retry';
       readonly error: FencepostError;
@@ -296,7 +296,7 @@ type Judged<C extends Call> =
   | { readonly type: 'stop'; readonly error: FencepostError; readonly revision: Revision };
 
 /** Whether the call may be retried after an unknown outcome. That needs a request id, or an idempotent operation. */
-function mayRepeat(call: Call): boolean {
+function isSafeToRetry(call: Call): boolean {
   switch (call.type) {
     case 'acquire':
     case 'renew':
@@ -322,20 +322,20 @@ function failed(error: FencepostError): Failed {
 }
 
 /** Combines the reasons of all unresponsive endpoints into one error. */
-function noAnswer(silence: ReadonlyMap<Endpoint, string>, last: FencepostError): FencepostError {
-  return retold(last, `no node responded (${[...silence.values()].join('; ')})`, {
+function noResponseError(noResponseReasons: ReadonlyMap<Endpoint, string>, last: FencepostError): FencepostError {
+  return rewrapError(last, `no node responded (${[...noResponseReasons.values()].join('; ')})`, {
     outcome: last.outcome,
   });
 }
 
 function asUnknown(error: FencepostError): FencepostError {
-  return error.outcome === 'unknown' ? error : retold(error, error.message, { outcome: 'unknown', cause: error });
+  return error.outcome === 'unknown' ? error : rewrapError(error, error.message, { outcome: 'unknown', cause: error });
 }
 
 function closedError(): FencepostError {
   return new ClosedError('The client was closed.');
 }
 
-function answers<C extends Call>(call: C, answer: Answer): answer is AnswerTo<C> {
+function isResponseTo<C extends Call>(call: C, answer: Answer): answer is ResponseTo<C> {
   return answer.type === call.type;
 }

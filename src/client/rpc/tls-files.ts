@@ -23,19 +23,19 @@ type Naming = (option: keyof TlsOptions) => string;
 const AS_OPTION: Naming = (option) => `tls.${option}`;
 
 /** Returns all current problems with the files. `nameOf` gives the name of each option in the messages. */
-export function tlsFaults(options: TlsOptions, nameOf = AS_OPTION): string[] {
+export function tlsFileProblems(options: TlsOptions, nameOf = AS_OPTION): string[] {
   const loaded = loadContext(options, nameOf);
   return Array.isArray(loaded) ? loaded : [];
 }
 
 /** Loads the files. Returns a TLS context, or a list of all problems. */
 export function loadContext(options: TlsOptions, nameOf = AS_OPTION): SecureContext | string[] {
-  const faults: string[] = [];
+  const problems: string[] = [];
   const read = <T>(option: keyof TlsOptions, what: string, parse: (pem: string) => T) => {
     const path: unknown = options[option];
     if (typeof path !== 'string' || path.includes('-----')) {
       // The message omits the value, because it may be the private key itself.
-      if (path !== undefined) faults.push(`${nameOf(option)} must be the path of a file`);
+      if (path !== undefined) problems.push(`${nameOf(option)} must be the path of a file`);
       return undefined;
     }
     let pem: string | undefined;
@@ -43,9 +43,9 @@ export function loadContext(options: TlsOptions, nameOf = AS_OPTION): SecureCont
       pem = readFileSync(path, 'utf8');
       return { pem, parsed: parse(pem) };
     } catch (error) {
-      const fault =
+      const problem =
         pem === undefined ? `cannot be read: ${(error as Error).message}` : `contains no ${what} in PEM format`;
-      faults.push(`${nameOf(option)} (${path}) ${fault}`);
+      problems.push(`${nameOf(option)} (${path}) ${problem}`);
       return undefined;
     }
   };
@@ -53,12 +53,12 @@ export function loadContext(options: TlsOptions, nameOf = AS_OPTION): SecureCont
   const cert = read('certFile', 'certificate', (pem) => new X509Certificate(pem));
   const key = read('keyFile', 'private key without a passphrase', createPrivateKey);
   if ((options.certFile === undefined) !== (options.keyFile === undefined))
-    faults.push(`${nameOf('certFile')} and ${nameOf('keyFile')} go together: give both or neither`);
+    problems.push(`${nameOf('certFile')} and ${nameOf('keyFile')} go together: give both or neither`);
   if (key !== undefined && cert?.parsed.checkPrivateKey(key.parsed) === false)
-    faults.push(`${nameOf('keyFile')} is not the key of ${nameOf('certFile')}`);
+    problems.push(`${nameOf('keyFile')} is not the key of ${nameOf('certFile')}`);
   if (cert !== undefined && Date.parse(cert.parsed.validTo) < Date.now())
-    faults.push(`${nameOf('certFile')} expired on ${cert.parsed.validTo}: renew it`);
-  if (faults.length > 0) return faults;
+    problems.push(`${nameOf('certFile')} expired on ${cert.parsed.validTo}: renew it`);
+  if (problems.length > 0) return problems;
   try {
     return createSecureContext({ ca: ca?.pem, cert: cert?.pem, key: key?.pem, minVersion: 'TLSv1.2' });
   } catch (error) {

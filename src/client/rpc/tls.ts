@@ -53,7 +53,7 @@ class TlsCredentials extends ChannelCredentials {
     return {
       connect: (socket) =>
         new Promise((resolve, reject) => {
-          const secure = this.#shakeHands(socket);
+          const secure = this.#handshake(socket);
           sockets.add(secure);
           secure.once('close', () => sockets.delete(secure));
           secure.once('secureConnect', () => {
@@ -73,7 +73,7 @@ class TlsCredentials extends ChannelCredentials {
     };
   }
 
-  #shakeHands(socket: Socket): Socket {
+  #handshake(socket: Socket): Socket {
     const host = this.#host;
     return connect({
       socket,

@@ -1,7 +1,7 @@
 /** A {@link Channel} that makes one unary gRPC call for each send. */
 import { Metadata, type ServiceError, status, type StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
-import { HANDSHAKE_FAILED, handshakeFaultIn } from '../../base/handshake.js';
+import { HANDSHAKE_FAILED, handshakeProblemIn } from '../../base/handshake.js';
 import { METHOD_OF, encodeCall } from '../../wire/public/methods.js';
 import { failureFromTrailers } from '../../wire/public/status.js';
 import { type Channel, type Reply, timeoutReason } from './channel.js';
@@ -46,17 +46,17 @@ export function sendUnary(
     { deadline: Date.now() + timeoutMs },
     (error: ServiceError | null, bytes?: Buffer) => {
       if (!open) return;
-      if (error === null) finish(answerIn(call.type, bytes));
+      if (error === null) finish(decodeReply(call.type, bytes));
       else if (error.code === status.DEADLINE_EXCEEDED && !mayHaveSent()) {
         const why = timeoutReason(timeoutMs, connection.connectingPhase());
         // The watchdog ends with the call, so calls of less than a second would share a hung attempt for ever.
         connection.dropUnlessReady(link);
-        finish({ type: 'silent', reached: false, why });
+        finish({ type: 'noResponse', reached: false, why });
       } else finish(replyFor(error, mayHaveSent(), timeoutMs));
     },
   );
   const unwatch = connection.watch(link, (why) => {
-    finish({ type: 'silent', reached: mayHaveSent(), why });
+    finish({ type: 'noResponse', reached: mayHaveSent(), why });
     unary.cancel();
   });
   return () => {
@@ -74,13 +74,13 @@ function asIs(bytes: Buffer): Buffer {
   return bytes;
 }
 
-function answerIn(type: keyof typeof METHOD_OF, bytes: Buffer | undefined): Reply {
-  if (bytes === undefined) return { type: 'foreign', why: 'the response has no message' };
+function decodeReply(type: keyof typeof METHOD_OF, bytes: Buffer | undefined): Reply {
+  if (bytes === undefined) return { type: 'unexpected', why: 'the response has no message' };
   try {
     return { type: 'answer', ...METHOD_OF[type].responseDeserialize(bytes) };
   } catch (error) {
     return {
-      type: 'foreign',
+      type: 'unexpected',
       why: `the response cannot be decoded: ${error instanceof Error ? error.message : String(error)}`,
     };
   }
@@ -104,7 +104,7 @@ export function replyFor(
     case status.ABORTED:
     case status.DATA_LOSS:
     case status.OK:
-      return { type: 'silent', reached: connected && !neverLeft(error), why: inPlainWords(error, timeoutMs) };
+      return { type: 'noResponse', reached: connected && !wasNeverSent(error), why: describeStatus(error, timeoutMs) };
     // A Fencepost node sends these codes only with a `fencepost-reason` trailer.
     case status.INVALID_ARGUMENT:
     case status.NOT_FOUND:
@@ -115,7 +115,10 @@ export function replyFor(
     case status.OUT_OF_RANGE:
     case status.UNIMPLEMENTED:
     case status.UNAUTHENTICATED:
-      return { type: 'foreign', why: `the endpoint is not a Fencepost node (${status[error.code]}: ${error.details})` };
+      return {
+        type: 'unexpected',
+        why: `the endpoint is not a Fencepost node (${status[error.code]}: ${error.details})`,
+      };
   }
 }
 
@@ -124,7 +127,7 @@ const NO_CONNECTION = 'No connection established';
 const NO_ADDRESS = 'Name resolution failed';
 
 /** Whether grpc-js failed the call before sending it. A status from the peer would have metadata. */
-function neverLeft({ code, details, metadata }: StatusObject): boolean {
+function wasNeverSent({ code, details, metadata }: StatusObject): boolean {
   return (
     code === status.UNAVAILABLE &&
     (details.startsWith(NO_CONNECTION) || details.startsWith(NO_ADDRESS)) &&
@@ -149,8 +152,8 @@ function during(phase: Phase, what: string): string {
   return `${what} (during the ${phase})`;
 }
 
-function inPlainWords({ code, details }: StatusObject, timeoutMs: number): string {
-  const handshake = handshakeFaultIn(details);
+function describeStatus({ code, details }: StatusObject, timeoutMs: number): string {
+  const handshake = handshakeProblemIn(details);
   if (handshake !== undefined)
     return handshake.startsWith(HANDSHAKE_FAILED) ? handshake : during('HTTP/2 handshake', handshake);
   const system = /\bE[A-Z_]{3,}\b/.exec(details)?.[0];

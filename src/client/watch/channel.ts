@@ -3,7 +3,7 @@
  * connection, so that its unread messages cannot delay a renewal.
  */
 import type { WatchCall } from '../../base/watch.js';
-import type { ReadWatchMessage } from '../../wire/public/watch.js';
+import type { DecodedWatchMessage } from '../../wire/public/watch.js';
 import type { Reply } from '../rpc/channel.js';
 
 /** How a watch ended: the server closed the stream, or the call failed. */
@@ -11,7 +11,7 @@ export type WatchEnd = { readonly type: 'ended' } | Exclude<Reply, { readonly ty
 
 /** Receives the events of a watch. It is never called before the watch is open or after the watch has ended. */
 export interface WatchListener {
-  message(message: ReadWatchMessage): void;
+  message(message: DecodedWatchMessage): void;
   /** Called once, unless the watch was closed first. */
   end(end: WatchEnd): void;
 }

@@ -66,12 +66,12 @@ function watchOver(
     listener.end(why);
   };
   const unwatch = connection.watch(link, (why) => {
-    end({ type: 'silent', reached: false, why }, true);
+    end({ type: 'noResponse', reached: false, why }, true);
   });
   stream.on('data', (bytes: Buffer) => {
     if (!open) return;
     const message = read(bytes);
-    if ('why' in message) end({ type: 'foreign', why: message.why });
+    if ('why' in message) end({ type: 'unexpected', why: message.why });
     else listener.message(message);
   });
   stream.on('error', (error: ServiceError) => {

@@ -2,12 +2,12 @@
 import { serializable } from '../../base/json.js';
 import type { Revision } from '../../base/revision.js';
 import type { ChangeView } from '../../base/watch.js';
-import type { ReadWatchMessage } from '../../wire/public/watch.js';
+import type { DecodedWatchMessage } from '../../wire/public/watch.js';
 import type { Timeline } from '../clock.js';
 import { ClosedError, CompactedError, OldClusterError, UnexpectedAnswerError } from '../errors.js';
 import type { ObserveSettings } from '../options.js';
 import { pause } from '../pause.js';
-import type { Surroundings } from '../runtime.js';
+import type { Runtime } from '../runtime.js';
 import { domainChange, type DomainChange } from '../views.js';
 import type { OpenWatch } from './channel.js';
 import { type Ending, WatchReader } from './reader.js';
@@ -25,7 +25,7 @@ export interface ObservePorts {
   readonly endpoints: readonly string[];
   readonly open: OpenWatch;
   readonly timeline: Timeline;
-  readonly surroundings: Surroundings;
+  readonly runtime: Runtime;
   /** The observer gets an error after no node has served it for this long, in milliseconds. */
   readonly giveUpMs: number;
   /** Aborts when the client is closed. */
@@ -62,16 +62,16 @@ export async function* observe(
   settings: ObserveSettings,
 ): AsyncGenerator<Observation, void, undefined> {
   const position: Position = { next: settings.from, incarnation: '', parts: [] };
-  const trouble = new Trouble(ports);
-  let turn = Math.floor(ports.surroundings.random() * ports.endpoints.length);
-  while (!isOver(ports, settings)) {
+  const failures = new FailedAttempts(ports);
+  let turn = Math.floor(ports.runtime.random() * ports.endpoints.length);
+  while (!isAborted(ports, settings)) {
     const endpoint = ports.endpoints[turn % ports.endpoints.length] ?? '';
     turn++;
     const { ending, worked } = yield* attempt(ports, settings, position, endpoint);
     if (ending.type === 'aborted') break;
-    if (worked) trouble.over();
-    trouble.add(endpoint, ending, position.next);
-    await pause(ports.surroundings.timers, trouble.pauseMs(), ports.closed, settings.signal);
+    if (worked) failures.reset();
+    failures.add(endpoint, ending, position.next);
+    await pause(ports.runtime.timers, failures.pauseMs(), ports.closed, settings.signal);
   }
   if (ports.closed.aborted) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
 }
@@ -93,7 +93,7 @@ async function* attempt(
       const ending = endingOf(got.message, position, endpoint);
       if (ending !== undefined) return { ending, worked };
       worked = true;
-      const observation = take(got.message, position);
+      const observation = advance(got.message, position);
       if (observation !== undefined) yield observation;
     }
   } finally {
@@ -102,7 +102,7 @@ async function* attempt(
 }
 
 /** Validates a message. Returns why the watch must end without using it, or undefined if it is valid. */
-function endingOf({ header, news }: ReadWatchMessage, position: Position, endpoint: string): Ending | undefined {
+function endingOf({ header, update }: DecodedWatchMessage, position: Position, endpoint: string): Ending | undefined {
   const { next, incarnation } = position;
   if (incarnation !== '' && header.incarnation !== incarnation) {
     if (header.revision < next) {
@@ -113,8 +113,8 @@ function endingOf({ header, news }: ReadWatchMessage, position: Position, endpoi
     const oldest = (header.revision + 1) as Revision;
     throw new CompactedError(BigInt(next), BigInt(oldest), 'the cluster was bootstrapped again');
   }
-  if (news?.type === 'compacted') return { type: 'compacted', oldest: news.oldest };
-  const events = news?.type === 'events' ? news.events : [];
+  if (update?.type === 'compacted') return { type: 'compacted', oldest: update.oldest };
+  const events = update?.type === 'events' ? update.events : [];
   let before: number = next;
   const inOrder = events.every(({ revision }) => {
     const follows = revision >= before;
@@ -127,12 +127,12 @@ function endingOf({ header, news }: ReadWatchMessage, position: Position, endpoi
 }
 
 /** Advances `position` and returns the changes of all complete revisions. Returns undefined for an unknown body. */
-function take({ header, news }: ReadWatchMessage, position: Position): Observation | undefined {
-  if (news === undefined || news.type === 'compacted') return undefined;
+function advance({ header, update }: DecodedWatchMessage, position: Position): Observation | undefined {
+  if (update === undefined || update.type === 'compacted') return undefined;
   position.incarnation = header.incarnation;
   position.next = (header.revision + 1) as Revision;
   const known = position.parts;
-  if (news.type === 'events') known.push(...news.events);
+  if (update.type === 'events') known.push(...update.events);
   // A revision above the header's continues in the next message.
   const complete = known.findIndex(({ revision }) => revision > header.revision);
   position.parts = complete < 0 ? [] : known.splice(complete);
@@ -140,10 +140,10 @@ function take({ header, news }: ReadWatchMessage, position: Position): Observati
 }
 
 /** Tracks the attempts that have failed since the last successful one. */
-class Trouble {
+class FailedAttempts {
   readonly #ports: ObservePorts;
   readonly #compacted = new Map<string, Revision>();
-  readonly #hopeless = new Set<string>();
+  readonly #unusable = new Set<string>();
   #attempts = 0;
   #sinceMs: number | undefined;
 
@@ -152,9 +152,9 @@ class Trouble {
   }
 
   /** Forgets the failures, because a node has served the watch. */
-  over(): void {
+  reset(): void {
     this.#compacted.clear();
-    this.#hopeless.clear();
+    this.#unusable.clear();
     this.#attempts = 0;
     this.#sinceMs = undefined;
   }
@@ -173,18 +173,18 @@ class Trouble {
     }
     if (ending.type !== 'failed') return;
     const { error } = ending;
-    if (error.code === 'UNEXPECTED_ANSWER' || error.code === 'OLD_CLUSTER') this.#hopeless.add(endpoint);
+    if (error.code === 'UNEXPECTED_ANSWER' || error.code === 'OLD_CLUSTER') this.#unusable.add(endpoint);
     else if (!error.retryable) throw error;
-    if (this.#hopeless.size === all || nowMs - this.#sinceMs >= this.#ports.giveUpMs) throw error;
+    if (this.#unusable.size === all || nowMs - this.#sinceMs >= this.#ports.giveUpMs) throw error;
   }
 
   /** Returns the pause before the next attempt, in milliseconds. */
   pauseMs(): number {
     const rounds = Math.floor(this.#attempts / this.#ports.endpoints.length);
-    return Math.min(PAUSE_MS * 2 ** Math.min(rounds, 10), MAX_PAUSE_MS) * (0.5 + this.#ports.surroundings.random());
+    return Math.min(PAUSE_MS * 2 ** Math.min(rounds, 10), MAX_PAUSE_MS) * (0.5 + this.#ports.runtime.random());
   }
 }
 
-function isOver({ closed }: ObservePorts, { signal }: ObserveSettings): boolean {
+function isAborted({ closed }: ObservePorts, { signal }: ObserveSettings): boolean {
   return closed.aborted || signal?.aborted === true;
 }

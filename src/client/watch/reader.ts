@@ -1,10 +1,10 @@
 /** Turns the callbacks of a watch into promises. */
 import type { Revision } from '../../base/revision.js';
 import type { WatchCall } from '../../base/watch.js';
-import type { ReadWatchMessage } from '../../wire/public/watch.js';
+import type { DecodedWatchMessage } from '../../wire/public/watch.js';
 import { onAbort } from '../abort.js';
-import { errorOf, type FencepostError, UnexpectedAnswerError, UnreachableError } from '../errors.js';
-import type { Surroundings } from '../runtime.js';
+import { errorFromFailure, type FencepostError, UnexpectedAnswerError, UnreachableError } from '../errors.js';
+import type { Runtime } from '../runtime.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from './channel.js';
 
 /** Why a watch has no further messages. */
@@ -15,7 +15,7 @@ export type Ending =
   | { readonly type: 'aborted' };
 
 /** The next message, or the reason why there is none. */
-export type Next = { readonly type: 'message'; readonly message: ReadWatchMessage } | Ending;
+export type Next = { readonly type: 'message'; readonly message: DecodedWatchMessage } | Ending;
 
 /** A node sends a message at least every ten seconds. After this many milliseconds without one, the watch fails. */
 const SILENCE_MS = 15_000;
@@ -25,17 +25,17 @@ const SILENCE_MS = 15_000;
  * backlog stays on the server, which limits it.
  */
 export class WatchReader {
-  readonly #ports: { readonly surroundings: Surroundings; readonly closed: AbortSignal };
+  readonly #ports: { readonly runtime: Runtime; readonly closed: AbortSignal };
   readonly #endpoint: string;
   readonly #signals: readonly AbortSignal[];
   readonly #subscriptions: readonly (() => void)[];
-  readonly #queue: ReadWatchMessage[] = [];
+  readonly #queue: DecodedWatchMessage[] = [];
   readonly #watch: OpenedWatch;
   #ending: Ending | undefined;
   #waiting: ((next: Next) => void) | undefined;
 
   constructor(
-    ports: { readonly open: OpenWatch; readonly surroundings: Surroundings; readonly closed: AbortSignal },
+    ports: { readonly open: OpenWatch; readonly runtime: Runtime; readonly closed: AbortSignal },
     endpoint: string,
     call: WatchCall,
     signal: AbortSignal | undefined,
@@ -48,7 +48,7 @@ export class WatchReader {
         if (this.#waiting === undefined) {
           this.#queue.push(message);
           this.#watch.pause();
-        } else this.#tell({ type: 'message', message });
+        } else this.#deliver({ type: 'message', message });
       },
       end: (end) => {
         this.#end({ type: 'failed', error: errorFor(end, endpoint) });
@@ -66,7 +66,7 @@ export class WatchReader {
     if (message !== undefined) return Promise.resolve({ type: 'message', message });
     if (this.#ending !== undefined) return Promise.resolve(this.#ending);
     return new Promise((resolve) => {
-      const cancel = this.#ports.surroundings.timers.set(SILENCE_MS, () => {
+      const cancel = this.#ports.runtime.timers.set(SILENCE_MS, () => {
         const message = `${this.#endpoint}: the watch received no message for ${SILENCE_MS} ms`;
         this.#end({ type: 'failed', error: new UnreachableError(message, { outcome: 'not-done' }) });
       });
@@ -91,10 +91,10 @@ export class WatchReader {
   #end(ending: Ending): void {
     this.#ending ??= ending;
     if (ending.type === 'aborted') this.#ending = ending;
-    this.#tell(this.#ending);
+    this.#deliver(this.#ending);
   }
 
-  #tell(next: Next): void {
+  #deliver(next: Next): void {
     const waiting = this.#waiting;
     this.#waiting = undefined;
     waiting?.(next);
@@ -105,10 +105,10 @@ function errorFor(end: WatchEnd, endpoint: string): FencepostError {
   const notDone = { outcome: 'not-done' } as const;
   switch (end.type) {
     case 'failure':
-      return errorOf(end.failure, endpoint);
-    case 'silent':
+      return errorFromFailure(end.failure, endpoint);
+    case 'noResponse':
       return new UnreachableError(`${endpoint}: ${end.why}`, notDone);
-    case 'foreign':
+    case 'unexpected':
       return new UnexpectedAnswerError(`${endpoint}: ${end.why}.`, notDone);
     case 'ended':
       return new UnreachableError(`${endpoint}: the node ended the watch without a reason`, notDone);

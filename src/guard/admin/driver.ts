@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { codeOf, ResourceError, textOf } from './resource-error.js';
+import { codeOf, ResourceError, errorMessage } from './resource-error.js';
 
 /**
  * Loads a database driver as a program in `folder` would resolve it. Fencepost does not depend on any driver, so each
@@ -22,14 +22,14 @@ export function loadOneOf<Name extends string>(
     try {
       path = require.resolve(name);
     } catch (error) {
-      if (codeOf(error) !== 'MODULE_NOT_FOUND') throw unusable(name, error);
+      if (codeOf(error) !== 'MODULE_NOT_FOUND') throw unusableDriverError(name, error);
       missing = error;
       continue;
     }
     try {
       return { name, driver: require(path) };
     } catch (error) {
-      throw unusable(name, error);
+      throw unusableDriverError(name, error);
     }
   }
   throw new ResourceError(
@@ -40,8 +40,8 @@ export function loadOneOf<Name extends string>(
 }
 
 /** Returns the error for a driver that is installed but does not work. */
-export function unusable(name: string, cause: unknown): ResourceError {
-  return new ResourceError('NO_DRIVER', `the package ${name} cannot be used: ${textOf(cause)}; reinstall it`, {
+export function unusableDriverError(name: string, cause: unknown): ResourceError {
+  return new ResourceError('NO_DRIVER', `the package ${name} cannot be used: ${errorMessage(cause)}; reinstall it`, {
     cause,
   });
 }

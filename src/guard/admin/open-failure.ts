@@ -2,7 +2,7 @@
  * Keeps passwords out of the error for a resource that cannot be opened. If the address has a typo, a driver may parse
  * part of the password as the user, host or database. Errors from the driver and the server then quote that part.
  */
-import { codeOf, ResourceError, textOf } from './resource-error.js';
+import { codeOf, ResourceError, errorMessage } from './resource-error.js';
 
 const NAME = String.raw`(?:[\p{L}\p{N}_.$+-]|%(?!3[ABDabd])\p{AHex}{2})*`;
 const USER = `${NAME}(?:@${NAME})?(?::[^/?#]*)?@`;
@@ -14,7 +14,7 @@ const UNAMBIGUOUS = new RegExp(
   'u',
 );
 
-const FORM = 'write it as SCHEME://USER:PASSWORD@HOST:PORT/DATABASE, with special characters as %XX';
+const ADDRESS_HINT = 'write it as SCHEME://USER:PASSWORD@HOST:PORT/DATABASE, with special characters as %XX';
 
 /** Returns the error to report when opening `address` threw `error`. Hides the details if the address is ambiguous. */
 export function openFailure(address: string, error: unknown): ResourceError {
@@ -24,8 +24,8 @@ export function openFailure(address: string, error: unknown): ResourceError {
   if (known !== undefined && (quotable || known.code === 'NO_DRIVER')) return known;
   const code = codeOf(known?.cause ?? error);
   const message = quotable
-    ? `--at cannot be used: ${textOf(error)}`
+    ? `--at cannot be used: ${errorMessage(error)}`
     : `--at cannot be opened${code === '' ? '' : ` (${code})`}. The details are hidden, because the address is ` +
-      `ambiguous and they may show its password; ${FORM}`;
+      `ambiguous and they may show its password; ${ADDRESS_HINT}`;
   return new ResourceError(known?.code ?? 'NO_CONNECTION', message);
 }

@@ -17,18 +17,18 @@ export class ResourceError extends Error {
   constructor(
     code: ResourceCode,
     message: string,
-    more: { readonly outcome?: Outcome; readonly cause?: unknown } = {},
+    options: { readonly outcome?: Outcome; readonly cause?: unknown } = {},
   ) {
-    super(message, more.cause === undefined ? undefined : { cause: more.cause });
+    super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'ResourceError';
     this.code = code;
-    this.outcome = more.outcome ?? 'not-done';
+    this.outcome = options.outcome ?? 'not-done';
   }
 }
 
 /** Returns the message of any thrown value. Some network errors have a message only in their inner errors. */
-export function textOf(error: unknown): string {
-  if (error instanceof AggregateError && error.message === '') return error.errors.map(textOf).join('; ');
+export function errorMessage(error: unknown): string {
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(errorMessage).join('; ');
   return error instanceof Error ? error.message : String(error);
 }
 

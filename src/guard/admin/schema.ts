@@ -4,25 +4,25 @@ import { fault } from './findings.js';
 import type { Finding, Migration, StoredFence } from './store.js';
 
 /** The other SQL files depend on this one, but not on each other. */
-const FIRST = 'fencing.sql';
+const BASE_FILE = 'fencing.sql';
 
 /** Returns the contents of a guard's SQL files, in the order in which they must be applied. */
 export function sqlFilesOf(guard: 'mysql' | 'postgres'): readonly string[] {
   const folder = new URL(`../../../src/guard/${guard}/`, import.meta.url);
-  const others = readdirSync(folder).filter((name) => name.endsWith('.sql') && name !== FIRST);
-  return [FIRST, ...others.sort()].map((name) => readFileSync(new URL(name, folder), 'utf8'));
+  const others = readdirSync(folder).filter((name) => name.endsWith('.sql') && name !== BASE_FILE);
+  return [BASE_FILE, ...others.sort()].map((name) => readFileSync(new URL(name, folder), 'utf8'));
 }
 
 /** Joins the files into one migration. Its version is parsed from the first `Version N.` in their comments. */
 export function migrationOf(files: readonly string[]): Migration {
   const sql = files.join('\n');
   const version = Number(/Version (\d+)\./.exec(sql)?.[1]);
-  if (!Number.isInteger(version)) throw new Error(`${FIRST} does not state its version`);
+  if (!Number.isInteger(version)) throw new Error(`${BASE_FILE} does not state its version`);
   return { version, sql };
 }
 
 /** Reports that the installed schema version differs from this package's. `subject` names where it is stored. */
-export function wrongVersion(subject: string, installed: number, shipped: number): Finding {
+export function versionFinding(subject: string, installed: number, shipped: number): Finding {
   return installed < shipped
     ? fault(
         'version-behind',

@@ -86,7 +86,7 @@ export interface FenceStore {
 }
 
 /** Options for opening a resource. */
-export interface Surroundings {
+export interface OpenOptions {
   /** The folder from which the driver package is resolved. */
   readonly folder: string;
   /** The timeout for connecting and for each statement. */
@@ -104,13 +104,13 @@ export interface ResourceKind {
   /** The URL schemes of its addresses, without the colon. */
   readonly schemes: readonly string[];
   /** The address format, for help and error messages. */
-  readonly form: string;
+  readonly addressFormat: string;
   /** Returns the SQL that `migrate` applies, or undefined if the resource needs no schema. */
   migration(): Migration | undefined;
   /** Validates an address that has one of `schemes`. Returns the problem, or undefined if the address is valid. */
-  addressFault(address: string): string | undefined;
+  addressError(address: string): string | undefined;
   /** Connects to the resource. Rejects with a `ResourceError`. */
-  open(address: string, surroundings: Surroundings): Promise<FenceStore>;
+  open(address: string, options: OpenOptions): Promise<FenceStore>;
 }
 
 /** A kind of resource whose fences need a schema. */

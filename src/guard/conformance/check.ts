@@ -30,7 +30,7 @@ export function check(condition: boolean, message: string): void {
   if (!condition) throw new Error(message);
 }
 
-export const NOTHING: Between = () => Promise.resolve();
+export const NO_PAUSE: Between = () => Promise.resolve();
 
 /**
  * Time for an unblocked operation to finish, in milliseconds. No case draws a conclusion if the operation takes longer.
@@ -44,7 +44,7 @@ export function sleep(ms: number): Promise<void> {
 }
 
 /** Waits until `work` settles, for at most {@link GRACE_MS}. */
-export async function forAWhile(work: Promise<unknown>): Promise<void> {
+export async function waitBriefly(work: Promise<unknown>): Promise<void> {
   const ended = work.then(
     () => undefined,
     () => undefined,
@@ -53,7 +53,7 @@ export async function forAWhile(work: Promise<unknown>): Promise<void> {
 }
 
 /** Repeats the operation while the guard returns `retry`, as a real caller may. */
-export async function outcomeOf<T>(operation: () => Promise<Outcome<T>>): Promise<Outcome<T>> {
+export async function retryUntilSettled<T>(operation: () => Promise<Outcome<T>>): Promise<Outcome<T>> {
   for (let tries = 0; ; tries++) {
     const outcome = await operation();
     if (outcome.status !== 'retry' || tries === MAX_RETRIES) return outcome;
@@ -69,23 +69,23 @@ export class Actor {
     this.store = store;
   }
 
-  write(lease: FencedLease, value: string, item = ITEM, between = NOTHING): Promise<Outcome<unknown>> {
-    return outcomeOf(() => this.store.write(lease, item, value, between));
+  write(lease: FencedLease, value: string, item = ITEM, between = NO_PAUSE): Promise<Outcome<unknown>> {
+    return retryUntilSettled(() => this.store.write(lease, item, value, between));
   }
 
-  async applies(lease: FencedLease, value: string, item = ITEM): Promise<string | undefined> {
-    return applied(await this.write(lease, value, item), `a write under token ${lease.token}`).earlierIncarnation;
+  async expectApplied(lease: FencedLease, value: string, item = ITEM): Promise<string | undefined> {
+    return assertApplied(await this.write(lease, value, item), `a write under token ${lease.token}`).earlierIncarnation;
   }
 
   /** Asserts that a write is stale and leaves the data unchanged. */
-  async refuses(lease: FencedLease, fence: bigint, item = ITEM): Promise<void> {
+  async expectStale(lease: FencedLease, fence: bigint, item = ITEM): Promise<void> {
     const before = await this.store.read(lease.domain, item);
-    stale(await this.write(lease, `stale ${lease.token}`, item), fence, `a write under token ${lease.token}`);
-    await this.holds(before, item, lease.domain);
+    assertStale(await this.write(lease, `stale ${lease.token}`, item), fence, `a write under token ${lease.token}`);
+    await this.expectValue(before, item, lease.domain);
   }
 
   /** Asserts that a write is rejected for `reason` and leaves the data unchanged. */
-  async rejects(lease: FencedLease, reason: Rejected['reason']): Promise<void> {
+  async expectRejected(lease: FencedLease, reason: Rejected['reason']): Promise<void> {
     const before = await this.store.read(lease.domain, ITEM);
     const outcome = await this.write(lease, 'rejected');
     const what = `a write under token ${lease.token} of cluster ${lease.cluster}, incarnation ${lease.incarnation}`;
@@ -93,28 +93,33 @@ export class Actor {
       outcome.status === 'rejected' && outcome.reason === reason,
       `${what} ended as ${show(outcome)}; expected rejected, with reason ${reason}`,
     );
-    await this.holds(before);
+    await this.expectValue(before);
   }
 
-  async holds(value: string | undefined, item = ITEM, domain = DOMAIN): Promise<void> {
+  async expectValue(value: string | undefined, item = ITEM, domain = DOMAIN): Promise<void> {
     const found = await this.store.read(domain, item);
     check(found === value, `${domain} ${item} contains ${show(found)}; expected ${show(value)}`);
   }
 
-  async opens(lease: FencedLease): Promise<{ write(value: string, between?: Between): Promise<Outcome<unknown>> }> {
-    const outcome = await outcomeOf(() => this.store.open(lease));
-    const { value: tenure } = applied(outcome, `open under token ${lease.token}`);
-    return { write: (value, between = NOTHING) => outcomeOf(() => tenure.write(ITEM, value, between)) };
+  async expectOpen(
+    lease: FencedLease,
+  ): Promise<{ write(value: string, between?: Between): Promise<Outcome<unknown>> }> {
+    const outcome = await retryUntilSettled(() => this.store.open(lease));
+    const { value: tenure } = assertApplied(outcome, `open under token ${lease.token}`);
+    return { write: (value, between = NO_PAUSE) => retryUntilSettled(() => tenure.write(ITEM, value, between)) };
   }
 }
 
 /** Asserts that the outcome is `applied`, and returns it. */
-export function applied<T>(outcome: Outcome<T>, what: string): Extract<Outcome<T>, { readonly status: 'applied' }> {
+export function assertApplied<T>(
+  outcome: Outcome<T>,
+  what: string,
+): Extract<Outcome<T>, { readonly status: 'applied' }> {
   if (outcome.status === 'applied') return outcome;
   throw new Error(`${what} ended as ${show(outcome)}; expected applied`);
 }
 
-export function stale(outcome: Outcome<unknown>, fence: bigint, what: string): void {
+export function assertStale(outcome: Outcome<unknown>, fence: bigint, what: string): void {
   check(
     outcome.status === 'stale' && outcome.fence === fence,
     `${what} ended as ${show(outcome)}; expected stale, with fence ${fence}`,
@@ -166,7 +171,10 @@ export class Gate {
 }
 
 /** Returns an optional member of the store that a case needs. Throws if the store lacks it. */
-export function must<K extends keyof GuardedStore>(store: GuardedStore, name: K): NonNullable<GuardedStore[K]> {
+export function requireMember<K extends keyof GuardedStore>(
+  store: GuardedStore,
+  name: K,
+): NonNullable<GuardedStore[K]> {
   const value = store[name];
   if (value === undefined) throw new Error(`the store has no \`${name}\`: add it, or skip this case with a reason`);
   return (typeof value === 'function' ? value.bind(store) : value) as NonNullable<GuardedStore[K]>;

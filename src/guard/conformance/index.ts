@@ -84,15 +84,15 @@ const RUNS: Record<CaseName, Run> = {
 export function conformanceCases(subject: GuardSubject, options: ConformanceOptions = {}): readonly ConformanceCase[] {
   const { rounds = 1_000, seed = 1, limitMs = 120_000 } = options;
   const skips: Readonly<Record<string, string | undefined>> = subject.skips ?? {};
-  const faults = Object.entries(skips).flatMap(([name, reason]) => {
+  const problems = Object.entries(skips).flatMap(([name, reason]) => {
     if (!(name in RUNS)) return [`skips ${name}, which is not a known case`];
     return reason?.trim() === '' ? [`skips ${name} without a reason`] : [];
   });
-  if (!Number.isSafeInteger(rounds) || rounds < 1) faults.push(`rounds must be a positive integer, not ${rounds}`);
-  if (!Number.isSafeInteger(seed)) faults.push(`seed must be an integer, not ${seed}`);
+  if (!Number.isSafeInteger(rounds) || rounds < 1) problems.push(`rounds must be a positive integer, not ${rounds}`);
+  if (!Number.isSafeInteger(seed)) problems.push(`seed must be an integer, not ${seed}`);
   if (!Number.isSafeInteger(limitMs) || limitMs < 1 || limitMs > 2 ** 31 - 1)
-    faults.push(`limitMs must be an integer from 1 to 2^31 - 1, not ${limitMs}`);
-  if (faults.length > 0) throw new TypeError(`conformance of ${subject.name}: ${faults.join('; ')}`);
+    problems.push(`limitMs must be an integer from 1 to 2^31 - 1, not ${limitMs}`);
+  if (problems.length > 0) throw new TypeError(`conformance of ${subject.name}: ${problems.join('; ')}`);
 
   return CASE_NAMES.map((name): ConformanceCase => {
     const skipped = skips[name];
@@ -104,7 +104,7 @@ export function conformanceCases(subject: GuardSubject, options: ConformanceOpti
         if (skipped !== undefined) throw new Error(`${title}: skipped, because ${skipped}`);
         const store = await subject.create();
         try {
-          await within(limitMs, RUNS[name](store, { rounds, seed }));
+          await withTimeout(limitMs, RUNS[name](store, { rounds, seed }));
         } catch (error) {
           throw new Error(`${title}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
         } finally {
@@ -139,7 +139,7 @@ export async function checkConformance(
   return results;
 }
 
-async function within(limitMs: number, work: Promise<void>): Promise<void> {
+async function withTimeout(limitMs: number, work: Promise<void>): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {

@@ -1,26 +1,38 @@
 /** Cases in which an operation pauses, fails or crashes between its check and its commit. */
-import { applied, Actor, check, forAWhile, Gate, ITEM, leaseOf, must, outcomeOf, show, stale } from './check.js';
+import {
+  assertApplied,
+  Actor,
+  check,
+  waitBriefly,
+  Gate,
+  ITEM,
+  leaseOf,
+  requireMember,
+  retryUntilSettled,
+  show,
+  assertStale,
+} from './check.js';
 import type { GuardedStore } from './subject.js';
 
 /** The previous holder writes while the new holder's write, which raises the fence, is in flight. */
 export async function staleBehindRaise(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
-  await actor.applies(leaseOf(5), 'before');
+  await actor.expectApplied(leaseOf(5), 'before');
   const gate = new Gate();
   const raising = actor.write(leaseOf(6), 'new', ITEM, gate.pass);
   await gate.reached(raising);
   const late = settled(actor.write(leaseOf(5), 'late'));
-  await forAWhile(late);
+  await waitBriefly(late);
   gate.open();
-  applied(await raising, 'the write under token 6, which raised the fence');
+  assertApplied(await raising, 'the write under token 6, which raised the fence');
   await late;
   // The late write may be ordered before the raise or be stale. Either way its value must not remain.
-  await actor.holds('new');
-  await actor.refuses(leaseOf(5), 6n);
+  await actor.expectValue('new');
+  await actor.expectStale(leaseOf(5), 6n);
 }
 
 export async function raiseDuringStaleWrite(store: GuardedStore): Promise<void> {
-  await new Actor(store).applies(leaseOf(5), 'before');
+  await new Actor(store).expectApplied(leaseOf(5), 'before');
   await raiseDuringWrite(store, 'before');
 }
 
@@ -35,27 +47,27 @@ async function raiseDuringWrite(store: GuardedStore, before: string | undefined)
   const old = actor.write(leaseOf(5), 'old', ITEM, gate.pass);
   await gate.reached(old);
   const opened = { first: false };
-  const opening = actor.opens(leaseOf(6)).then((tenure) => {
+  const opening = actor.expectOpen(leaseOf(6)).then((tenure) => {
     opened.first = !gate.isOpen;
     return tenure;
   });
-  await forAWhile(opening);
+  await waitBriefly(opening);
   gate.open();
   const [outcome, six] = await Promise.all([settled(old), opening]);
   // Either the successor waits for the write, or the write fails at its commit.
   if (opened.first || outcome.status !== 'applied') {
     const what = 'a write under token 5 that was checked before the fence was raised to 6, and committed after it,';
     check(outcome.status !== 'applied', `${what} ended as applied`);
-    await actor.holds(before);
-  } else await actor.holds('old');
-  applied(await six.write('new'), 'a write of the tenure under token 6');
-  await actor.refuses(leaseOf(5), 6n);
-  await actor.holds('new');
+    await actor.expectValue(before);
+  } else await actor.expectValue('old');
+  assertApplied(await six.write('new'), 'a write of the tenure under token 6');
+  await actor.expectStale(leaseOf(5), 6n);
+  await actor.expectValue('new');
 }
 
 export async function failedWork(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
-  await actor.applies(leaseOf(5), 'before');
+  await actor.expectApplied(leaseOf(5), 'before');
   let awaited = false;
   const failing = settled(
     actor.write(leaseOf(6), 'torn', ITEM, () => {
@@ -70,54 +82,54 @@ export async function failedWork(store: GuardedStore): Promise<void> {
       'that reason',
   );
   check(outcome.status === 'thrown', `a write whose work failed ended as ${show(outcome)}; expected it to throw`);
-  await actor.holds('before');
+  await actor.expectValue('before');
   // The failed write must not leave a lock behind.
-  await actor.applies(leaseOf(6), 'after');
-  await actor.refuses(leaseOf(5), 6n);
+  await actor.expectApplied(leaseOf(6), 'after');
+  await actor.expectStale(leaseOf(5), 6n);
 }
 
 export async function crash(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
-  await actor.applies(leaseOf(5), 'before');
-  await must(store, 'writeAndCrash')(leaseOf(6), ITEM, 'torn');
+  await actor.expectApplied(leaseOf(5), 'before');
+  await requireMember(store, 'writeAndCrash')(leaseOf(6), ITEM, 'torn');
   // If the data survived, the raised fence must have survived too. A raised fence without the data is harmless.
-  if ((await store.read(leaseOf(6).domain, ITEM)) === 'torn') await actor.refuses(leaseOf(5), 6n);
-  else await actor.holds('before');
-  await actor.applies(leaseOf(6), 'after');
-  await actor.refuses(leaseOf(5), 6n);
+  if ((await store.read(leaseOf(6).domain, ITEM)) === 'torn') await actor.expectStale(leaseOf(5), 6n);
+  else await actor.expectValue('before');
+  await actor.expectApplied(leaseOf(6), 'after');
+  await actor.expectStale(leaseOf(5), 6n);
 }
 
 export async function lostResponse(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
-  await actor.applies(leaseOf(5), 'before');
-  const outcome = await settled(must(store, 'writeLosingResponse')(leaseOf(6), ITEM, 'sent'));
-  const honest = ['applied', 'retry', 'thrown'].includes(outcome.status);
+  await actor.expectApplied(leaseOf(5), 'before');
+  const outcome = await settled(requireMember(store, 'writeLosingResponse')(leaseOf(6), ITEM, 'sent'));
+  const isAllowed = ['applied', 'retry', 'thrown'].includes(outcome.status);
   check(
-    honest,
+    isAllowed,
     `a write whose response was lost ended as ${show(outcome)}: the guard mistook its own write for a conflict`,
   );
-  await actor.holds('sent');
-  await actor.refuses(leaseOf(5), 6n);
-  await actor.applies(leaseOf(6), 'again');
+  await actor.expectValue('sent');
+  await actor.expectStale(leaseOf(5), 6n);
+  await actor.expectApplied(leaseOf(6), 'again');
 }
 
 export async function restart(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
-  await actor.applies(leaseOf(6), 'mine');
-  await must(store, 'restart')();
-  await actor.holds('mine');
-  await actor.refuses(leaseOf(5), 6n);
-  await actor.applies(leaseOf(6), 'mine again');
+  await actor.expectApplied(leaseOf(6), 'mine');
+  await requireMember(store, 'restart')();
+  await actor.expectValue('mine');
+  await actor.expectStale(leaseOf(5), 6n);
+  await actor.expectApplied(leaseOf(6), 'mine again');
 }
 
 export async function passageOfTime(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
-  await actor.applies(leaseOf(6), 'mine');
-  await must(store, 'age')();
+  await actor.expectApplied(leaseOf(6), 'mine');
+  await requireMember(store, 'age')();
   // The store may expire the data, but never the fence.
   const late = await actor.write(leaseOf(5), 'late');
-  stale(late, 6n, 'a write under token 5, long after one under 6');
-  applied(await outcomeOf(() => store.open(leaseOf(6))), 'open under token 6, long after its write');
+  assertStale(late, 6n, 'a write under token 5, long after one under 6');
+  assertApplied(await retryUntilSettled(() => store.open(leaseOf(6))), 'open under token 6, long after its write');
 }
 
 /** Returns the outcome of `work`, or the status `thrown` if it rejects. */

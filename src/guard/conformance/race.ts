@@ -1,7 +1,7 @@
 /** The case in which two holders of one domain race for many rounds, with seeded random pauses. */
 import { createRandom, nextInt, type Random } from '../../base/random.js';
 import type { Outcome } from '../core/types.js';
-import { Actor, applied, check, ITEM, leaseOf, outcomeOf, show, sleep } from './check.js';
+import { Actor, assertApplied, check, ITEM, leaseOf, retryUntilSettled, show, sleep } from './check.js';
 import type { Between, GuardedStore } from './subject.js';
 
 /** Number of writes that the holder of the lower token attempts in each round. */
@@ -21,12 +21,12 @@ export async function race(store: GuardedStore, rounds: number, seed: number): P
   }
 }
 
-async function raceOnce(actor: Actor, token: number, losers: Random, winners: Random): Promise<void> {
+async function raceOnce(actor: Actor, token: number, loserRandom: Random, winnerRandom: Random): Promise<void> {
   const [low, high] = [leaseOf(token), leaseOf(token + 1)];
   let opened = false;
 
   const loser = async (): Promise<void> => {
-    const pause = pausing(losers);
+    const pause = randomPause(loserRandom);
     const attempt = async (what: string, operation: () => Promise<Outcome<unknown>>): Promise<void> => {
       await pause();
       const late = opened;
@@ -35,34 +35,34 @@ async function raceOnce(actor: Actor, token: number, losers: Random, winners: Ra
       const when = late ? ', started after its successor had opened,' : '';
       check(allowed.includes(outcome.status), `${what} under token ${low.token}${when} ended as ${show(outcome)}`);
     };
-    await attempt('open', () => outcomeOf(() => actor.store.open(low)));
+    await attempt('open', () => retryUntilSettled(() => actor.store.open(low)));
     for (let at = 0; at < LOSER_WRITES; at++)
       await attempt('a write', () => actor.write(low, `${token}:${at}`, ITEM, pause));
   };
 
   const winner = async (): Promise<void> => {
-    const pause = pausing(winners);
+    const pause = randomPause(winnerRandom);
     await pause();
-    const tenure = await actor.opens(high);
+    const tenure = await actor.expectOpen(high);
     opened = true;
     // After `open`, only this holder's own writes may change the value.
     const seen = await actor.store.read(high.domain, ITEM);
     await pause();
-    await actor.holds(seen);
+    await actor.expectValue(seen);
     for (const at of [1, 2]) {
-      applied(await tenure.write(`${token + 1}:${at}`, pause), `a write of the tenure under token ${high.token}`);
+      assertApplied(await tenure.write(`${token + 1}:${at}`, pause), `a write of the tenure under token ${high.token}`);
       await pause();
-      await actor.holds(`${token + 1}:${at}`);
+      await actor.expectValue(`${token + 1}:${at}`);
     }
   };
 
   const [lost, won] = await Promise.allSettled([loser(), winner()]);
   for (const end of [won, lost]) if (end.status === 'rejected') throw end.reason;
-  await actor.holds(`${token + 1}:2`);
+  await actor.expectValue(`${token + 1}:2`);
 }
 
 /** Returns a function that pauses at random: not at all, for one event loop turn, or for up to 2 ms. */
-function pausing(random: Random): Between {
+function randomPause(random: Random): Between {
   return async () => {
     const choice = nextInt(random, 0, 9);
     if (choice < 5) return;

@@ -1,5 +1,5 @@
 /** Lease validation and the token comparison for guards that compare in this process. All functions are pure. */
-import { leasedDomainFault } from '../../base/domain.js';
+import { leasedDomainProblem } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
@@ -52,8 +52,8 @@ export function fenceOf({ token, cluster, incarnation }: FencedLease): Fence {
 
 /** Throws a TypeError that lists every problem if `lease` is invalid. */
 export function checkLease(lease: FencedLease): void {
-  const faults = faultsOf(lease);
-  if (faults.length > 0) throw new TypeError(`not a lease: ${faults.join('; ')}`);
+  const problems = leaseProblems(lease);
+  if (problems.length > 0) throw new TypeError(`not a lease: ${problems.join('; ')}`);
 }
 
 /**
@@ -62,14 +62,16 @@ export function checkLease(lease: FencedLease): void {
  * if a lease is invalid, the list is empty, or two leases have the same domain.
  */
 export function leasesOf(given: FencedLease | readonly FencedLease[]): readonly FencedLease[] {
-  const leases = isList(given) ? given.map(copyOf) : [copyOf(given)];
-  const faults = leases.flatMap((lease, at) =>
-    faultsOf(lease).map((fault) => (leases.length > 1 ? `${fault} (lease ${at + 1} of ${leases.length})` : fault)),
+  const leases = isList(given) ? given.map(copyLease) : [copyLease(given)];
+  const problems = leases.flatMap((lease, index) =>
+    leaseProblems(lease).map((problem) =>
+      leases.length > 1 ? `${problem} (lease ${index + 1} of ${leases.length})` : problem,
+    ),
   );
-  if (leases.length === 0) faults.push('an operation needs at least one lease');
+  if (leases.length === 0) problems.push('an operation needs at least one lease');
   const domains = leases.map(({ domain }) => domain);
-  if (new Set(domains).size < domains.length) faults.push('an operation takes only one lease per domain');
-  if (faults.length > 0) throw new TypeError(`not a lease: ${faults.join('; ')}`);
+  if (new Set(domains).size < domains.length) problems.push('an operation takes only one lease per domain');
+  if (problems.length > 0) throw new TypeError(`not a lease: ${problems.join('; ')}`);
   return leases.sort((a, b) => (a.domain < b.domain ? -1 : 1));
 }
 
@@ -77,16 +79,16 @@ function isList(given: FencedLease | readonly FencedLease[]): given is readonly 
   return Array.isArray(given);
 }
 
-function faultsOf(lease: FencedLease): string[] {
-  const faults: string[] = [];
-  const { domain, token, cluster, incarnation }: Record<keyof FencedLease, unknown> = { ...copyOf(lease) };
-  const fault = typeof domain === 'string' ? leasedDomainFault(domain) : 'must be a string';
-  if (fault !== undefined) faults.push(`domain ${fault}`);
+function leaseProblems(lease: FencedLease): string[] {
+  const problems: string[] = [];
+  const { domain, token, cluster, incarnation }: Record<keyof FencedLease, unknown> = { ...copyLease(lease) };
+  const problem = typeof domain === 'string' ? leasedDomainProblem(domain) : 'must be a string';
+  if (problem !== undefined) problems.push(`domain ${problem}`);
   if (typeof token !== 'bigint' || token < 1n || token > MAX_TOKEN)
-    faults.push('token must be a bigint from 1 to 2^63 - 1');
-  if (typeof cluster !== 'string' || cluster === '') faults.push('cluster must be the name of the cluster');
-  if (typeof incarnation !== 'string') faults.push('incarnation must be a string');
-  return faults;
+    problems.push('token must be a bigint from 1 to 2^63 - 1');
+  if (typeof cluster !== 'string' || cluster === '') problems.push('cluster must be the name of the cluster');
+  if (typeof incarnation !== 'string') problems.push('incarnation must be a string');
+  return problems;
 }
 
 /**
@@ -159,7 +161,7 @@ export function admitAll(
  * Copies the four fields that guards use, because the caller's object may change during an operation. Throws a
  * TypeError if `lease` is not an object. {@link checkLease} validates the fields.
  */
-export function copyOf(lease: FencedLease): FencedLease {
+export function copyLease(lease: FencedLease): FencedLease {
   const given: unknown = lease;
   if (typeof given !== 'object' || given === null) {
     const hint =

@@ -1,23 +1,28 @@
 /** Parses and validates the leases in an HTTP or gRPC request, and checks that they cover the required domains. */
-import { leasedDomainFault } from '../../base/domain.js';
+import { leasedDomainProblem } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
 import { admitAll, type Fence, issuerOf, isToken, leasesOf } from './fence.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
 /** The fields of a lease. A request carries each one in its own header or metadata key. */
-export const FACTS = ['domain', 'token', 'cluster', 'incarnation'] as const satisfies readonly (keyof FencedLease)[];
+export const LEASE_FIELDS = [
+  'domain',
+  'token',
+  'cluster',
+  'incarnation',
+] as const satisfies readonly (keyof FencedLease)[];
 
 /** The name of a lease field. */
-export type Fact = (typeof FACTS)[number];
+export type LeaseField = (typeof LEASE_FIELDS)[number];
 
 /** One header or metadata key of a request, split into values. */
-export interface Field {
+export interface RequestField {
   /** The name that clients use, for error messages. */
   readonly name: string;
   /** One value per lease. Undefined if the field is absent. */
   readonly values: readonly string[] | undefined;
   /** The reason that the field could not be split into values. Undefined if it could. */
-  readonly fault: string | undefined;
+  readonly problem: string | undefined;
 }
 
 /** A source of current fences, used to reject stale requests early. The guard of any store fits. */
@@ -53,8 +58,8 @@ export interface Verdict {
   readonly refusal: RequestRefusal | undefined;
 }
 
-const FAULT_OF: Record<Fact, (text: string) => string | undefined> = {
-  domain: leasedDomainFault,
+const VALIDATORS: Record<LeaseField, (text: string) => string | undefined> = {
+  domain: leasedDomainProblem,
   token: (text) => (isToken(text) ? undefined : 'must be a decimal from 1 to 2^63 - 1, without leading zeros'),
   cluster: (text) => (text === '' ? 'must be the name of the cluster' : undefined),
   incarnation: () => undefined,
@@ -65,16 +70,16 @@ const FAULT_OF: Record<Fact, (text: string) => string | undefined> = {
  * it also rejects leases that the current fences already exclude. That check is only an optimisation: the store's guard
  * must compare again, because only the guard compares atomically with the write.
  */
-export async function judge(
-  fields: Readonly<Record<Fact, Field>>,
+export async function checkRequestLeases(
+  fields: Readonly<Record<LeaseField, RequestField>>,
   needed: readonly string[],
   reader: FenceReader | undefined,
 ): Promise<Verdict> {
   const refused = (refusal: RequestRefusal, leases: readonly FencedLease[] = []): Verdict => ({ leases, refusal });
-  if (FACTS.every((fact) => fields[fact].values === undefined && fields[fact].fault === undefined)) {
+  if (LEASE_FIELDS.every((field) => fields[field].values === undefined && fields[field].problem === undefined)) {
     return refused({ status: 'required', domains: needed });
   }
-  const faults = faultsOf(fields);
+  const faults = fieldProblems(fields);
   if (faults.length > 0) return refused({ status: 'malformed', faults });
 
   const leases = leasesFrom(fields);
@@ -83,36 +88,36 @@ export async function judge(
   if (absent.length > 0) return refused({ status: 'required', domains: absent }, leases);
   const others = presented.filter((domain) => !needed.includes(domain));
   if (others.length > 0) {
-    const fault = `${fields.domain.name} names ${others.join(', ')}, but this request takes only ${needed.join(', ')}`;
-    return refused({ status: 'malformed', faults: [fault] }, leases);
+    const problem = `${fields.domain.name} names ${others.join(', ')}, but this request takes only ${needed.join(', ')}`;
+    return refused({ status: 'malformed', faults: [problem] }, leases);
   }
-  return { leases, refusal: await refusedAlready(leases, reader) };
+  return { leases, refusal: await checkCurrentFences(leases, reader) };
 }
 
-function faultsOf(fields: Readonly<Record<Fact, Field>>): string[] {
-  const faults = FACTS.flatMap((fact) => {
-    const { name, values, fault } = fields[fact];
-    if (fault !== undefined) return [`${name} ${fault}`];
+function fieldProblems(fields: Readonly<Record<LeaseField, RequestField>>): string[] {
+  const faults = LEASE_FIELDS.flatMap((field) => {
+    const { name, values, problem } = fields[field];
+    if (problem !== undefined) return [`${name} ${problem}`];
     if (values === undefined) return [`${name} is missing`];
     return values.flatMap((value) => {
-      const wrong = FAULT_OF[fact](value);
+      const wrong = VALIDATORS[field](value);
       return wrong === undefined ? [] : [`${name} ${JSON.stringify(value)} ${wrong}`];
     });
   });
-  const given = FACTS.map((fact) => fields[fact]).filter(({ values }) => values !== undefined);
+  const given = LEASE_FIELDS.map((field) => fields[field]).filter(({ values }) => values !== undefined);
   if (new Set(given.map(({ values }) => values?.length)).size > 1) {
     const counts = given.map(({ name, values }) => `${name} ${values?.length ?? 0}`).join(', ');
     faults.push(`each field needs one value per lease, but the counts differ: ${counts}`);
   }
   const domains = fields.domain.values ?? [];
-  const twice = domains.filter((domain, at) => domains.indexOf(domain) < at);
-  if (twice.length > 0) faults.push(`${fields.domain.name} names ${twice.join(', ')} more than once`);
+  const duplicates = domains.filter((domain, at) => domains.indexOf(domain) < at);
+  if (duplicates.length > 0) faults.push(`${fields.domain.name} names ${duplicates.join(', ')} more than once`);
   return faults;
 }
 
 /** Builds the leases from fields that have passed validation. */
-function leasesFrom(fields: Readonly<Record<Fact, Field>>): readonly FencedLease[] {
-  const value = (fact: Fact, at: number): string => fields[fact].values?.[at] ?? '';
+function leasesFrom(fields: Readonly<Record<LeaseField, RequestField>>): readonly FencedLease[] {
+  const value = (field: LeaseField, at: number): string => fields[field].values?.[at] ?? '';
   return leasesOf(
     (fields.domain.values ?? []).map((domain, at) => ({
       domain,
@@ -123,7 +128,7 @@ function leasesFrom(fields: Readonly<Record<Fact, Field>>): readonly FencedLease
   ).map(serializable);
 }
 
-async function refusedAlready(
+async function checkCurrentFences(
   leases: readonly FencedLease[],
   reader: FenceReader | undefined,
 ): Promise<Stale | Rejected | undefined> {

@@ -5,16 +5,16 @@ import type { Outcome } from './types.js';
 /** The result of one attempt. `again` asks for another attempt, unless `last` is set. */
 export type Attempt<T> = Outcome<T> | { readonly status: 'again'; readonly cause: unknown; readonly last: boolean };
 
-const ATTEMPTS = 5;
+const MAX_ATTEMPTS = 5;
 /** The maximum backoff before the second attempt. It doubles with each further attempt. */
-const PAUSE_MS = 10;
+const BASE_BACKOFF_MS = 10;
 
 /** Calls `attempt` until it has an outcome, with jittered backoff. Returns `retry` when the attempts run out. */
-export async function repeated<T>(attempt: () => Promise<Attempt<T>>): Promise<Outcome<T>> {
+export async function withRetries<T>(attempt: () => Promise<Attempt<T>>): Promise<Outcome<T>> {
   for (let attempts = 1; ; attempts++) {
     const done = await attempt();
     if (done.status !== 'again') return done;
-    if (done.last || attempts === ATTEMPTS) return { status: 'retry', attempts, cause: done.cause };
-    await sleep(Math.random() * PAUSE_MS * 2 ** (attempts - 1));
+    if (done.last || attempts === MAX_ATTEMPTS) return { status: 'retry', attempts, cause: done.cause };
+    await sleep(Math.random() * BASE_BACKOFF_MS * 2 ** (attempts - 1));
   }
 }

@@ -21,15 +21,15 @@ export function workTimeoutOf({ workTimeoutMs = DEFAULT_WORK_MS }: WorkTimeOptio
 }
 
 /** Waits up to `limitMs` for `work`. On timeout, calls `onTimeout`, which may stop the work, and throws its result. */
-export async function inTime<T>(work: Promise<T>, limitMs: number, giveUp: () => Error): Promise<T> {
+export async function withTimeout<T>(work: Promise<T>, limitMs: number, onTimeout: () => Error): Promise<T> {
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const late = new Promise<never>((_, reject) => {
+  const timeout = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
-      reject(giveUp());
+      reject(onTimeout());
     }, limitMs);
   });
   try {
-    return await Promise.race([work, late]);
+    return await Promise.race([work, timeout]);
   } finally {
     clearTimeout(timer);
   }

@@ -41,7 +41,7 @@ export interface DynamoWrite {
 
 /** Expressions need placeholders, because some attribute names are reserved words in DynamoDB. */
 const NAMES = { '#token': 'token', '#issuer': 'issuer', '#incarnation': 'incarnation' };
-const STANDS = '#token = :token and #issuer = :issuer and #incarnation = :incarnation';
+const FENCE_MATCHES = '#token = :token and #issuer = :issuer and #incarnation = :incarnation';
 
 /** A DynamoDB attribute value. Numbers travel as strings, so a token keeps all its digits. */
 type Attribute = { readonly S: string } | { readonly N: string };
@@ -59,32 +59,37 @@ function conditionOf(fence: Fence | undefined): object {
     return { ...common, ConditionExpression: 'attribute_not_exists(#domain)', ExpressionAttributeNames: names };
   }
   const values = Object.entries(attributesOf(fence)).map(([name, value]) => [`:${name}`, value] as const);
-  return { ...common, ConditionExpression: STANDS, ExpressionAttributeValues: Object.fromEntries(values) };
+  return { ...common, ConditionExpression: FENCE_MATCHES, ExpressionAttributeValues: Object.fromEntries(values) };
 }
 
 /** The action that stores `fence`. With `seen`, it succeeds only if the stored fence still equals `seen.fence`. */
-export function storing(table: string, domain: string, fence: Fence, seen?: { readonly fence: Fence | undefined }) {
+export function putFenceAction(
+  table: string,
+  domain: string,
+  fence: Fence,
+  seen?: { readonly fence: Fence | undefined },
+) {
   const item = { domain: { S: domain }, ...attributesOf(fence) };
   return { Put: { TableName: table, Item: item, ...(seen === undefined ? {} : conditionOf(seen.fence)) } };
 }
 
 /** The action that fails the transaction unless the stored fence already matches this lease. */
-export function standing(table: string, lease: FencedLease) {
+export function checkFenceAction(table: string, lease: FencedLease) {
   const key = { domain: { S: lease.domain } };
   return { ConditionCheck: { TableName: table, Key: key, ...conditionOf(fenceOf(lease)) } };
 }
 
 /** Parses a fence item. Throws an error that lists every problem if the item is not a valid fence. */
-export function fenceIn(table: string, domain: string, item: unknown): Fence | undefined {
+export function parseFence(table: string, domain: string, item: unknown): Fence | undefined {
   if (item === undefined) return undefined;
   const fields = item as Readonly<Record<string, { readonly S?: unknown; readonly N?: unknown } | undefined>>;
   const { token, issuer, incarnation } = fields;
-  const faults: string[] = [];
+  const problems: string[] = [];
   const digits = token?.N;
-  if (!isToken(digits)) faults.push('token is not a number from 1 to 2^63 - 1');
-  if (typeof issuer?.S !== 'string' || issuer.S === '') faults.push('issuer is not a non-empty string');
-  if (typeof incarnation?.S !== 'string') faults.push('incarnation is not a string');
-  if (faults.length === 0) {
+  if (!isToken(digits)) problems.push('token is not a number from 1 to 2^63 - 1');
+  if (typeof issuer?.S !== 'string' || issuer.S === '') problems.push('issuer is not a non-empty string');
+  if (typeof incarnation?.S !== 'string') problems.push('incarnation is not a string');
+  if (problems.length === 0) {
     return serializable({
       token: BigInt(digits as string),
       issuer: issuer?.S as string,
@@ -92,7 +97,7 @@ export function fenceIn(table: string, domain: string, item: unknown): Fence | u
     });
   }
   throw new Error(
-    `the item ${domain} of table ${table} is not a valid fence: ${faults.join('; ')}. Nothing was changed. ` +
+    `the item ${domain} of table ${table} is not a valid fence: ${problems.join('; ')}. Nothing was changed. ` +
       'Call reset with the most recently granted lease',
   );
 }

@@ -15,10 +15,17 @@
  */
 import { randomUUID } from 'node:crypto';
 import { serializable } from '../../base/json.js';
-import { admitAll, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
-import { type Attempt, repeated } from '../core/retry.js';
+import { admitAll, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { type Attempt, withRetries } from '../core/retry.js';
 import type { FencedLease, Outcome } from '../core/types.js';
-import { type DynamoClient, type DynamoWrite, fenceIn, reasonsOf, standing, storing } from './fences.js';
+import {
+  type DynamoClient,
+  type DynamoWrite,
+  parseFence,
+  reasonsOf,
+  checkFenceAction,
+  putFenceAction,
+} from './fences.js';
 
 export type { DynamoAction, DynamoClient, DynamoWrite } from './fences.js';
 export type { Fence } from '../core/fence.js';
@@ -125,21 +132,21 @@ export function dynamoFence<W extends DynamoWrite>(
       const isConflict = reasons?.some(({ Code: code }) => code === 'TransactionConflict') ?? false;
       const fences = actions.map((_, at) => (failed[at] === true ? { item: reasons?.[at]?.Item } : undefined));
       if (!failed.includes(true) && !isConflict) throw error;
-      const isJudged = actions.every((_, at) =>
+      const isConditionFailure = actions.every((_, at) =>
         ['None', 'ConditionalCheckFailed'].includes(reasons?.[at]?.Code ?? 'None'),
       );
-      return { fences, isConflict, isJudged, cause: error };
+      return { fences, isConflict, isConditionFailure, cause: error };
     }
   };
 
   const read = async (domain: string): Promise<Fence | undefined> => {
     const input = { TableName: table, Key: { domain: { S: domain } }, ConsistentRead: true };
-    return fenceIn(table, domain, (await client.getItem(input)).Item);
+    return parseFence(table, domain, (await client.getItem(input)).Item);
   };
 
   const run = async <T>(given: FencedLease | readonly FencedLease[], work: DynamoWork<W, T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
-    const { value, writes } = await gathered(table, work);
+    const { value, writes } = await collectWrites(table, work);
     // Assume that each fence already matches its lease, which is the common case. If one differs, the cancelled
     // transaction returns the stored fence.
     const seen = new Map(leases.map((lease) => [lease.domain, fenceOf(lease) as Fence | undefined]));
@@ -153,33 +160,33 @@ export function dynamoFence<W extends DynamoWrite>(
       if (raised.length === 0 && writes.length === 0) return applied;
       const actions = leases.map((lease) => {
         const raise = raised.find(({ domain }) => domain === lease.domain);
-        if (raise === undefined) return standing(table, lease);
-        return storing(table, lease.domain, raise.fence, { fence: seen.get(lease.domain) });
+        if (raise === undefined) return checkFenceAction(table, lease);
+        return putFenceAction(table, lease.domain, raise.fence, { fence: seen.get(lease.domain) });
       });
-      const refused = await transact(actions, writes);
-      if (refused === undefined) return applied;
-      const { fences, isConflict, isJudged, cause } = refused;
+      const failure = await transact(actions, writes);
+      if (failure === undefined) return applied;
+      const { fences, isConflict, isConditionFailure, cause } = failure;
       for (const [at, { domain }] of leases.entries()) {
         const now = fences[at];
-        if (now !== undefined) seen.set(domain, fenceIn(table, domain, now.item));
+        if (now !== undefined) seen.set(domain, parseFence(table, domain, now.item));
       }
       const isMoved = fences.some((now) => now !== undefined);
       if (isMoved || isConflict) return { status: 'again', cause, last: false };
       // A fence action was not evaluated, for example because of throttling. The lease may be stale, so `missing`
       // could be wrong.
-      if (!isJudged) throw cause;
+      if (!isConditionFailure) throw cause;
       return { status: 'missing' };
     };
 
     const first = await attempt();
     // Every raise starts with a wrong assumption about the fence. That is not contention, so retry without a pause.
-    return first.status === 'again' ? repeated(attempt) : first;
+    return first.status === 'again' ? withRetries(attempt) : first;
   };
 
   return {
     run,
     async open(lease) {
-      const opened = copyOf(lease);
+      const opened = copyLease(lease);
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
@@ -187,12 +194,12 @@ export function dynamoFence<W extends DynamoWrite>(
     },
     fence: read,
     async allowIssuer(domain, cluster) {
-      const outcome = await repeated(async (): Promise<Attempt<boolean>> => {
+      const outcome = await withRetries(async (): Promise<Attempt<boolean>> => {
         const fence = await read(domain);
         if (fence === undefined) return { status: 'applied', value: false, earlierIncarnation: undefined };
-        const moved = storing(table, domain, { ...fence, issuer: issuerOf(cluster) }, { fence });
-        const refused = await transact([moved], []);
-        if (refused !== undefined) return { status: 'again', cause: refused.cause, last: false };
+        const moved = putFenceAction(table, domain, { ...fence, issuer: issuerOf(cluster) }, { fence });
+        const failure = await transact([moved], []);
+        if (failure !== undefined) return { status: 'again', cause: failure.cause, last: false };
         return { status: 'applied', value: true, earlierIncarnation: undefined };
       });
       if (outcome.status === 'applied') return outcome.value;
@@ -200,19 +207,19 @@ export function dynamoFence<W extends DynamoWrite>(
     },
     async reset(lease) {
       checkLease(lease);
-      const refused = await transact([storing(table, lease.domain, fenceOf(lease))], []);
-      if (refused !== undefined) throw refused.cause;
+      const failure = await transact([putFenceAction(table, lease.domain, fenceOf(lease))], []);
+      if (failure !== undefined) throw failure.cause;
     },
   };
 }
 
 /** Returns the table name, given either the name or the table's ARN. */
-function nameIn(table: string): string {
+function tableNameOf(table: string): string {
   return table.slice(table.lastIndexOf('/') + 1);
 }
 
 /** Runs `work` and returns its result together with the writes that it added. */
-async function gathered<W extends DynamoWrite, T>(
+async function collectWrites<W extends DynamoWrite, T>(
   table: string,
   work: DynamoWork<W, T>,
 ): Promise<{ readonly value: T; readonly writes: readonly W[] }> {
@@ -222,7 +229,7 @@ async function gathered<W extends DynamoWrite, T>(
     if (!isOpen) throw new Error('the work of this run has ended: add all writes before the work returns');
     const { ConditionCheck: check, Put: put, Update: update, Delete: remove } = action;
     const names = [check, put, update, remove].flatMap((each) => each?.TableName ?? []);
-    if (names.some((name) => nameIn(name) === nameIn(table))) {
+    if (names.some((name) => tableNameOf(name) === tableNameOf(table))) {
       throw new TypeError(`${table} is the fence table: only the guard may write to it`);
     }
     writes.push(action);

@@ -48,9 +48,9 @@ export function fencedCall<T>(
     // The status event follows the callback. Unlike the callback, it also carries the trailers of a successful call.
     call.on('status', ({ metadata: trailers }) => {
       if (ended?.error != null) {
-        const refused = outcomeFrom(ended.error);
-        if (refused === undefined) reject(ended.error);
-        else resolve(refused);
+        const rejection = outcomeFrom(ended.error);
+        if (rejection === undefined) reject(ended.error);
+        else resolve(rejection);
         return;
       }
       if (trailers.get(OUTCOME_KEY)[0] !== 'applied') {

@@ -1,7 +1,7 @@
 /** Encodes leases as gRPC metadata in plain ASCII. Each key has one value per lease. */
 import { Metadata } from '@grpc/grpc-js';
 import { leasesOf } from '../core/fence.js';
-import { type Fact, FACTS, type Field } from '../core/request-leases.js';
+import { type LeaseField, LEASE_FIELDS, type RequestField } from '../core/request-leases.js';
 import type { FencedLease } from '../core/types.js';
 
 /** The trailer with which a service confirms that a guard applied the call. */
@@ -32,11 +32,13 @@ export function fencingMetadata(leases: FencedLease | readonly FencedLease[]): M
 /** Sets the fencing keys in existing metadata. */
 export function setFencing(metadata: Metadata, leases: FencedLease | readonly FencedLease[]): void {
   const given = leasesOf(leases);
-  const faults = FACTS.filter((fact) => given.some((lease) => !VALUE.test(`${lease[fact]}`)));
-  if (faults.length > 0) {
-    throw new TypeError(`invalid lease for gRPC: ${faults.join(' and ')} must be printable ASCII without commas`);
+  const invalidFields = LEASE_FIELDS.filter((fact) => given.some((lease) => !VALUE.test(`${lease[fact]}`)));
+  if (invalidFields.length > 0) {
+    throw new TypeError(
+      `invalid lease for gRPC: ${invalidFields.join(' and ')} must be printable ASCII without commas`,
+    );
   }
-  for (const fact of FACTS) metadata.set(keyOf(fact), given.map((lease) => `${lease[fact]}`).join(','));
+  for (const fact of LEASE_FIELDS) metadata.set(keyOf(fact), given.map((lease) => `${lease[fact]}`).join(','));
 }
 
 /** The part of the grpc-js `Metadata` class that this module reads. */
@@ -46,11 +48,11 @@ export interface IncomingMetadata {
 }
 
 /** Extracts the fencing keys of a call with their values. */
-export function fieldsOf(metadata: IncomingMetadata): Record<Fact, Field> {
-  const field = (fact: Fact): Field => {
+export function fieldsOf(metadata: IncomingMetadata): Record<LeaseField, RequestField> {
+  const field = (fact: LeaseField): RequestField => {
     const values = metadata.get(keyOf(fact)).flatMap((value) => String(value).split(','));
     const trimmed = values.map((value) => value.trim());
-    return { name: keyOf(fact), values: values.length === 0 ? undefined : trimmed, fault: undefined };
+    return { name: keyOf(fact), values: values.length === 0 ? undefined : trimmed, problem: undefined };
   };
   return {
     domain: field('domain'),
@@ -60,6 +62,6 @@ export function fieldsOf(metadata: IncomingMetadata): Record<Fact, Field> {
   };
 }
 
-function keyOf(fact: Fact): string {
+function keyOf(fact: LeaseField): string {
   return `fencing-${fact}`;
 }

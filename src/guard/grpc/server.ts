@@ -1,6 +1,6 @@
 /** The server side: passes the leases of a call to a guard, and the guard's outcome to the client. */
 import { Metadata } from '@grpc/grpc-js';
-import { type FenceReader, judge } from '../core/request-leases.js';
+import { type FenceReader, checkRequestLeases } from '../core/request-leases.js';
 import type { FencedLease, Outcome } from '../core/types.js';
 import { EARLIER_KEY, fieldsOf, type IncomingMetadata, OUTCOME_KEY } from './metadata.js';
 import { refusalError } from './status.js';
@@ -56,7 +56,7 @@ export function grpcFencing<C extends GrpcCall = GrpcCall>(options: GrpcFencingO
     const named = domains(call) ?? [];
     const needed = typeof named === 'string' ? [named] : named;
     if (needed.length === 0) return [];
-    const { leases, refusal } = await judge(fieldsOf(call.metadata), needed, guard);
+    const { leases, refusal } = await checkRequestLeases(fieldsOf(call.metadata), needed, guard);
     if (refusal !== undefined) throw refusalError(refusal, leases);
     return leases;
   };

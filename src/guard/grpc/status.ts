@@ -61,14 +61,14 @@ const ErrorInfo = root.lookupType('ErrorInfo');
 export function refusalError(refusal: GrpcRefusal, leases: readonly FencedLease[]): GrpcRefusalError {
   const { code, reason } = KINDS[refusal.status === 'rejected' ? refusal.reason : refusal.status];
   const message = messageOf(refusal);
-  const facts: Record<string, string> = {
+  const infoMetadata: Record<string, string> = {
     domain: leases.map(({ domain }) => domain).join(','),
     presented: leases.map(({ token }) => token.toString()).join(','),
     ...(refusal.status === 'stale' ? { fence: refusal.fence.toString() } : {}),
     ...(refusal.status === 'required' ? { required: refusal.domains.join(',') } : {}),
     ...(refusal.status === 'retry' ? { attempts: refusal.attempts.toString() } : {}),
   };
-  const value = ErrorInfo.encode({ reason, domain: DOMAIN, metadata: facts }).finish();
+  const value = ErrorInfo.encode({ reason, domain: DOMAIN, metadata: infoMetadata }).finish();
   const bytes = StatusMessage.encode({ code, message, details: [{ typeUrl: ERROR_INFO, value }] }).finish();
   const metadata = new Metadata();
   metadata.set(DETAILS, Buffer.from(bytes));
@@ -108,7 +108,7 @@ export interface GrpcError {
  * failed for another reason, or its lease was absent or malformed.
  */
 export function outcomeFrom(error: GrpcError): Stale | Rejected | Missing | Retry | undefined {
-  const info = infoIn(error.metadata.get(DETAILS)[0]);
+  const info = decodeErrorInfo(error.metadata.get(DETAILS)[0]);
   if (info?.domain !== DOMAIN) return undefined;
   const { details: message } = error;
   const { fence = '', attempts = '' } = info.metadata;
@@ -134,7 +134,7 @@ interface Info {
   readonly metadata: Readonly<Record<string, string>>;
 }
 
-function infoIn(bytes: string | Uint8Array | undefined): Info | undefined {
+function decodeErrorInfo(bytes: string | Uint8Array | undefined): Info | undefined {
   if (!(bytes instanceof Uint8Array)) return undefined;
   try {
     const { details } = StatusMessage.toObject(StatusMessage.decode(bytes), { arrays: true }) as {

@@ -1,7 +1,7 @@
 /** Thin adapters: Node's `http`, Express 5, Fastify 5. */
 import type { FencedLease } from '../core/types.js';
 import type { IncomingFields } from './headers.js';
-import { type Adapter, fencingOver, type HttpFencing, type HttpFencingOptions } from './server.js';
+import { type Adapter, createFencing, type HttpFencing, type HttpFencingOptions } from './server.js';
 
 /** The part of a request that the middleware reads. Requests of Node's `http`, Express and Fastify implement it. */
 export interface HttpRequest {
@@ -86,14 +86,14 @@ const FASTIFY: Adapter<HttpRequest, FastifyResponse> = {
 export function nodeFencing<Q extends HttpRequest = HttpRequest, A extends HttpResponse = HttpResponse>(
   options: HttpFencingOptions<Q>,
 ): NodeFencing<Q, A> {
-  return fencingOver<Q, A>(NODE, options);
+  return createFencing<Q, A>(NODE, options);
 }
 
 /** Creates fencing helpers for Express 5, or for any server with the same middleware signature. */
 export function expressFencing<Q extends HttpRequest = HttpRequest, A extends HttpResponse = HttpResponse>(
   options: HttpFencingOptions<Q>,
 ): ExpressFencing<Q, A> {
-  const fencing = fencingOver<Q, A>(NODE, options);
+  const fencing = createFencing<Q, A>(NODE, options);
   return {
     ...fencing,
     admit(request, response, next) {
@@ -108,7 +108,7 @@ export function expressFencing<Q extends HttpRequest = HttpRequest, A extends Ht
 export function fastifyFencing<Q extends HttpRequest = HttpRequest, A extends FastifyResponse = FastifyResponse>(
   options: HttpFencingOptions<Q>,
 ): FastifyFencing<Q, A> {
-  const fencing = fencingOver<Q, A>(FASTIFY, options);
+  const fencing = createFencing<Q, A>(FASTIFY, options);
   return {
     ...fencing,
     admit: async (request, reply) => ((await fencing.admit(request, reply)) === undefined ? reply : undefined),

@@ -1,7 +1,7 @@
 /** The client side: sends leases with requests and converts responses to outcomes. */
 import type { FencedLease, Outcome } from '../core/types.js';
-import { fencingHeaders, stringsOf } from './headers.js';
-import { isProblem, type ReceivedRefusal, refusalFrom } from './problem.js';
+import { fencingHeaders, parseStringList } from './headers.js';
+import { isProblem, type ReceivedRejection, parseRejection } from './problem.js';
 
 /** The outcome of a fenced request. The value of an `applied` outcome is the response. */
 export type HttpOutcome = Outcome<Response>;
@@ -57,32 +57,32 @@ async function outcomeOf(response: Response): Promise<HttpOutcome> {
   if (response.ok) {
     if (response.headers.get(OUTCOME_FIELD) !== 'applied') {
       throw new FencedRequestError(
-        `${said(response)} without ${OUTCOME_FIELD}: the service did not confirm that a guard applied the request. ` +
+        `${describeResponse(response)} without ${OUTCOME_FIELD}: the service did not confirm that a guard applied the request. ` +
           'Either the request ran unguarded, or it needs no lease',
         response,
       );
     }
     const earlier = response.headers.get(EARLIER_FIELD);
-    return { status: 'applied', value: response, earlierIncarnation: stringsOf(earlier ?? '')?.[0] };
+    return { status: 'applied', value: response, earlierIncarnation: parseStringList(earlier ?? '')?.[0] };
   }
-  const refusal = await refusalIn(response);
+  const refusal = await readRejection(response);
   if (refusal === undefined) {
-    throw new FencedRequestError(`${said(response)}, which is not a guard outcome`, response);
+    throw new FencedRequestError(`${describeResponse(response)}, which is not a guard outcome`, response);
   }
   if (refusal.status === 'required' || refusal.status === 'malformed') {
-    throw new FencedRequestError(`${said(response)}: ${refusal.message}`, response);
+    throw new FencedRequestError(`${describeResponse(response)}: ${refusal.message}`, response);
   }
   // Otherwise the connection stays in use until the response is garbage-collected.
   await response.body?.cancel();
   return refusal;
 }
 
-async function refusalIn(response: Response): Promise<ReceivedRefusal | undefined> {
+async function readRejection(response: Response): Promise<ReceivedRejection | undefined> {
   const mediaType = response.headers.get('Content-Type');
   // Read a clone, so that the code that catches a FencedRequestError can still read the body.
-  return isProblem(mediaType) ? refusalFrom(mediaType, await response.clone().text()) : undefined;
+  return isProblem(mediaType) ? parseRejection(mediaType, await response.clone().text()) : undefined;
 }
 
-function said({ status, url }: Response): string {
+function describeResponse({ status, url }: Response): string {
   return `${url} returned ${status}`;
 }

@@ -1,6 +1,6 @@
 /** Encodes leases as HTTP headers. Each header is a list of structured-field strings (RFC 9651), one per lease. */
 import { leasesOf } from '../core/fence.js';
-import { type Fact, FACTS, type Field } from '../core/request-leases.js';
+import { type LeaseField, LEASE_FIELDS, type RequestField } from '../core/request-leases.js';
 import type { FencedLease } from '../core/types.js';
 
 /** The request headers. Header names are case-insensitive. */
@@ -9,7 +9,7 @@ const NAMES = {
   token: 'Fencing-Token',
   cluster: 'Fencing-Cluster',
   incarnation: 'Fencing-Incarnation',
-} as const satisfies Record<Fact, keyof FencingHeaders>;
+} as const satisfies Record<LeaseField, keyof FencingHeaders>;
 
 /** The header fields of a fenced request. */
 export type FencingHeaders = Record<
@@ -35,12 +35,12 @@ const SPACES = / */y;
  */
 export function fencingHeaders(leases: FencedLease | readonly FencedLease[]): FencingHeaders {
   const given = leasesOf(leases);
-  const write = (fact: Fact): string => given.map((lease) => `${lease[fact]}`).join('');
-  const faults = FACTS.filter((fact) => !PRINTABLE.test(write(fact)));
-  if (faults.length > 0) {
-    throw new TypeError(`invalid lease for HTTP: ${faults.join(' and ')} must be printable ASCII`);
+  const write = (fact: LeaseField): string => given.map((lease) => `${lease[fact]}`).join('');
+  const invalidFields = LEASE_FIELDS.filter((fact) => !PRINTABLE.test(write(fact)));
+  if (invalidFields.length > 0) {
+    throw new TypeError(`invalid lease for HTTP: ${invalidFields.join(' and ')} must be printable ASCII`);
   }
-  const list = (fact: Fact): string => given.map((lease) => fieldString(`${lease[fact]}`)).join(', ');
+  const list = (fact: LeaseField): string => given.map((lease) => fieldString(`${lease[fact]}`)).join(', ');
   return {
     'Fencing-Domain': list('domain'),
     'Fencing-Token': list('token'),
@@ -50,16 +50,16 @@ export function fencingHeaders(leases: FencedLease | readonly FencedLease[]): Fe
 }
 
 /** Parses the fencing headers of a request. Each field has either its values or a syntax error. */
-export function fieldsOf(headers: IncomingFields): Record<Fact, Field> {
-  const field = (fact: Fact): Field => {
+export function fieldsOf(headers: IncomingFields): Record<LeaseField, RequestField> {
+  const field = (fact: LeaseField): RequestField => {
     const name = NAMES[fact];
     const raw = headers[name.toLowerCase()];
-    if (raw === undefined) return { name, values: undefined, fault: undefined };
+    if (raw === undefined) return { name, values: undefined, problem: undefined };
     // Repeated header lines form one list, in order (RFC 9110 §5.3).
     const text = typeof raw === 'string' ? raw : raw.join(', ');
-    const values = stringsOf(text);
-    const fault = 'must be strings in double quotes, separated by commas, without parameters (RFC 9651)';
-    return values === undefined ? { name, values, fault } : { name, values, fault: undefined };
+    const values = parseStringList(text);
+    const problem = 'must be strings in double quotes, separated by commas, without parameters (RFC 9651)';
+    return values === undefined ? { name, values, problem } : { name, values, problem: undefined };
   };
   return {
     domain: field('domain'),
@@ -75,7 +75,7 @@ export function fieldString(text: string): string {
 }
 
 /** Parses a non-empty list of structured-field strings in linear time. Returns undefined for any other input. */
-export function stringsOf(text: string): readonly string[] | undefined {
+export function parseStringList(text: string): readonly string[] | undefined {
   const values: string[] = [];
   let at = matchAt(SPACES, text, 0)?.[0].length ?? 0;
   for (;;) {

@@ -4,7 +4,7 @@ import type { LeaseMalformed, LeaseRequired } from '../core/request-leases.js';
 import type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /** Every reason for which a service does not apply a fenced request. */
-export type HttpRefusal = Stale | Rejected | Missing | Retry | LeaseRequired | LeaseMalformed;
+export type HttpRejection = Stale | Rejected | Missing | Retry | LeaseRequired | LeaseMalformed;
 
 /** The error response for a rejected request. */
 export interface HttpProblem {
@@ -39,11 +39,11 @@ const KINDS: Record<ProblemKind, { readonly status: number; readonly title: stri
 const REASONS = ['issuer', 'incarnation', 'jump'] as const satisfies readonly Rejected['reason'][];
 
 /** Builds the response for a rejected request that carried these leases. Tokens appear as decimal strings. */
-export function problemOf(refusal: HttpRefusal, leases: readonly FencedLease[]): HttpProblem {
+export function problemOf(refusal: HttpRejection, leases: readonly FencedLease[]): HttpProblem {
   const kind = refusal.status === 'rejected' ? refusal.reason : refusal.status;
   const { status, title } = KINDS[kind];
   const presented = leases.map((lease) => ({ ...lease, token: lease.token.toString() }));
-  const document = { type: TYPE + kind, title, status, ...particularsOf(refusal), presented };
+  const document = { type: TYPE + kind, title, status, ...detailsOf(refusal), presented };
   return {
     status,
     headers: { 'Content-Type': MEDIA_TYPE, 'Cache-Control': 'no-store' },
@@ -51,7 +51,7 @@ export function problemOf(refusal: HttpRefusal, leases: readonly FencedLease[]):
   };
 }
 
-function particularsOf(refusal: HttpRefusal): Readonly<Record<string, unknown>> {
+function detailsOf(refusal: HttpRejection): Readonly<Record<string, unknown>> {
   switch (refusal.status) {
     case 'required':
       return {
@@ -80,13 +80,13 @@ function particularsOf(refusal: HttpRefusal): Readonly<Record<string, unknown>> 
 }
 
 /** A rejection as parsed by the client. */
-export type ReceivedRefusal =
+export type ReceivedRejection =
   | Exclude<Outcome<never>, Applied<never>>
   | { readonly status: 'required'; readonly message: string }
   | { readonly status: 'malformed'; readonly message: string };
 
 /** Parses a response body. Returns undefined unless the body is a complete Fencepost problem document. */
-export function refusalFrom(mediaType: string | null, body: string): ReceivedRefusal | undefined {
+export function parseRejection(mediaType: string | null, body: string): ReceivedRejection | undefined {
   if (!isProblem(mediaType)) return undefined;
   let document: Readonly<Record<string, unknown>>;
   try {

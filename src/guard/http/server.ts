@@ -1,5 +1,5 @@
 /** The framework-independent server side: passes a request's leases to a guard, and the outcome to the client. */
-import { type FenceReader, judge } from '../core/request-leases.js';
+import { type FenceReader, checkRequestLeases } from '../core/request-leases.js';
 import type { Applied, FencedLease, Outcome } from '../core/types.js';
 import { EARLIER_FIELD, OUTCOME_FIELD } from './client.js';
 import { fieldsOf, fieldString, type IncomingFields } from './headers.js';
@@ -46,14 +46,14 @@ export interface Adapter<Q, A> {
 }
 
 /** The logic shared by all adapters. `admit` resolves to undefined after it has sent an error response. */
-export function fencingOver<Q extends object, A extends object>(
+export function createFencing<Q extends object, A extends object>(
   adapter: Adapter<Q, A>,
   { domains, guard }: HttpFencingOptions<Q>,
 ): HttpFencing<Q, A> & { admit(request: Q, response: A): Promise<readonly FencedLease[] | undefined> } {
   /** The leases of each admitted request, keyed by both the request and its response. */
-  const known = new WeakMap<object, readonly FencedLease[]>();
+  const admittedLeases = new WeakMap<object, readonly FencedLease[]>();
   const leasesAt = (key: object): readonly FencedLease[] => {
-    const leases = known.get(key);
+    const leases = admittedLeases.get(key);
     if (leases === undefined) {
       throw new Error('this request has not passed `admit` of this fencing instance: run `admit` before the handler');
     }
@@ -66,12 +66,12 @@ export function fencingOver<Q extends object, A extends object>(
       const { leases, refusal } =
         needed.length === 0
           ? { leases: [], refusal: undefined }
-          : await judge(fieldsOf(adapter.headers(request)), needed, guard);
+          : await checkRequestLeases(fieldsOf(adapter.headers(request)), needed, guard);
       if (refusal !== undefined) {
         adapter.send(response, problemOf(refusal, leases));
         return undefined;
       }
-      known.set(request, leases).set(response, leases);
+      admittedLeases.set(request, leases).set(response, leases);
       return leases;
     },
     leases: leasesAt,

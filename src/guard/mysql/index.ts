@@ -17,21 +17,21 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { admit, checkLease, copyOf, type Fence, issuerOf, leasesOf } from '../core/fence.js';
-import { type Attempt, repeated } from '../core/retry.js';
-import { inTime } from '../core/timeout.js';
+import { admit, checkLease, copyLease, type Fence, issuerOf, leasesOf } from '../core/fence.js';
+import { type Attempt, withRetries } from '../core/retry.js';
+import { withTimeout } from '../core/timeout.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   DOES_NOT_EXIST,
   errnoOf,
   isTimeout,
   literal,
-  mayRunAgain,
-  MetNoRow,
+  isRetryable,
+  NoRowMatchedError,
   type MysqlPool,
   type MysqlWork,
   rowsOf,
-  textOf,
+  decodeHex,
   TransactionHandle,
 } from './transaction.js';
 
@@ -130,24 +130,24 @@ const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
  */
 export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): MysqlFence {
   const { limitMs = DEFAULT_LIMIT_MS, isolation = 'repeatable read' } = options;
-  const faults: string[] = [];
+  const problems: string[] = [];
   if (!Number.isInteger(limitMs) || limitMs < MIN_LIMIT_MS || limitMs > MAX_LIMIT_MS) {
-    faults.push(`limitMs must be an integer from ${MIN_LIMIT_MS} to ${MAX_LIMIT_MS}, not ${limitMs}`);
+    problems.push(`limitMs must be an integer from ${MIN_LIMIT_MS} to ${MAX_LIMIT_MS}, not ${limitMs}`);
   }
   if (!ISOLATIONS.includes(isolation))
-    faults.push(`isolation must be one of ${ISOLATIONS.join(', ')}, not ${isolation}`);
-  if (faults.length > 0) throw new TypeError(faults.join('; '));
+    problems.push(`isolation must be one of ${ISOLATIONS.join(', ')}, not ${isolation}`);
+  if (problems.length > 0) throw new TypeError(problems.join('; '));
 
   const run = async <T>(given: FencedLease | readonly FencedLease[], work: MysqlWork<T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
-    const begin = beginning(leases, limitMs, isolation);
-    return repeated(() => attemptOf(pool, leases, begin, work, limitMs));
+    const begin = beginStatement(leases, limitMs, isolation);
+    return withRetries(() => runAttempt(pool, leases, begin, work, limitMs));
   };
 
   return {
     run,
     async open(lease) {
-      const opened = copyOf(lease);
+      const opened = copyLease(lease);
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
@@ -156,7 +156,7 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
     async fence(domain) {
       const [row] = await rowsOf(pool, `call fencing_show(${literal(domain)})`);
       if (row === undefined) return undefined;
-      const [issuer, incarnation] = [textOf(row['issuer']), textOf(row['incarnation'])];
+      const [issuer, incarnation] = [decodeHex(row['issuer']), decodeHex(row['incarnation'])];
       return serializable({
         token: BigInt(row['token'] as string),
         ...(issuer === null ? {} : { issuer }),
@@ -182,7 +182,7 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
  * a client that pauses cannot hold a fence without a limit. It waits for the fence up to `limitMs`, the time that an
  * earlier holder may need.
  */
-function beginning(leases: readonly FencedLease[], limitMs: number, isolation: string): string {
+function beginStatement(leases: readonly FencedLease[], limitMs: number, isolation: string): string {
   const list = leases.map(({ domain, token, cluster, incarnation }) => ({
     domain,
     token: token.toString(),
@@ -193,7 +193,7 @@ function beginning(leases: readonly FencedLease[], limitMs: number, isolation: s
 }
 
 /** The row that `fencing_enter` returns. Issuer and incarnations are hex-encoded. */
-interface Entered {
+interface EnterResult {
   readonly status: 'applied' | 'stale' | Rejected['reason'];
   /** The index of the rejected lease. */
   readonly at: number | string;
@@ -204,7 +204,7 @@ interface Entered {
   readonly work_ms: number | string;
 }
 
-async function attemptOf<T>(
+async function runAttempt<T>(
   pool: MysqlPool,
   leases: readonly FencedLease[],
   begin: string,
@@ -220,16 +220,16 @@ async function attemptOf<T>(
   try {
     const [row] = await rowsOf(connection, begin);
     begun = true;
-    const entered = row as unknown as Entered;
+    const entered = row as unknown as EnterResult;
     if (entered.status !== 'applied') {
       reusable = true;
-      return refusal(entered, leases);
+      return rejectionOutcome(entered, leases);
     }
     const workMs = Number(entered.work_ms);
     const call = async (): Promise<T> => work(handle.tx);
-    const value = await inTime(call(), workMs, () => {
+    const value = await withTimeout(call(), workMs, () => {
       const message = `the guarded work did not finish within ${workMs} ms (limitMs is ${limitMs}): nothing was written`;
-      return new OutOfTime(message);
+      return new WorkTimeoutError(message);
     }).finally(() => {
       handle.close();
     });
@@ -242,20 +242,20 @@ async function attemptOf<T>(
       throw new Error(message, { cause: error });
     });
     reusable = true;
-    return { status: 'applied', value, earlierIncarnation: textOf(entered.earlier) ?? undefined };
+    return { status: 'applied', value, earlierIncarnation: decodeHex(entered.earlier) ?? undefined };
   } catch (error) {
     // After a timeout a statement may still be running, and a rollback would queue behind it.
-    if (!reusable && !(error instanceof OutOfTime)) {
+    if (!reusable && !(error instanceof WorkTimeoutError)) {
       reusable = await leave(false).then(
         () => true,
         () => false,
       );
     }
-    if (handle.failure instanceof MetNoRow) return { status: 'missing' };
+    if (handle.failure instanceof NoRowMatchedError) return { status: 'missing' };
     // The wait for a single fence used the whole limit, so it is not retried. With several fences the waits are
     // shorter, because the limit of those already locked is running.
     if (!begun && isTimeout(error)) return { status: 'again', cause: error, last: leases.length === 1 };
-    const cause = [error, handle.failure].find(mayRunAgain);
+    const cause = [error, handle.failure].find(isRetryable);
     if (cause !== undefined) return { status: 'again', cause, last: false };
     throw error;
   } finally {
@@ -266,16 +266,16 @@ async function attemptOf<T>(
 }
 
 /** Builds the outcome for a lease that the server rejected. It repeats the comparison to get the standard messages. */
-function refusal(
-  { status, at, fence, issuer, incarnation }: Entered,
+function rejectionOutcome(
+  { status, at, fence, issuer, incarnation }: EnterResult,
   leases: readonly FencedLease[],
 ): Stale | Rejected {
   const lease = leases[Number(at)];
   if (lease === undefined) throw new Error(`fencing_enter rejected lease ${at}, but was given only ${leases.length}`);
   const stored = {
     token: BigInt(fence),
-    issuer: textOf(issuer) ?? issuerOf(lease.cluster),
-    incarnation: textOf(incarnation) ?? lease.incarnation,
+    issuer: decodeHex(issuer) ?? issuerOf(lease.cluster),
+    incarnation: decodeHex(incarnation) ?? lease.incarnation,
   };
   const verdict = admit(stored, lease);
   if (verdict.status !== 'admitted') return verdict;
@@ -286,4 +286,4 @@ function refusal(
   throw new Error(`fencing_enter rejected the lease of ${lease.domain} (${status}), although its fence allows it`);
 }
 
-class OutOfTime extends Error {}
+class WorkTimeoutError extends Error {}

@@ -1,10 +1,10 @@
 /** The MariaDB guard that stores the fence in the guarded row. */
 import { serializable } from '../../base/json.js';
-import { MAX_JUMP, checkLease, copyOf, issuerOf } from '../core/fence.js';
-import { type Attempt, repeated } from '../core/retry.js';
+import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
+import { type Attempt, withRetries } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
 import type { FencedLease, Outcome } from '../core/types.js';
-import { literal, mayRunAgain, type MysqlPool, type Row, rowsOf, textOf } from './transaction.js';
+import { literal, isRetryable, type MysqlPool, type Row, rowsOf, decodeHex } from './transaction.js';
 
 export type { RowTable } from '../core/row-fence.js';
 
@@ -70,12 +70,12 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
     const [found] = await rowsOf(pool, `select ${columns} from ${name} where ${key} = ?`, [id]);
     if (found === undefined) return undefined;
     const { fencing_issuer: hex, ...row } = found;
-    const stored = { token: row['fence_token'] as string | null, issuer: textOf(hex) };
+    const stored = { token: row['fence_token'] as string | null, issuer: decodeHex(hex) };
     return { row, verdict: admitToRow(`row ${String(id)} in ${table}`, stored, lease) };
   };
 
   /** Finds out why an update matched no row. A separate read is safe: nothing was changed, and fences only rise. */
-  const whyNot = async <T>(lease: FencedLease, id: unknown): Promise<Outcome<T>> => {
+  const explainNoMatch = async <T>(lease: FencedLease, id: unknown): Promise<Outcome<T>> => {
     const verdict = (await read(id, lease))?.verdict;
     return verdict === undefined || verdict.status === 'admitted' ? { status: 'missing' } : verdict;
   };
@@ -95,14 +95,14 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
       `fence_writes = fence_writes + 1 where ${where === undefined ? '' : `(${where}) and `}${key} = ? ` +
       `and fence_token between 0 and ${token} and (fence_token = 0 or ${token} - fence_token <= ${MAX_JUMP}) ` +
       `and (fence_issuer is null or fence_issuer = ${issuer})`;
-    return repeated(async (): Promise<Attempt<undefined>> => {
+    return withRetries(async (): Promise<Attempt<undefined>> => {
       try {
         const [given] = await pool.query({ sql }, [...values, id]);
         const { affectedRows } = given as { readonly affectedRows: number };
         if (affectedRows !== 0) return { status: 'applied', value: undefined, earlierIncarnation: undefined };
-        return await whyNot({ domain, token, cluster, incarnation }, id);
+        return await explainNoMatch({ domain, token, cluster, incarnation }, id);
       } catch (cause) {
-        if (mayRunAgain(cause)) return { status: 'again', cause, last: false };
+        if (isRetryable(cause)) return { status: 'again', cause, last: false };
         throw cause;
       }
     });
@@ -111,7 +111,7 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
   return {
     change,
     async open(given, id) {
-      const lease = copyOf(given);
+      const lease = copyLease(given);
       const { token } = lease;
       const raised = await change(lease, id, { set: '' });
       if (raised.status !== 'applied') return raised;

@@ -81,7 +81,7 @@ const COMMENTS = /^(?:\s+|#[^\n]*(?:\n|$)|--(?:[ \t][^\n]*)?(?:\n|$)|\/\*(?!M?!)
  * Matches statements that would end the transaction or switch away from the database with the fences. An end that this
  * pattern misses, for example inside a procedure, is detected by `fencing_leave` before the commit.
  */
-const ENDS = new RegExp(
+const ENDS_TRANSACTION = new RegExp(
   [
     String.raw`^(?:begin|start|commit|xa|use|alter|truncate|rename|grant|revoke|lock|unlock)\b`,
     String.raw`^(?:analyze|check|optimize|repair|cache|load\s+index|flush|reset|install|uninstall|stop|change)\b`,
@@ -97,7 +97,7 @@ const ENDS = new RegExp(
 const MATCHED = /^\D*(\d+)\D+\d+\D+\d+\D*$/;
 
 /** Thrown by {@link FencedTransaction.change} to abort the work when a statement matches no row. */
-export class MetNoRow extends Error {}
+export class NoRowMatchedError extends Error {}
 
 /** Provides the {@link FencedTransaction} for a connection and tracks whether it may commit. */
 export class TransactionHandle {
@@ -110,7 +110,7 @@ export class TransactionHandle {
     const query = async (text: string, values?: readonly unknown[]): Promise<MysqlResult> => {
       if (!this.#open) throw new Error('this guarded transaction has ended and accepts no more statements');
       const statement = text.replace(COMMENTS, '');
-      if (ENDS.test(statement))
+      if (ENDS_TRANSACTION.test(statement))
         throw new TypeError(`only the guard may begin or end this transaction; rejected statement: ${text.trim()}`);
       if (this.failure !== undefined) {
         throw new Error('this transaction is rolled back and accepts no more statements', { cause: this.failure });
@@ -119,14 +119,14 @@ export class TransactionHandle {
         const [given] = await connection.query({ sql: text, rowsAsArray: false }, values && [...values]);
         return resultOf(given, statement);
       } catch (error) {
-        if (mayRunAgain(error) || error instanceof SeveralStatements) this.failure = error as Error;
+        if (isRetryable(error) || error instanceof MultiStatementError) this.failure = error as Error;
         throw error;
       }
     };
     const change = async (text: string, values?: readonly unknown[]): Promise<MysqlResult> => {
       const result = await query(text, values);
       if (result.rowCount !== 0) return result;
-      const cause = new MetNoRow(`the statement matched no row: ${text.trim()}`);
+      const cause = new NoRowMatchedError(`the statement matched no row: ${text.trim()}`);
       this.failure ??= cause;
       throw cause;
     };
@@ -140,7 +140,7 @@ export class TransactionHandle {
   }
 }
 
-class SeveralStatements extends TypeError {}
+class MultiStatementError extends TypeError {}
 
 /** The driver's result for a statement that returns no rows. */
 interface Header {
@@ -158,7 +158,7 @@ function resultOf(given: unknown, statement: string): MysqlResult {
   }
   const [first] = given as readonly unknown[];
   if (isHeader(first))
-    throw new SeveralStatements('send one statement at a time; this transaction will be rolled back');
+    throw new MultiStatementError('send one statement at a time; this transaction will be rolled back');
   const rows = (Array.isArray(first) ? first : given) as readonly Row[];
   return { rows, rowCount: rows.length, insertId: 0 };
 }
@@ -174,7 +174,7 @@ export async function rowsOf(
   values?: unknown[],
 ): Promise<readonly Row[]> {
   const statement: MysqlStatement = { sql, rowsAsArray: false, typeCast: (_, next) => next() };
-  const [given] = await explained(connection.query(statement, values));
+  const [given] = await withSetupAdvice(connection.query(statement, values));
   const [first] = Array.isArray(given) ? (given as readonly unknown[]) : [];
   return (Array.isArray(first) ? first : given) as readonly Row[];
 }
@@ -193,7 +193,7 @@ const CONFLICTS = [1213, 1020];
 const STATEMENT_TIMEOUT = 1969;
 
 /** Whether the error is due to contention, so that the whole transaction may be retried. */
-export function mayRunAgain(error: unknown): boolean {
+export function isRetryable(error: unknown): boolean {
   const errno = errnoOf(error);
   return errno === LOCK_TIMEOUT || CONFLICTS.includes(errno ?? 0);
 }
@@ -208,9 +208,9 @@ export function isTimeout(error: unknown): boolean {
 export const DOES_NOT_EXIST = 1305;
 
 /** Awaits a query. Wraps errors about missing procedures or privileges in an error that gives the remedy. */
-async function explained<T>(answer: Promise<T>): Promise<T> {
+async function withSetupAdvice<T>(response: Promise<T>): Promise<T> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     if (errnoOf(error) === DOES_NOT_EXIST && !String(error).includes('fencing_guard')) {
       throw new Error('the fencing procedures in this database are missing or outdated: apply fencing.sql', {
@@ -227,7 +227,7 @@ async function explained<T>(answer: Promise<T>): Promise<T> {
 }
 
 /** Decodes a hex-encoded string; null stays null. Hex keeps the connection's character set from altering it. */
-export function textOf(hex: unknown): string | null {
+export function decodeHex(hex: unknown): string | null {
   return hex === null ? null : Buffer.from(hex as string, 'hex').toString();
 }
 

@@ -16,20 +16,20 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { checkLease, copyOf, type Fence, issuerOf, leasesOf } from '../core/fence.js';
-import { type Attempt, repeated } from '../core/retry.js';
-import { inTime } from '../core/timeout.js';
+import { checkLease, copyLease, type Fence, issuerOf, leasesOf } from '../core/fence.js';
+import { type Attempt, withRetries } from '../core/retry.js';
+import { withTimeout } from '../core/timeout.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   codeOf,
-  explained,
+  withSetupAdvice,
   literal,
-  mayRunAgain,
-  MetNoRow,
+  isRetryable,
+  NoRowMatchedError,
   type PostgresPool,
   type PostgresResult,
   type PostgresWork,
-  SeveralStatements,
+  MultiStatementError,
   TransactionHandle,
 } from './transaction.js';
 
@@ -129,24 +129,24 @@ const LOCK_TIMEOUT = '55P03';
  */
 export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions = {}): PostgresFence {
   const { limitMs = DEFAULT_LIMIT_MS, isolation = 'read committed' } = options;
-  const faults: string[] = [];
+  const problems: string[] = [];
   if (!Number.isInteger(limitMs) || limitMs < MIN_LIMIT_MS || limitMs > MAX_LIMIT_MS) {
-    faults.push(`limitMs must be an integer from ${MIN_LIMIT_MS} to ${MAX_LIMIT_MS}, not ${limitMs}`);
+    problems.push(`limitMs must be an integer from ${MIN_LIMIT_MS} to ${MAX_LIMIT_MS}, not ${limitMs}`);
   }
   if (!ISOLATIONS.includes(isolation))
-    faults.push(`isolation must be one of ${ISOLATIONS.join(', ')}, not ${isolation}`);
-  if (faults.length > 0) throw new TypeError(faults.join('; '));
+    problems.push(`isolation must be one of ${ISOLATIONS.join(', ')}, not ${isolation}`);
+  if (problems.length > 0) throw new TypeError(problems.join('; '));
 
   const run = async <T>(given: FencedLease | readonly FencedLease[], work: PostgresWork<T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
-    const begin = beginning(leases, limitMs, isolation);
-    return repeated(() => attemptOf(pool, begin, work, limitMs, leases.length === 1));
+    const begin = beginQueries(leases, limitMs, isolation);
+    return withRetries(() => runAttempt(pool, begin, work, limitMs, leases.length === 1));
   };
 
   return {
     run,
     async open(lease) {
-      const opened = copyOf(lease);
+      const opened = copyLease(lease);
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
@@ -155,7 +155,7 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
     async fence(domain) {
       const sql =
         'select s.token::text as token, s.issuer, s.incarnation from fencing.show($1) s where s.token is not null';
-      const { rows } = await explained(pool.query(sql, [domain]));
+      const { rows } = await withSetupAdvice(pool.query(sql, [domain]));
       const [row] = rows as readonly { token: string; issuer: string | null; incarnation: string | null }[];
       if (row === undefined) return undefined;
       const { token, issuer, incarnation } = row;
@@ -167,14 +167,14 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
     },
     async allowIssuer(domain, cluster, note) {
       const sql = 'select fencing.allow_issuer($1, $2, $3) as done';
-      const { rows } = await explained(pool.query(sql, [domain, issuerOf(cluster), note]));
+      const { rows } = await withSetupAdvice(pool.query(sql, [domain, issuerOf(cluster), note]));
       return rows[0]?.['done'] === true;
     },
     async reset(lease, note) {
       checkLease(lease);
       const { domain, token, cluster, incarnation } = lease;
       const values = [domain, token.toString(), note, issuerOf(cluster), incarnation];
-      await explained(pool.query('select fencing.reset($1, $2, $3, $4, $5)', values));
+      await withSetupAdvice(pool.query('select fencing.reset($1, $2, $3, $4, $5)', values));
     },
   };
 }
@@ -184,7 +184,7 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
  * client that pauses cannot hold a fence without a limit. It waits for the fence up to `limitMs`, the time that an
  * earlier holder may need.
  */
-function beginning(leases: readonly FencedLease[], limitMs: number, isolation: string): readonly string[] {
+function beginQueries(leases: readonly FencedLease[], limitMs: number, isolation: string): readonly string[] {
   const entries = leases.map(({ domain, token, cluster, incarnation }, at) => {
     const args = [limitMs, literal(domain), token, literal(issuerOf(cluster)), literal(incarnation)].join(', ');
     return `fencing.enter(${args})::text as e${at}`;
@@ -197,7 +197,7 @@ function beginning(leases: readonly FencedLease[], limitMs: number, isolation: s
 }
 
 /** The JSON that `fencing.enter` returns. */
-interface Entered {
+interface EnterResult {
   readonly status: 'applied' | 'stale' | Rejected['reason'];
   readonly fence: string;
   readonly earlier: string | null;
@@ -205,12 +205,12 @@ interface Entered {
   readonly work_ms: number;
 }
 
-async function attemptOf<T>(
+async function runAttempt<T>(
   pool: PostgresPool,
   begin: readonly string[],
   work: PostgresWork<T>,
   limitMs: number,
-  alone: boolean,
+  singleDomain: boolean,
 ): Promise<Attempt<T>> {
   const connection = await pool.connect();
   const handle = new TransactionHandle(connection);
@@ -222,17 +222,17 @@ async function attemptOf<T>(
   let reusable = false;
   let begun = false;
   try {
-    const entered: Entered[] = [];
+    const entered: EnterResult[] = [];
     let earlier: string | undefined;
     for (const statements of begin) {
       // The driver returns an array of results for a multi-statement query.
-      const results = (await explained(connection.query(statements))) as unknown as readonly PostgresResult[];
-      const each = Object.values(results.at(-1)?.rows[0] ?? {}).map((json) => JSON.parse(String(json)) as Entered);
-      const refused = each.find(({ status }) => status !== 'applied');
-      if (refused !== undefined) {
+      const results = (await withSetupAdvice(connection.query(statements))) as unknown as readonly PostgresResult[];
+      const each = Object.values(results.at(-1)?.rows[0] ?? {}).map((json) => JSON.parse(String(json)) as EnterResult);
+      const rejected = each.find(({ status }) => status !== 'applied');
+      if (rejected !== undefined) {
         await connection.query('rollback');
         reusable = true;
-        return refusal(refused);
+        return rejectionOutcome(rejected);
       }
       earlier ??= each.find((one) => one.earlier !== null)?.earlier ?? undefined;
       entered.splice(0, Infinity, ...each);
@@ -240,9 +240,10 @@ async function attemptOf<T>(
     begun = true;
     const workMs = Math.min(...entered.map(({ work_ms: ms }) => ms));
     const call = async (): Promise<T> => work(handle.tx);
-    const value = await inTime(call(), workMs, () => new OutOfTime(workMs, limitMs));
+    const value = await withTimeout(call(), workMs, () => new WorkTimeoutError(workMs, limitMs));
     handle.close();
-    if (handle.failure instanceof MetNoRow || handle.failure instanceof SeveralStatements) throw handle.failure;
+    if (handle.failure instanceof NoRowMatchedError || handle.failure instanceof MultiStatementError)
+      throw handle.failure;
     const { command } = await connection.query('commit');
     reusable = true;
     if (command === 'ROLLBACK') {
@@ -252,18 +253,18 @@ async function attemptOf<T>(
     return { status: 'applied', value, earlierIncarnation: earlier };
   } catch (error) {
     // After a timeout a statement may still be running, and a rollback would queue behind it.
-    if (!reusable && !(error instanceof OutOfTime)) {
+    if (!reusable && !(error instanceof WorkTimeoutError)) {
       reusable = await connection.query('rollback').then(
         () => true,
         () => false,
       );
     }
-    if (error instanceof MetNoRow) return { status: 'missing' };
-    const cause = [error, handle.failure].find(mayRunAgain);
+    if (error instanceof NoRowMatchedError) return { status: 'missing' };
+    const cause = [error, handle.failure].find(isRetryable);
     if (cause !== undefined) return { status: 'again', cause, last: false };
     // The wait for a single fence used the whole limit, so it is not retried. With several fences the waits are
     // shorter, because the limit of those already locked is running.
-    if (!begun && codeOf(error) === LOCK_TIMEOUT) return { status: 'again', cause: error, last: alone };
+    if (!begun && codeOf(error) === LOCK_TIMEOUT) return { status: 'again', cause: error, last: singleDomain };
     throw error;
   } finally {
     handle.close();
@@ -272,13 +273,13 @@ async function attemptOf<T>(
   }
 }
 
-function refusal({ status, fence, message }: Entered): Stale | Rejected {
+function rejectionOutcome({ status, fence, message }: EnterResult): Stale | Rejected {
   if (status === 'stale') return serializable({ status, fence: BigInt(fence) });
   if (status === 'applied') throw new Error('internal error: an applied lease was treated as rejected');
   return { status: 'rejected', reason: status, message };
 }
 
-class OutOfTime extends Error {
+class WorkTimeoutError extends Error {
   constructor(workMs: number, limitMs: number) {
     super(`the guarded work did not finish within ${workMs} ms (limitMs is ${limitMs}): nothing was written`);
   }

@@ -14,12 +14,12 @@
  * @packageDocumentation
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { domainFault } from '../../base/domain.js';
+import { domainProblem } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
-import { inTime, type WorkTimeOptions, workTimeoutOf } from '../core/timeout.js';
+import { withTimeout, type WorkTimeOptions, workTimeoutOf } from '../core/timeout.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import { postgresFence } from './index.js';
-import { explained, type FencedTransaction, type PostgresPool } from './transaction.js';
+import { withSetupAdvice, type FencedTransaction, type PostgresPool } from './transaction.js';
 
 export type { FencedTransaction, PostgresConnection, PostgresPool, PostgresResult } from './transaction.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
@@ -109,8 +109,8 @@ const MAX_QUEUE_BYTES = 200;
  * Throws a TypeError if the name is invalid.
  */
 export function outboxDomain(queue: string): string {
-  const fault = queueFault(queue);
-  if (fault !== undefined) throw new TypeError(`queue ${fault}`);
+  const problem = queueError(queue);
+  if (problem !== undefined) throw new TypeError(`queue ${problem}`);
   return `outbox/${queue}`;
 }
 
@@ -122,13 +122,13 @@ export function outboxDomain(queue: string): string {
 export async function enqueue(tx: FencedTransaction, entry: OutboxEntry): Promise<string> {
   const { queue, domain, payload, cancelIfSuperseded = false } = entry;
   const json: unknown = JSON.stringify(payload);
-  const faults = [];
-  const fault = queueFault(queue);
-  if (fault !== undefined) faults.push(`queue ${fault}`);
-  if (typeof json !== 'string') faults.push('payload must be JSON');
-  if (faults.length > 0) throw new TypeError(`not an outbox entry: ${faults.join('; ')}`);
+  const problems = [];
+  const problem = queueError(queue);
+  if (problem !== undefined) problems.push(`queue ${problem}`);
+  if (typeof json !== 'string') problems.push('payload must be JSON');
+  if (problems.length > 0) throw new TypeError(`not an outbox entry: ${problems.join('; ')}`);
   const sql = 'select fencing.outbox_put($1, $2, $3::jsonb, $4)::text as id';
-  const { rows } = await explained(tx.query(sql, [queue, domain, json, cancelIfSuperseded]));
+  const { rows } = await withSetupAdvice(tx.query(sql, [queue, domain, json, cancelIfSuperseded]));
   return String(rows[0]?.['id']);
 }
 
@@ -146,18 +146,18 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
     fence.run(lease, async (tx) => {
       const sql =
         'select c.id::text, c.domain, c.token::text, c.payload::text, c.attempt::text from fencing.outbox_claim($1, $2, $3) c';
-      const { rows } = await explained(tx.query(sql, [queue, BATCH, maxAttempts]));
-      return rows.map((row) => messageOf(row as Claimed));
+      const { rows } = await withSetupAdvice(tx.query(sql, [queue, BATCH, maxAttempts]));
+      return rows.map((row) => messageOf(row as ClaimedRow));
     });
 
   /** Delivers a message. Returns the error text if that failed, and undefined otherwise. */
   const send = async (message: OutboxMessage, stop: AbortSignal): Promise<string | undefined> => {
-    const late = new AbortController();
+    const timeout = new AbortController();
     try {
-      const sent = deliver(message, AbortSignal.any([late.signal, stop]));
-      await inTime(sent, deliverMs, () => {
+      const sent = deliver(message, AbortSignal.any([timeout.signal, stop]));
+      await withTimeout(sent, deliverMs, () => {
         const error = new Error(`not delivered within ${deliverMs} ms`);
-        late.abort(error);
+        timeout.abort(error);
         return error;
       });
       return undefined;
@@ -214,9 +214,9 @@ function textOf(thrown: unknown): string {
 }
 
 /** A row from `fencing.outbox_claim`. The query casts all columns to text, so the driver's parsers do not matter. */
-type Claimed = Readonly<Record<'id' | 'domain' | 'token' | 'payload' | 'attempt', string>>;
+type ClaimedRow = Readonly<Record<'id' | 'domain' | 'token' | 'payload' | 'attempt', string>>;
 
-function messageOf({ id, domain, token, payload, attempt }: Claimed): OutboxMessage {
+function messageOf({ id, domain, token, payload, attempt }: ClaimedRow): OutboxMessage {
   return serializable({
     id,
     domain,
@@ -226,7 +226,7 @@ function messageOf({ id, domain, token, payload, attempt }: Claimed): OutboxMess
   });
 }
 
-function queueFault(queue: string): string | undefined {
+function queueError(queue: string): string | undefined {
   if (queue.length > MAX_QUEUE_BYTES) return `has ${queue.length} bytes; at most ${MAX_QUEUE_BYTES} are allowed`;
-  return domainFault(queue);
+  return domainProblem(queue);
 }

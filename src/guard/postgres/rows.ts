@@ -1,10 +1,10 @@
 /** The PostgreSQL guard that stores the fence in the guarded row. */
 import { serializable } from '../../base/json.js';
-import { MAX_JUMP, checkLease, copyOf, issuerOf } from '../core/fence.js';
-import { type Attempt, repeated } from '../core/retry.js';
+import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
+import { type Attempt, withRetries } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
 import type { FencedLease, Outcome } from '../core/types.js';
-import { mayRunAgain, type PostgresPool } from './transaction.js';
+import { isRetryable, type PostgresPool } from './transaction.js';
 
 /** A row as the driver returns it, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
@@ -68,7 +68,7 @@ export function postgresRows(pool: PostgresPool, { table, key: keyColumn }: RowT
   const key = identifier(keyColumn);
 
   /** Finds out why an update matched no row. A separate read is safe: nothing was changed, and fences only rise. */
-  const whyNot = async <T>(lease: FencedLease, id: unknown): Promise<Outcome<T>> => {
+  const explainNoMatch = async <T>(lease: FencedLease, id: unknown): Promise<Outcome<T>> => {
     const sql = `select fence_token::text as token, fence_issuer as issuer from ${name} where ${key} = $1`;
     const [row] = (await pool.query(sql, [id])).rows as readonly { token: string | null; issuer: string | null }[];
     if (row === undefined) return { status: 'missing' };
@@ -89,13 +89,13 @@ export function postgresRows(pool: PostgresPool, { table, key: keyColumn }: RowT
       `and (fence_issuer is null or fence_issuer = ${i}::text)${where === undefined ? '' : ` and (${where})`}${returning === undefined ? '' : ` returning ${returning}`}`;
     const { domain, token, cluster, incarnation } = lease;
     const all = [...values, token.toString(), issuerOf(cluster), id];
-    return repeated(async (): Promise<Attempt<Row>> => {
+    return withRetries(async (): Promise<Attempt<Row>> => {
       try {
         const { rows, rowCount } = await pool.query(sql, all);
         if (rowCount !== 0) return { status: 'applied', value: rows[0] ?? {}, earlierIncarnation: undefined };
-        return await whyNot({ domain, token, cluster, incarnation }, id);
+        return await explainNoMatch({ domain, token, cluster, incarnation }, id);
       } catch (cause) {
-        if (mayRunAgain(cause)) return { status: 'again', cause, last: false };
+        if (isRetryable(cause)) return { status: 'again', cause, last: false };
         throw cause;
       }
     });
@@ -104,7 +104,7 @@ export function postgresRows(pool: PostgresPool, { table, key: keyColumn }: RowT
   return {
     change,
     async open(given, id) {
-      const lease = copyOf(given);
+      const lease = copyLease(given);
       const { token } = lease;
       const raised = await change(lease, id, { set: '', returning: '*' });
       if (raised.status !== 'applied') return raised;

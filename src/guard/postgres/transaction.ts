@@ -56,17 +56,17 @@ export interface FencedTransaction {
 export type PostgresWork<T> = (tx: FencedTransaction) => Promise<T> | T;
 
 /** Matches transaction control, after which statements would be unguarded. `rollback to` a savepoint is allowed. */
-const ENDS =
+const ENDS_TRANSACTION =
   /^\s*(?:begin|start|commit|end|abort|prepare\s+transaction|rollback(?!\s+(?:work\s+|transaction\s+)?to\b))\b/i;
 
 /** The command tags that reveal transaction control inside a multi-statement query. */
 const CONTROL = ['BEGIN', 'START', 'COMMIT', 'ROLLBACK', 'PREPARE'];
 
 /** Thrown by {@link FencedTransaction.change} to abort the work when a statement matches no row. */
-export class MetNoRow extends Error {}
+export class NoRowMatchedError extends Error {}
 
 /** Thrown by {@link FencedTransaction.query} when a multi-statement query contained transaction control. */
-export class SeveralStatements extends TypeError {}
+export class MultiStatementError extends TypeError {}
 
 /** Provides the {@link FencedTransaction} for a connection and tracks its first failure. */
 export class TransactionHandle {
@@ -78,10 +78,10 @@ export class TransactionHandle {
   constructor(connection: PostgresConnection) {
     const query = async (text: string, values?: readonly unknown[]): Promise<PostgresResult> => {
       if (!this.#open) throw new Error('this guarded transaction has ended and accepts no more statements');
-      if (ENDS.test(statementOf(text))) {
+      if (ENDS_TRANSACTION.test(statementOf(text))) {
         throw new TypeError(`only the guard may begin or end this transaction; rejected statement: ${text.trim()}`);
       }
-      if (this.failure instanceof SeveralStatements) throw this.failure;
+      if (this.failure instanceof MultiStatementError) throw this.failure;
       try {
         const result: PostgresResult | readonly PostgresResult[] = await connection.query(text, values && [...values]);
         if (Array.isArray(result)) checkControl(result);
@@ -94,7 +94,7 @@ export class TransactionHandle {
     const change = async (text: string, values?: readonly unknown[]): Promise<PostgresResult> => {
       const result = await query(text, values);
       if (result.rowCount !== 0) return result;
-      const cause = new MetNoRow(`the statement matched no row: ${text.trim()}`);
+      const cause = new NoRowMatchedError(`the statement matched no row: ${text.trim()}`);
       this.failure ??= cause;
       throw cause;
     };
@@ -114,12 +114,12 @@ function statementOf(text: string): string {
   for (;;) {
     rest = rest.replace(/^[\s;]+/, '');
     if (rest.startsWith('--')) rest = rest.replace(/^.*/, '');
-    else if (rest.startsWith('/*')) rest = behindComment(rest);
+    else if (rest.startsWith('/*')) rest = skipBlockComment(rest);
     else return rest;
   }
 }
 
-function behindComment(text: string): string {
+function skipBlockComment(text: string): string {
   let depth = 0;
   for (const { 0: mark, index } of text.matchAll(/\/\*|\*\//g)) {
     depth += mark === '/*' ? 1 : -1;
@@ -132,7 +132,7 @@ function behindComment(text: string): string {
 function checkControl(results: readonly PostgresResult[]): void {
   const control = results.find(({ command }) => CONTROL.includes(command));
   if (control === undefined) return;
-  throw new SeveralStatements(
+  throw new MultiStatementError(
     `${control.command} in a multi-statement query: only the guard may begin or end this transaction. Earlier writes, and ` +
       'later writes in the same query, may have been committed',
   );
@@ -145,15 +145,15 @@ export function codeOf(error: unknown): string | undefined {
 }
 
 /** Whether the error is a serialization failure or a deadlock, so that the whole transaction may be retried. */
-export function mayRunAgain(error: unknown): boolean {
+export function isRetryable(error: unknown): boolean {
   const code = codeOf(error);
   return code === '40001' || code === '40P01';
 }
 
 /** Awaits a query. Wraps errors about a missing schema, function or privilege in an error that gives the remedy. */
-export async function explained<T>(answer: Promise<T>): Promise<T> {
+export async function withSetupAdvice<T>(response: Promise<T>): Promise<T> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     const code = codeOf(error);
     if (code === '3F000' || code === '42883') {

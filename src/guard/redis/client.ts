@@ -50,13 +50,13 @@ export type Evaluate = (script: Script, keys: string[], args: RedisArgument[]) =
  * The fallback cannot run a script twice, because a server that replies NOSCRIPT has run nothing.
  */
 export function evaluatorOf(client: RedisClient): Evaluate {
-  const [known, whole] = callsOf(client);
+  const [bySha, bySource] = callsOf(client);
   return async (script, keys, args) => {
     try {
-      return await known(script.sha1, keys, args);
+      return await bySha(script.sha1, keys, args);
     } catch (error) {
       if (!(error instanceof Error && error.message.startsWith('NOSCRIPT'))) throw error;
-      return whole(script.lua, keys, args);
+      return bySource(script.lua, keys, args);
     }
   };
 }

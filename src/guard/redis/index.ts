@@ -15,7 +15,7 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { admit, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { admit, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
 import type { Applied, FencedLease, Rejected, Stale } from '../core/types.js';
 import { evaluatorOf, type RedisArgument, type RedisClient, type Script } from './client.js';
 import {
@@ -138,7 +138,7 @@ export function redisFence(client: RedisClient): RedisFence {
   const evaluate = evaluatorOf(client);
 
   /** Runs a script on the fences of these domains. Returns the reply: a status followed by its details. */
-  const ask = async (
+  const runScript = async (
     domains: readonly string[],
     script: Script,
     keys: readonly string[],
@@ -146,15 +146,15 @@ export function redisFence(client: RedisClient): RedisFence {
   ): Promise<readonly [string, ...unknown[]]> => {
     const fences = domains.map(fenceKey);
     const sent = [String(domains.length), fences[0] ?? '', ...args];
-    const [status, ...facts] = (await evaluate(script, [...fences, ...keys], sent)) as readonly unknown[];
+    const [status, ...details] = (await evaluate(script, [...fences, ...keys], sent)) as readonly unknown[];
     if (String(status) === 'prefixed') {
       throw new TypeError(
-        `this client writes ${String(facts[0])} for ${fences[0] ?? ''}, but would prefix only some keys of an ` +
+        `this client writes ${String(details[0])} for ${fences[0] ?? ''}, but would prefix only some keys of an ` +
           'operation: use a client without a keyPrefix, and put the prefix into your keys',
       );
     }
-    if (String(status) === 'damaged') throw damaged(domains[Number(facts[0]) - 1] ?? '', String(facts[1]));
-    return [String(status), ...facts];
+    if (String(status) === 'damaged') throw damaged(domains[Number(details[0]) - 1] ?? '', String(details[1]));
+    return [String(status), ...details];
   };
 
   const send = async (leases: readonly FencedLease[], work: Prepared): Promise<RedisOutcome<unknown>> => {
@@ -162,16 +162,16 @@ export function redisFence(client: RedisClient): RedisFence {
       .map(fenceOf)
       .flatMap(({ token, issuer, incarnation }) => [String(token), issuer, incarnation]);
     const domains = leases.map(({ domain }) => domain);
-    const [status, ...facts] = await ask(domains, work.script, work.keys, [...fences, ...work.args]);
+    const [status, ...details] = await runScript(domains, work.script, work.keys, [...fences, ...work.args]);
     if (status === 'applied') {
-      const [earlier, value] = facts as [readonly unknown[], unknown];
+      const [earlier, value] = details as [readonly unknown[], unknown];
       return { status: 'applied', value, earlierIncarnation: earlier.map(String)[0] };
     }
-    const lease = leases[Number(facts[0]) - 1];
-    if (lease === undefined) throw new Error(`unexpected reply from the guard's script: ${status} ${String(facts)}`);
-    const verdict = admit(fenceFrom(facts.slice(1)), lease);
+    const lease = leases[Number(details[0]) - 1];
+    if (lease === undefined) throw new Error(`unexpected reply from the guard's script: ${status} ${String(details)}`);
+    const verdict = admit(fenceFrom(details.slice(1)), lease);
     // The script and `admit` apply the same rules. `admit` runs again here to build the outcome and its message.
-    if (verdict.status === 'admitted') throw new Error(`the guard's script rejected a valid lease: ${String(facts)}`);
+    if (verdict.status === 'admitted') throw new Error(`the guard's script rejected a valid lease: ${String(details)}`);
     return verdict;
   };
 
@@ -191,7 +191,7 @@ export function redisFence(client: RedisClient): RedisFence {
   return {
     run: run as RedisFence['run'],
     async open(lease) {
-      const opened = copyOf(lease);
+      const opened = copyLease(lease);
       const { domain, token } = opened;
       const raised = await run(opened, []);
       if (raised.status !== 'applied') return raised;
@@ -199,17 +199,17 @@ export function redisFence(client: RedisClient): RedisFence {
       return { ...raised, value: serializable({ domain, token, run: runOpened as RedisTenure['run'] }) };
     },
     async fence(domain) {
-      const [, , stored] = (await ask([domain], READ, [], [])) as [string, unknown, readonly unknown[]];
+      const [, , stored] = (await runScript([domain], READ, [], [])) as [string, unknown, readonly unknown[]];
       return stored.length === 0 ? undefined : fenceFrom(stored);
     },
     async allowIssuer(domain, cluster) {
-      const [, , done] = await ask([domain], ALLOW, [], [issuerOf(cluster)]);
+      const [, , done] = await runScript([domain], ALLOW, [], [issuerOf(cluster)]);
       return Number(done) === 1;
     },
     async reset(lease) {
       checkLease(lease);
       const { token, issuer, incarnation } = fenceOf(lease);
-      await ask([lease.domain], RESET, [], [String(token), issuer, incarnation]);
+      await runScript([lease.domain], RESET, [], [String(token), issuer, incarnation]);
     },
   };
 }

@@ -11,13 +11,13 @@ export function fenceKey(domain: string): string {
 }
 
 /** Detects a driver's `keyPrefix`. A driver prefixes KEYS, but not the keys of a command list, which travel in ARGV. */
-const PREFIXED = "if KEYS[1] ~= ARGV[2] then return {'prefixed', KEYS[1]} end";
+const KEY_PREFIX_CHECK = "if KEYS[1] ~= ARGV[2] then return {'prefixed', KEYS[1]} end";
 
 /**
  * A Lua function that describes the damage to a stored fence, given its fields and TTL. It returns nil for a valid
  * fence. It compares tokens as strings, because decimal strings of equal length sort like their numbers.
  */
-export const FAULT = `local function fault(stored, ttl)
+export const FENCE_DAMAGE_LUA = `local function fault(stored, ttl)
   if stored.err then return stored.err end
   if not (stored[1] and stored[2] and stored[3]) then return 'token, issuer or incarnation is not there' end
   local size = #stored[1]
@@ -45,8 +45,8 @@ function guarded(work: string): string {
 local work = function(KEYS, ARGV) ${work}
 end
 local count = tonumber(ARGV[1])
-${PREFIXED}
-${FAULT}
+${KEY_PREFIX_CHECK}
+${FENCE_DAMAGE_LUA}
 local function halves(token)
   local padded = string.rep('0', 20 - #token) .. token
   return tonumber(string.sub(padded, 1, 10)), tonumber(string.sub(padded, 11))
@@ -101,10 +101,10 @@ return {replies}`),
 );
 
 /** Builds an operator script for one fence. ARGV is as in `guarded`, with the script's arguments in place of leases. */
-function ofOperator(flags: string, work: string): Script {
+function operatorScript(flags: string, work: string): Script {
   return scriptOf(`#!lua${flags}
-${PREFIXED}
-${FAULT}
+${KEY_PREFIX_CHECK}
+${FENCE_DAMAGE_LUA}
 local function look()
   local ttl = redis.call('PTTL', KEYS[1])
   if ttl == -2 then return end
@@ -114,13 +114,13 @@ end
 ${work}`);
 }
 
-export const READ = ofOperator(
+export const READ = operatorScript(
   ' flags=no-writes',
   `local stored, damage = look()
 if damage then return {'damaged', 1, damage} end
 return {'applied', {}, stored or {}}`,
 );
-export const ALLOW = ofOperator(
+export const ALLOW = operatorScript(
   '',
   `local stored, damage = look()
 if damage then return {'damaged', 1, damage} end
@@ -130,7 +130,7 @@ return {'applied', {}, stored and 1 or 0}`,
 /** Deletes the key first, which also removes a value of the wrong type and any TTL. */
 export const RESET = scriptOf(
   `#!lua
-${PREFIXED}
+${KEY_PREFIX_CHECK}
 redis.call('DEL', KEYS[1])
 redis.call('HSET', KEYS[1], 'token', ARGV[3], 'issuer', ARGV[4], 'incarnation', ARGV[5])
 return {'applied', {}}`,
@@ -174,7 +174,7 @@ export interface Prepared {
 }
 
 /** Commands that would delete or move the fences. */
-const WITH_FENCES = ['FLUSHALL', 'FLUSHDB', 'SWAPDB'];
+const FORBIDDEN_COMMANDS = ['FLUSHALL', 'FLUSHDB', 'SWAPDB'];
 /** Limit on the parts of one command. Lua's `unpack` returns at most 8 000 values. */
 const MAX_PARTS = 7_000;
 /** Limit on the values of one operation. Drivers spread them as function arguments, which uses stack space. */
@@ -182,40 +182,41 @@ const MAX_VALUES = 30_000;
 
 /** Encodes a command list for the script. Throws a TypeError that lists every problem if the list is invalid. */
 export function preparedCommands(commands: readonly RedisCommand[]): Prepared {
-  const faults: string[] = [];
+  const problems: string[] = [];
   const args = commands.flatMap((given: readonly unknown[], at) => {
     const [name] = given;
     const where = `command ${at + 1} of ${commands.length} (${String(name)})`;
-    if (typeof name !== 'string' || name === '') faults.push(`command ${at + 1} of ${commands.length} has no name`);
-    else if (WITH_FENCES.includes(name.toUpperCase())) faults.push(`${where} would delete or move the fences`);
-    if (given.length > MAX_PARTS) faults.push(`${where} has ${given.length} parts; at most ${MAX_PARTS} are allowed`);
-    return [String(given.length), ...argumentsOf(given, where, faults)];
+    if (typeof name !== 'string' || name === '') problems.push(`command ${at + 1} of ${commands.length} has no name`);
+    else if (FORBIDDEN_COMMANDS.includes(name.toUpperCase())) problems.push(`${where} would delete or move the fences`);
+    if (given.length > MAX_PARTS) problems.push(`${where} has ${given.length} parts; at most ${MAX_PARTS} are allowed`);
+    return [String(given.length), ...argumentsOf(given, where, problems)];
   });
-  checkSize(args, faults);
-  if (faults.length > 0) throw new TypeError(`invalid Redis commands: ${faults.join('; ')}`);
+  checkSize(args, problems);
+  if (problems.length > 0) throw new TypeError(`invalid Redis commands: ${problems.join('; ')}`);
   return { script: COMMANDS, keys: [], args };
 }
 
 /** Encodes a script call. Throws a TypeError that lists every problem if a driver could not send the call. */
 export function preparedCall({ script, keys, args }: ScriptCall): Prepared {
-  const faults: string[] = [];
-  const sent = argumentsOf(args, 'ARGV', faults);
-  for (const [at, key] of keys.entries()) if (typeof key !== 'string') faults.push(`KEYS[${at + 1}] must be a string`);
-  checkSize([...keys, ...args], faults);
-  if (faults.length > 0) throw new TypeError(`invalid script call: ${faults.join('; ')}`);
+  const problems: string[] = [];
+  const sent = argumentsOf(args, 'ARGV', problems);
+  for (const [at, key] of keys.entries())
+    if (typeof key !== 'string') problems.push(`KEYS[${at + 1}] must be a string`);
+  checkSize([...keys, ...args], problems);
+  if (problems.length > 0) throw new TypeError(`invalid script call: ${problems.join('; ')}`);
   return { script, keys, args: sent };
 }
 
-function checkSize({ length }: readonly unknown[], faults: string[]): void {
+function checkSize({ length }: readonly unknown[], problems: string[]): void {
   if (length > MAX_VALUES)
-    faults.push(`the operation has ${length} values; at most ${MAX_VALUES} are allowed: split it`);
+    problems.push(`the operation has ${length} values; at most ${MAX_VALUES} are allowed: split it`);
 }
 
-function argumentsOf(given: readonly unknown[], where: string, faults: string[]): RedisArgument[] {
+function argumentsOf(given: readonly unknown[], where: string, problems: string[]): RedisArgument[] {
   return given.map((value, at) => {
     if (typeof value === 'string' || Buffer.isBuffer(value)) return value;
     if (typeof value === 'number' && Number.isFinite(value)) return String(value);
-    faults.push(`${where}: value ${at + 1} must be a string, a finite number or a Buffer, not ${String(value)}`);
+    problems.push(`${where}: value ${at + 1} must be a string, a finite number or a Buffer, not ${String(value)}`);
     return '';
   });
 }

@@ -8,7 +8,7 @@ export type RedisServer =
   { call(command: string, args: string[]): Promise<unknown> } | { sendCommand(args: string[]): Promise<unknown> };
 
 /** A problem with the configuration of a server. */
-export interface ServerFault {
+export interface ServerProblem {
   /** The kind of problem, for scripts. Codes are never renamed or reused. */
   readonly code: 'evicts-fences' | 'not-durable' | 'standby' | 'asynchronous-replication';
   /** The setting, or the server as a whole. */
@@ -18,19 +18,19 @@ export interface ServerFault {
 }
 
 /** The structured form of {@link fenceFaults}. */
-export async function serverFaults(server: RedisServer): Promise<readonly ServerFault[]> {
-  const ask = (command: string, ...args: string[]): Promise<unknown> =>
+export async function serverProblems(server: RedisServer): Promise<readonly ServerProblem[]> {
+  const send = (command: string, ...args: string[]): Promise<unknown> =>
     'call' in server ? server.call(command, args) : server.sendCommand([command, ...args]);
   const setting = async (name: string): Promise<string> => {
-    const reply = await ask('CONFIG', 'GET', name);
+    const reply = await send('CONFIG', 'GET', name);
     // The reply is a list in RESP2 and a map in RESP3.
     const value = (Array.isArray(reply) ? reply[1] : Object.values(reply as object)[0]) as string | undefined;
     if (value === undefined) throw new Error(`this server has no setting ${name}`);
     return value;
   };
-  const faults: ServerFault[] = [];
-  const add = (code: ServerFault['code'], subject: string, message: string): void => {
-    faults.push({ code, subject, message });
+  const problems: ServerProblem[] = [];
+  const add = (code: ServerProblem['code'], subject: string, message: string): void => {
+    problems.push({ code, subject, message });
   };
 
   const policy = await setting('maxmemory-policy');
@@ -52,7 +52,7 @@ export async function serverFaults(server: RedisServer): Promise<readonly Server
     }
   }
 
-  const replication = String(await ask('INFO', 'replication'));
+  const replication = String(await send('INFO', 'replication'));
   if (!replication.includes('role:master')) {
     add('standby', 'this server', 'is a replica: it may lag and rejects writes. Connect the guard to the primary');
   } else if (!replication.includes('connected_slaves:0')) {
@@ -63,7 +63,7 @@ export async function serverFaults(server: RedisServer): Promise<readonly Server
         'and call open before any write; min-replicas-to-write only makes a loss less likely',
     );
   }
-  return faults;
+  return problems;
 }
 
 /**
@@ -74,5 +74,5 @@ export async function serverFaults(server: RedisServer): Promise<readonly Server
  * settings; check them at the provider.
  */
 export async function fenceFaults(server: RedisServer): Promise<readonly string[]> {
-  return (await serverFaults(server)).map(({ subject, message }) => `${subject} ${message}`);
+  return (await serverProblems(server)).map(({ subject, message }) => `${subject} ${message}`);
 }

@@ -51,10 +51,10 @@ export interface Superseded {
 }
 
 /** Maximum number of times that one replacement is sent while S3 reports a conflicting request (409). */
-const SENDS = 5;
+const MAX_SENDS = 5;
 const PAUSE_MS = 20;
 
-const GONE =
+const MANIFEST_DELETED_ADVICE =
   'its fence is gone, and a stale holder could recreate it. Restore the manifest, or stop all writers and call reset ' +
   'with the most recently granted lease';
 
@@ -124,13 +124,13 @@ export class Bucket {
         const found = await this.#afterFailure(domain, cause);
         if (found?.manifest.writes.includes(id) === true) return undefined;
         if (found === undefined && base !== undefined) {
-          throw new Error(`the manifest of ${domain} was deleted: ${GONE}`, { cause });
+          throw new Error(`the manifest of ${domain} was deleted: ${MANIFEST_DELETED_ADVICE}`, { cause });
         }
         if (found?.etag === base?.etag) {
           // Resending the identical request is safe: the condition lets at most one copy succeed.
-          if (statusOf(cause) !== 409 || sends === SENDS) throw unsettled(domain, cause);
-        } else if (isWholeSince(found, base)) return { status: 'again', cause, last: false };
-        else throw unsettled(domain, cause);
+          if (statusOf(cause) !== 409 || sends === MAX_SENDS) throw replacementError(domain, cause);
+        } else if (listsAllWritesSince(found, base)) return { status: 'again', cause, last: false };
+        else throw replacementError(domain, cause);
       }
       await sleep(Math.random() * PAUSE_MS * sends);
     }
@@ -140,7 +140,7 @@ export class Bucket {
     try {
       return await this.read(domain);
     } catch {
-      throw unsettled(domain, cause);
+      throw replacementError(domain, cause);
     }
   }
 
@@ -170,7 +170,7 @@ export class Bucket {
 
   async #tryConditions(): Promise<void> {
     const probe = { Bucket: this.#bucket, Key: `${this.#prefix}fencepost-probe`, Body: new Uint8Array() };
-    const isRefused = async (condition: Pick<S3PutInput, 'IfMatch' | 'IfNoneMatch'>): Promise<boolean> => {
+    const isRejected = async (condition: Pick<S3PutInput, 'IfMatch' | 'IfNoneMatch'>): Promise<boolean> => {
       try {
         await this.#client.putObject({ ...probe, ...condition });
         return false;
@@ -179,10 +179,10 @@ export class Bucket {
         throw error;
       }
     };
-    await isRefused({ IfNoneMatch: '*' });
+    await isRejected({ IfNoneMatch: '*' });
     const ignored = [
-      ...((await isRefused({ IfNoneMatch: '*' })) ? [] : ['If-None-Match: *']),
-      ...((await isRefused({ IfMatch: '"00000000000000000000000000000000"' })) ? [] : ['If-Match']),
+      ...((await isRejected({ IfNoneMatch: '*' })) ? [] : ['If-None-Match: *']),
+      ...((await isRejected({ IfMatch: '"00000000000000000000000000000000"' })) ? [] : ['If-Match']),
     ];
     if (ignored.length === 0) return;
     throw new Error(
@@ -193,7 +193,7 @@ export class Bucket {
 }
 
 /** Whether `found` lists every write since `base`. If so, a write that it does not list was not applied. */
-function isWholeSince(found: Version | undefined, base: Version | undefined): boolean {
+function listsAllWritesSince(found: Version | undefined, base: Version | undefined): boolean {
   if (found === undefined) return false;
   const { writes } = found.manifest;
   const [last] = base?.manifest.writes ?? [];
@@ -204,10 +204,10 @@ function isWholeSince(found: Version | undefined, base: Version | undefined): bo
  * Chooses the error for a failed replacement. A rejection proves that nothing was written only if the request was sent
  * once. If the client resent it, an earlier copy may have been applied.
  */
-function unsettled(domain: string, cause: unknown): unknown {
-  const { httpStatusCode: status, attempts = 1 } = answerOf(cause);
-  const isRefusal = status !== undefined && status >= 400 && status < 500 && ![404, 408, 409, 412].includes(status);
-  if (isRefusal && attempts === 1) return cause;
+function replacementError(domain: string, cause: unknown): unknown {
+  const { httpStatusCode: status, attempts = 1 } = responseMetadataOf(cause);
+  const isRejection = status !== undefined && status >= 400 && status < 500 && ![404, 408, 409, 412].includes(status);
+  if (isRejection && attempts === 1) return cause;
   return new Error(`the result of replacing the manifest of ${domain} is unknown: read the data before you retry`, {
     cause,
   });
@@ -215,11 +215,11 @@ function unsettled(domain: string, cause: unknown): unknown {
 
 /** Returns the HTTP status of a client error, or undefined if no response arrived. */
 function statusOf(error: unknown): number | undefined {
-  return answerOf(error).httpStatusCode;
+  return responseMetadataOf(error).httpStatusCode;
 }
 
 /** Returns the HTTP status and the number of attempts that the client recorded in an error. */
-function answerOf(error: unknown): { readonly httpStatusCode?: number; readonly attempts?: number } {
+function responseMetadataOf(error: unknown): { readonly httpStatusCode?: number; readonly attempts?: number } {
   if (typeof error !== 'object' || error === null || !('$metadata' in error)) return {};
   return error.$metadata ?? {};
 }

@@ -17,8 +17,8 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { admit, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
-import { type Attempt, repeated } from '../core/retry.js';
+import { admit, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { type Attempt, withRetries } from '../core/retry.js';
 import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
 import { Bucket, type NextManifest, type S3Client, type Version } from './bucket.js';
 import { type FencedObjects, LostObject, Objects } from './objects.js';
@@ -105,7 +105,7 @@ export interface S3Fence {
 }
 
 /** Maximum number of attempts of `read` while writers keep replacing the object. */
-const READS = 5;
+const MAX_READS = 5;
 
 /**
  * Creates a guard that uses `client`, a `new S3(…)` from `@aws-sdk/client-s3`. Throws a TypeError for invalid options.
@@ -117,11 +117,11 @@ const READS = 5;
  * `s3:ListBucket`, S3 does not reveal that an object is absent.
  */
 export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3FenceOptions): S3Fence {
-  const faults: string[] = [];
-  if (typeof name !== 'string' || name === '') faults.push('bucket must be the name of a bucket');
+  const problems: string[] = [];
+  if (typeof name !== 'string' || name === '') problems.push('bucket must be the name of a bucket');
   if (typeof prefix !== 'string' || prefix.startsWith('/'))
-    faults.push('prefix must be a string that does not start with a slash');
-  if (faults.length > 0) throw new TypeError(faults.join('; '));
+    problems.push('prefix must be a string that does not start with a slash');
+  if (problems.length > 0) throw new TypeError(problems.join('; '));
   const bucket = new Bucket(client, name, prefix);
 
   const attempt = async <T>(lease: FencedLease, work: S3Work<T>): Promise<Attempt<T>> => {
@@ -146,7 +146,7 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
       await bucket.discard(objects.superseded);
       return applied;
     }
-    const again = await bucket.replace(domain, base, { fence: fenceOf(lease), objects: objects.now });
+    const again = await bucket.replace(domain, base, { fence: fenceOf(lease), objects: objects.current });
     await bucket.discard(again === undefined ? objects.superseded : objects.uploaded);
     return again ?? applied;
   };
@@ -156,14 +156,14 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
     if (lease === undefined || others.length > 0) {
       throw new TypeError('an operation on S3 takes one lease only: two manifests cannot be replaced at once');
     }
-    const outcome = await repeated(() => attempt(lease, work));
+    const outcome = await withRetries(() => attempt(lease, work));
     if (outcome.status === 'missing') throw new Error('internal error: the S3 guard produced the outcome missing');
     return outcome;
   };
 
   /** Changes only the fence, for operator commands. Returns false if `to` returns undefined. */
   const change = async (domain: string, to: (base: Version | undefined) => Fence | undefined): Promise<boolean> => {
-    const outcome = await repeated(async (): Promise<Attempt<boolean>> => {
+    const outcome = await withRetries(async (): Promise<Attempt<boolean>> => {
       const base = await bucket.read(domain);
       const fence = to(base);
       if (fence === undefined) return { status: 'applied', value: false, earlierIncarnation: undefined };
@@ -178,23 +178,25 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
   return {
     run,
     async open(lease) {
-      const opened = copyOf(lease);
+      const opened = copyLease(lease);
       const { domain, token } = opened;
       const raised = await run(opened, () => undefined);
       if (raised.status !== 'applied') return raised;
       return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
     },
-    async read(domain, of) {
+    async read(domain, objectName) {
       let key: string | undefined;
-      for (let reads = 0; reads < READS; reads++) {
-        const next = (await bucket.read(domain))?.manifest.objects.get(of);
+      for (let reads = 0; reads < MAX_READS; reads++) {
+        const next = (await bucket.read(domain))?.manifest.objects.get(objectName);
         if (next === undefined) return undefined;
         const body = await bucket.object(next);
         if (body !== undefined) return body;
-        if (next === key) throw new LostObject(of, key);
+        if (next === key) throw new LostObject(objectName, key);
         key = next;
       }
-      throw new Error(`${of} of ${domain} was replaced during each of ${READS} attempts to read it: try again`);
+      throw new Error(
+        `${objectName} of ${domain} was replaced during each of ${MAX_READS} attempts to read it: try again`,
+      );
     },
     fence: async (domain) => (await bucket.read(domain))?.manifest.fence,
     allowIssuer: (domain, cluster) =>

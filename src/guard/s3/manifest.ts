@@ -1,5 +1,5 @@
 /** The manifest: one S3 object per domain that contains the fence and the keys of the data objects. */
-import { leasedDomainFault } from '../../base/domain.js';
+import { leasedDomainProblem } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
 import { type Fence, isToken } from '../core/fence.js';
 
@@ -29,32 +29,32 @@ export function encodeManifest(domain: string, { fence, writes, objects }: Manif
 
 /** Parses a manifest. Throws an error that lists every problem if it is invalid or belongs to another domain. */
 export function decodeManifest(domain: string, key: string, bytes: Uint8Array): Manifest {
-  const refuse = (faults: readonly string[]): Error =>
+  const invalidManifest = (problems: readonly string[]): Error =>
     new Error(
-      `the object ${key} is not a valid manifest of ${domain}: ${faults.join('; ')}. Nothing was changed. Restore ` +
+      `the object ${key} is not a valid manifest of ${domain}: ${problems.join('; ')}. Nothing was changed. Restore ` +
         'its last good version. Every holder must then acquire again and call open before any write',
     );
   let read: unknown;
   try {
     read = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
   } catch {
-    throw refuse(['it is not JSON']);
+    throw invalidManifest(['it is not JSON']);
   }
-  if (typeof read !== 'object' || read === null) throw refuse(['it is not a JSON object']);
+  if (typeof read !== 'object' || read === null) throw invalidManifest(['it is not a JSON object']);
   const fields = read as Readonly<Record<string, unknown>>;
   const { format, token, issuer, incarnation, writes, objects } = fields;
   if (format !== FORMAT)
-    throw refuse([`its format is ${JSON.stringify(format)}, and this guard supports only ${FORMAT}`]);
+    throw invalidManifest([`its format is ${JSON.stringify(format)}, and this guard supports only ${FORMAT}`]);
 
-  const faults: string[] = [];
-  if (fields['domain'] !== domain) faults.push(`its domain is ${JSON.stringify(fields['domain'])}`);
-  if (!isToken(token)) faults.push('its token is not a decimal string from 1 to 2^63 - 1');
-  if (!isText(issuer) || issuer === '') faults.push('it has no issuer');
-  if (!isText(incarnation)) faults.push('it has no incarnation');
-  if (!isList(writes, isText) || writes.length === 0) faults.push('it has no list of writes');
-  if (!isList(objects, isEntry)) faults.push('it has no list of objects');
-  else if (new Map(objects).size < objects.length) faults.push('it names an object twice');
-  if (faults.length > 0) throw refuse(faults);
+  const problems: string[] = [];
+  if (fields['domain'] !== domain) problems.push(`its domain is ${JSON.stringify(fields['domain'])}`);
+  if (!isToken(token)) problems.push('its token is not a decimal string from 1 to 2^63 - 1');
+  if (!isString(issuer) || issuer === '') problems.push('it has no issuer');
+  if (!isString(incarnation)) problems.push('it has no incarnation');
+  if (!isList(writes, isString) || writes.length === 0) problems.push('it has no list of writes');
+  if (!isList(objects, isEntry)) problems.push('it has no list of objects');
+  else if (new Map(objects).size < objects.length) problems.push('it names an object twice');
+  if (problems.length > 0) throw invalidManifest(problems);
   return {
     fence: serializable({
       token: BigInt(token as string),
@@ -71,12 +71,12 @@ export function decodeManifest(domain: string, key: string, bytes: Uint8Array): 
  * client could resolve a `..` segment to another folder. Throws a TypeError for an invalid domain.
  */
 export function folderOf(prefix: string, domain: string): string {
-  const fault = leasedDomainFault(domain);
-  if (fault !== undefined) throw new TypeError(`domain ${fault}`);
+  const problem = leasedDomainProblem(domain);
+  if (problem !== undefined) throw new TypeError(`domain ${problem}`);
   return `${prefix}${domain.replaceAll('/', '!')}.fence/`;
 }
 
-function isText(value: unknown): value is string {
+function isString(value: unknown): value is string {
   return typeof value === 'string';
 }
 
@@ -85,5 +85,5 @@ function isList<T>(value: unknown, isOne: (each: unknown) => each is T): value i
 }
 
 function isEntry(value: unknown): value is readonly [string, string] {
-  return isList(value, isText) && value.length === 2;
+  return isList(value, isString) && value.length === 2;
 }

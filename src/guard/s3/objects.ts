@@ -31,7 +31,7 @@ export class LostObject extends Error {
 
 export class Objects {
   /** The names and keys that the next manifest will list. */
-  readonly now: Map<string, string>;
+  readonly current: Map<string, string>;
   /** The keys that this run has uploaded. */
   readonly uploaded = new Set<string>();
   readonly #before: ReadonlyMap<string, string>;
@@ -44,16 +44,18 @@ export class Objects {
     this.#bucket = bucket;
     this.#newKey = newKey;
     this.#before = before;
-    this.now = new Map(before);
+    this.current = new Map(before);
   }
 
   get isChanged(): boolean {
-    return this.now.size !== this.#before.size || [...this.now].some(([name, key]) => this.#before.get(name) !== key);
+    return (
+      this.current.size !== this.#before.size || [...this.current].some(([name, key]) => this.#before.get(name) !== key)
+    );
   }
 
   /** The keys that become unreferenced once the manifest lists {@link current}. */
   get superseded(): readonly string[] {
-    const named = new Set(this.now.values());
+    const named = new Set(this.current.values());
     return [...this.#before.values(), ...this.uploaded].filter((key) => !named.has(key));
   }
 
@@ -61,11 +63,11 @@ export class Objects {
   async run<T>(work: (data: FencedObjects) => Promise<T> | T): Promise<T> {
     try {
       const value = await work({
-        names: () => [...this.#usable().now.keys()],
+        names: () => [...this.#usable().current.keys()],
         get: (name) => this.#get(name),
         put: (name, body) => this.#put(name, body),
         delete: (name) => {
-          this.#usable().now.delete(name);
+          this.#usable().current.delete(name);
         },
       });
       this.#open = false;
@@ -84,7 +86,7 @@ export class Objects {
   }
 
   async #get(name: string): Promise<Uint8Array | undefined> {
-    const key = this.#usable().now.get(name);
+    const key = this.#usable().current.get(name);
     if (key === undefined) return undefined;
     // The work may have put this object without awaiting the upload.
     if (this.uploaded.has(key)) await Promise.all(this.#uploads);
@@ -94,12 +96,13 @@ export class Objects {
   }
 
   async #put(name: string, body: Uint8Array | string): Promise<void> {
-    const { now, uploaded } = this.#usable();
-    const faults: string[] = [];
+    const { current: now, uploaded } = this.#usable();
+    const problems: string[] = [];
     // A name that is not a string would make the manifest unreadable.
-    if (typeof name !== 'string') faults.push('name must be a string');
-    if (typeof body !== 'string' && !(body instanceof Uint8Array)) faults.push('body must be a string or a Uint8Array');
-    if (faults.length > 0) throw new TypeError(`invalid object: ${faults.join('; ')}`);
+    if (typeof name !== 'string') problems.push('name must be a string');
+    if (typeof body !== 'string' && !(body instanceof Uint8Array))
+      problems.push('body must be a string or a Uint8Array');
+    if (problems.length > 0) throw new TypeError(`invalid object: ${problems.join('; ')}`);
     const key = this.#newKey();
     uploaded.add(key);
     now.set(name, key);

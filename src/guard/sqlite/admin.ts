@@ -1,8 +1,8 @@
 /** Implements `fencepost fence` for a SQLite file. */
 import { existsSync } from 'node:fs';
-import { loadDriver, unusable } from '../admin/driver.js';
+import { loadDriver, unusableDriverError } from '../admin/driver.js';
 import { fault, note } from '../admin/findings.js';
-import { codeOf, ResourceError, textOf } from '../admin/resource-error.js';
+import { codeOf, ResourceError, errorMessage } from '../admin/resource-error.js';
 import type {
   Diagnosis,
   FenceStore,
@@ -10,7 +10,7 @@ import type {
   ResetRequest,
   SchemaKind,
   StoredFence,
-  Surroundings,
+  OpenOptions,
 } from '../admin/store.js';
 import { FENCE_TABLE } from './file.js';
 
@@ -47,22 +47,22 @@ type Constructor = new (file: string, options: { readonly fileMustExist: true; r
 /** SQLite as a resource for `fencepost fence`. It uses the `better-sqlite3` package of the user's project. */
 export const sqlite: SchemaKind = {
   schemes: ['sqlite'],
-  form: 'sqlite:FILE',
+  addressFormat: 'sqlite:FILE',
   migration: () => ({ version: VERSION, sql: `${FENCE_TABLE};\n${HISTORY_TABLE};\n` }),
-  addressFault: (address) => {
+  addressError: (address) => {
     if (fileOf(address) === '') return 'names no file: sqlite:orders.db, or sqlite:/var/lib/orders.db';
     return /^sqlite:\/\/[^/]/.test(address)
       ? 'names a host: start an absolute path with one slash or three'
       : undefined;
   },
-  open: (address, surroundings) => Promise.resolve().then(() => open(fileOf(address), surroundings)),
+  open: (address, options) => Promise.resolve().then(() => open(fileOf(address), options)),
 };
 
 function fileOf(address: string): string {
   return address.slice('sqlite:'.length).replace(/^\/\/(?=\/)/, '');
 }
 
-function open(file: string, { folder, timeoutMs }: Surroundings): FenceStore {
+function open(file: string, { folder, timeoutMs }: OpenOptions): FenceStore {
   const Database = loadDriver(DRIVER, folder) as Constructor;
   if (!existsSync(file)) {
     const next = 'correct the path, or let the application create the file first';
@@ -75,7 +75,7 @@ function open(file: string, { folder, timeoutMs }: Surroundings): FenceStore {
     // Any error other than these two comes from the native addon, usually one built for another Node version.
     if (codeOf(error).startsWith('SQLITE_')) throw failure('NO_CONNECTION', file, error);
     if (error instanceof TypeError && error.message.includes('directory')) throw failure('NO_CONNECTION', file, error);
-    throw unusable(DRIVER, error);
+    throw unusableDriverError(DRIVER, error);
   }
   try {
     // A reset must survive a power failure, like a raise.
@@ -90,7 +90,7 @@ function open(file: string, { folder, timeoutMs }: Surroundings): FenceStore {
 
 function failure(code: 'NO_CONNECTION' | 'REFUSED', file: string, cause: unknown): ResourceError {
   const what = code === 'NO_CONNECTION' ? 'cannot be opened' : 'refused';
-  return new ResourceError(code, `${file} ${what}: ${textOf(cause)}`, { cause });
+  return new ResourceError(code, `${file} ${what}: ${errorMessage(cause)}`, { cause });
 }
 
 class SqliteStore implements FenceStore {
@@ -105,10 +105,10 @@ class SqliteStore implements FenceStore {
   }
 
   migrate() {
-    return this.#asked(() =>
-      this.#changed(() => {
+    return this.#wrapErrors(() =>
+      this.#transaction(() => {
         const before = this.#shape() === 'none' ? undefined : VERSION;
-        if (before !== undefined) this.#refuseStrangers();
+        if (before !== undefined) this.#requireFenceTable();
         this.#db.exec(sqlite.migration().sql);
         return before;
       }),
@@ -116,15 +116,15 @@ class SqliteStore implements FenceStore {
   }
 
   async *fences(): AsyncGenerator<StoredFence> {
-    yield* await this.#asked(() => {
-      this.#refuseStrangers();
+    yield* await this.#wrapErrors(() => {
+      this.#requireFenceTable();
       return this.#db.prepare(`${SELECT} order by domain`).all().map(fenceOf);
     });
   }
 
   fence(domain: string) {
-    return this.#asked(() => {
-      this.#refuseStrangers();
+    return this.#wrapErrors(() => {
+      this.#requireFenceTable();
       return this.#read(domain);
     });
   }
@@ -135,9 +135,9 @@ class SqliteStore implements FenceStore {
   }
 
   reset({ domain, token, note, incarnation }: ResetRequest) {
-    return this.#asked(() =>
-      this.#changed(() => {
-        this.#refuseStrangers();
+    return this.#wrapErrors(() =>
+      this.#transaction(() => {
+        this.#requireFenceTable();
         const before = this.#read(domain);
         if (before === undefined) return undefined;
         this.#db.exec(HISTORY_TABLE);
@@ -156,9 +156,9 @@ class SqliteStore implements FenceStore {
   }
 
   diagnose() {
-    return this.#asked((): Diagnosis => {
+    return this.#wrapErrors((): Diagnosis => {
       const shape = this.#shape();
-      if (shape !== 'ours') return { findings: [shape === 'none' ? NOT_MIGRATED : STRANGE], readable: false };
+      if (shape !== 'ours') return { findings: [shape === 'none' ? NOT_MIGRATED : WRONG_TABLE], readable: false };
       const findings: Finding[] = [NO_LIMIT];
       const [damage] = this.#integrity();
       if (damage !== undefined) {
@@ -205,19 +205,19 @@ class SqliteStore implements FenceStore {
       const rows = this.#db.prepare("pragma integrity_check('fencepost_fence')").all();
       return rows.map((row) => String(Object.values(row as object)[0])).filter((text) => text !== 'ok');
     } catch (error) {
-      if (codeOf(error).startsWith('SQLITE_CORRUPT')) return [textOf(error)];
+      if (codeOf(error).startsWith('SQLITE_CORRUPT')) return [errorMessage(error)];
       throw error;
     }
   }
 
-  #refuseStrangers(): void {
+  #requireFenceTable(): void {
     const shape = this.#shape();
     if (shape === 'none') throw new ResourceError('NOT_MIGRATED', `${this.#file}: ${NOT_MIGRATED.message}`);
-    if (shape === 'strange') throw new ResourceError('REFUSED', `${this.#file}: ${STRANGE.message}`);
+    if (shape === 'strange') throw new ResourceError('REFUSED', `${this.#file}: ${WRONG_TABLE.message}`);
   }
 
   /** Runs `change` in a transaction that holds the file's write lock from the start. */
-  #changed<T>(change: () => T): T {
+  #transaction<T>(change: () => T): T {
     this.#db.exec('begin immediate');
     try {
       const value = change();
@@ -235,9 +235,9 @@ class SqliteStore implements FenceStore {
   }
 
   /** Adapts a synchronous driver call to `FenceStore`, whose methods are asynchronous and throw `ResourceError`. */
-  async #asked<T>(ask: () => T): Promise<T> {
+  async #wrapErrors<T>(operation: () => T): Promise<T> {
     try {
-      return await Promise.resolve(ask());
+      return await Promise.resolve(operation());
     } catch (error) {
       if (error instanceof ResourceError) throw error;
       throw failure('REFUSED', this.#file, error);
@@ -251,7 +251,7 @@ const NOT_MIGRATED = fault(
   'this file has no fence table: run fencepost fence migrate, or open the file once with the guard',
 );
 
-const STRANGE = fault(
+const WRONG_TABLE = fault(
   'fence-table',
   'fencepost_fence',
   'a table with this name exists but is not the fence table: rename it, then run fencepost fence migrate',

@@ -33,33 +33,34 @@ const FULL = 2;
  * Throws if the connection's settings could lose or tear a commit, and with it a raise of the fence. Otherwise pins
  * `synchronous` at its current value. In-memory databases are exempt.
  */
-export function keepDurable(db: SqliteDatabase): void {
+export function requireDurability(db: SqliteDatabase): void {
   if (pragma(db, 'database_list', 'file') === '') return;
-  const faults: string[] = [];
+  const problems: string[] = [];
   const synchronous = Number(pragma(db, 'synchronous', 'synchronous'));
   if (!(synchronous >= FULL))
-    faults.push(
+    problems.push(
       'a power failure could undo the latest commits and let a stale holder write: set PRAGMA synchronous = FULL',
     );
   const journal = String(pragma(db, 'journal_mode', 'journal_mode'));
   if (journal === 'off' || journal === 'memory')
-    faults.push(
+    problems.push(
       `a crash could leave a transaction half written (journal_mode is ${journal}): set PRAGMA journal_mode = WAL`,
     );
-  if (faults.length > 0) throw new Error(`this SQLite connection cannot store fences durably: ${faults.join('; ')}`);
+  if (problems.length > 0)
+    throw new Error(`this SQLite connection cannot store fences durably: ${problems.join('; ')}`);
   // Some builds lower the default when any connection switches the file to WAL mode. An explicit value is kept.
   db.exec(`pragma synchronous = ${synchronous}`);
 }
 
 /** Parses a row of the fence table. Throws an Error that lists every problem if the row is invalid. */
-export function fenceIn(domain: string, row: unknown): Fence | undefined {
+export function parseFence(domain: string, row: unknown): Fence | undefined {
   if (row === undefined || row === null) return undefined;
   const { token, issuer, incarnation } = row as Readonly<Record<keyof Fence, unknown>>;
-  const faults: string[] = [];
-  if (!isToken(token)) faults.push('token is not an integer from 1 to 2^63 - 1');
-  if (typeof issuer !== 'string' || issuer === '') faults.push('issuer is not a non-empty string');
-  if (typeof incarnation !== 'string') faults.push('incarnation is not a string');
-  if (faults.length === 0) {
+  const problems: string[] = [];
+  if (!isToken(token)) problems.push('token is not an integer from 1 to 2^63 - 1');
+  if (typeof issuer !== 'string' || issuer === '') problems.push('issuer is not a non-empty string');
+  if (typeof incarnation !== 'string') problems.push('incarnation is not a string');
+  if (problems.length === 0) {
     return serializable({
       token: BigInt(token as string),
       issuer: issuer as string,
@@ -67,7 +68,7 @@ export function fenceIn(domain: string, row: unknown): Fence | undefined {
     });
   }
   throw new Error(
-    `the row ${domain} of fencepost_fence is not a valid fence: ${faults.join('; ')}. Nothing was changed. To repair it, ` +
+    `the row ${domain} of fencepost_fence is not a valid fence: ${problems.join('; ')}. Nothing was changed. To repair it, ` +
       'call reset with the most recently granted lease',
   );
 }

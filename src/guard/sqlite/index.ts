@@ -12,9 +12,9 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { admitAll, checkLease, copyOf, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { admitAll, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
 import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
-import { FENCE_TABLE, fenceIn, isBusy, keepDurable, type SqliteDatabase } from './file.js';
+import { FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
 
 export type { Fence } from '../core/fence.js';
 export type { SqliteDatabase, SqliteStatement } from './file.js';
@@ -91,7 +91,7 @@ export interface SqliteFence<D> {
  * Throws if the connection could lose commits in a crash or power failure. The message names the pragma to set.
  */
 export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
-  keepDurable(db);
+  requireDurability(db);
   db.exec(FENCE_TABLE);
   // Tokens are passed as text in both directions, because the drivers convert integers to doubles by default.
   const select = db.prepare(
@@ -104,7 +104,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
   );
   const update = db.prepare('update fencepost_fence set issuer = ? where domain = ?');
 
-  const read = (domain: string): Fence | undefined => fenceIn(domain, select.get(domain));
+  const read = (domain: string): Fence | undefined => parseFence(domain, select.get(domain));
   const store = (domain: string, { token, issuer, incarnation }: Fence): void => {
     upsert.run(domain, token.toString(), issuer, incarnation);
   };
@@ -164,7 +164,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
     open(lease) {
       const raised = run(lease, () => undefined);
       if (raised.status !== 'applied') return raised;
-      const opened = copyOf(lease);
+      const opened = copyLease(lease);
       const { domain, token } = opened;
       return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
     },

@@ -1,7 +1,7 @@
 /** The settings of a node: schemas, defaults, and names in the file, the environment and the flags. */
 import { z } from 'zod';
 import { parseAddress } from '../../base/address.js';
-import { prefixFault } from '../../base/domain.js';
+import { prefixProblem } from '../../base/domain.js';
 import { isNodeId, type NodeId } from '../../base/ids.js';
 import {
   DEFAULT_TTL_MS,
@@ -72,7 +72,7 @@ const members = z
   .max(MAX_MEMBERS, {
     error: `must list at most ${MAX_MEMBERS} members; more would slow down every grant without adding safety`,
   });
-const prefix = z.custom<string>((value) => typeof value === 'string' && prefixFault(value) === undefined, {
+const prefix = z.custom<string>((value) => typeof value === 'string' && prefixProblem(value) === undefined, {
   error: PREFIX_RULE,
 });
 const prefixQuotas = z
@@ -261,7 +261,7 @@ export function flagName(field: keyof NodeConfig): string {
 }
 
 /** Parses a string from the environment or a flag. A malformed string is left for the schema to reject. */
-export function readText(kind: Kind, text: string): unknown {
+export function parseSetting(kind: Kind, text: string): unknown {
   switch (kind) {
     case 'text':
       return text;

@@ -9,7 +9,7 @@ import { applyLag } from '../readiness.js';
 const ROLES = ['leader', 'candidate', 'follower'] as const;
 
 /** Registers the gauges for `context`. {@link applyLag} explains `leaderCommit`. */
-export function addGauges(registry: Registry, context: Readonly<Context>, announced: () => number): void {
+export function addGauges(registry: Registry, context: Readonly<Context>, leaderCommit: () => number): void {
   const { raft } = context;
   const registers = [registry];
   const gauge = (name: string, help: string, read: () => number) =>
@@ -47,7 +47,7 @@ export function addGauges(registry: Registry, context: Readonly<Context>, announ
   gauge(
     'fencepost_apply_lag_entries',
     'Entries that a leader reported as committed and this node has not applied.',
-    () => applyLag(context, announced()),
+    () => applyLag(context, leaderCommit()),
   );
   gaugeBy('member', 'fencepost_member_lag_entries', 'On the leader: entries that a member has not acknowledged.', () =>
     memberLags(context),

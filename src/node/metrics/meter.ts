@@ -40,7 +40,7 @@ export function createMeter(registry: Registry): Meter {
     proposed: () => {
       proposals.inc();
     },
-    refused: () => {
+    rejected: () => {
       refused.inc();
     },
     committed: (ms, { granted, ended }) => {

@@ -15,8 +15,8 @@ const MAX_REPORTS = 64;
  * A connection is dead if this many consecutive checks find no new bytes. Both ports send pings and get a response at
  * least every 15 s. Counting checks instead of elapsed time means that a pause of this process closes no connection.
  */
-const SILENT_LOOKS = 3;
-const LOOK_MS = 10_000;
+const MAX_IDLE_CHECKS = 3;
+const IDLE_CHECK_MS = 10_000;
 
 /**
  * Returns the handler for a port's accepted sockets, which passes each socket to `secured` after the handshake. If the
@@ -24,7 +24,7 @@ const LOOK_MS = 10_000;
  */
 export function createAcceptor(
   certificates: Certificates,
-  faultOf: (certificate: PeerCertificate) => string | undefined,
+  problemOf: (certificate: PeerCertificate) => string | undefined,
   secured: (socket: Socket) => void,
   log: Log,
 ): (socket: Socket) => void {
@@ -51,14 +51,14 @@ export function createAcceptor(
     // HTTP/2 notices the close. An error without a listener would crash the process (nodejs/node #35824).
     socket.on('error', () => undefined);
     socket.disableRenegotiation();
-    closeWhenSilent(socket);
+    closeWhenDead(socket);
     const certificate = socket.getPeerCertificate(true);
     // grpc-js reads the certificate on every call, and Node.js would parse and hash it each time.
     socket.getPeerCertificate = () => certificate;
-    const fault = requestCert ? faultOf(certificate) : undefined;
-    if (fault === undefined) secured(socket);
+    const problem = requestCert ? problemOf(certificate) : undefined;
+    if (problem === undefined) secured(socket);
     else {
-      report(socket.remoteAddress, fault);
+      report(socket.remoteAddress, problem);
       socket.destroy();
     }
   });
@@ -78,14 +78,14 @@ export function createAcceptor(
  * If a client disappears during a write, HTTP/2 over TLS may wait for that write forever (seen on Node.js 20). The
  * socket then gets no event and keeps its file descriptor, even after gRPC has destroyed the session.
  */
-function closeWhenSilent(socket: Socket): void {
+function closeWhenDead(socket: Socket): void {
   let read = 0;
-  let silentLooks = 0;
+  let idleChecks = 0;
   const timer = setInterval(() => {
-    silentLooks = socket.bytesRead === read ? silentLooks + 1 : 0;
+    idleChecks = socket.bytesRead === read ? idleChecks + 1 : 0;
     read = socket.bytesRead;
-    if (silentLooks === SILENT_LOOKS) socket.destroy();
-  }, LOOK_MS).unref();
+    if (idleChecks === MAX_IDLE_CHECKS) socket.destroy();
+  }, IDLE_CHECK_MS).unref();
   socket.once('close', () => {
     clearInterval(timer);
   });

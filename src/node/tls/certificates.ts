@@ -5,19 +5,19 @@ import type { NodeId } from '../../base/ids.js';
 import { messageOf } from '../../transport/channel.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
-import { checkMaterial, type Found, type Material, type PortFiles } from './material.js';
+import { checkMaterial, type FileContents, type TlsMaterial, type PortFiles } from './material.js';
 
 /** A port that can use TLS. The value is also the prefix of the port's settings. */
 export type Port = 'client' | 'peer';
 
-interface Place {
+interface FileSetting {
   readonly name: string;
   readonly path: string;
 }
 
 interface Source {
   readonly port: Port;
-  readonly places: PortFiles<Place>;
+  readonly places: PortFiles<FileSetting>;
   readonly member: NodeId | undefined;
 }
 
@@ -28,25 +28,25 @@ interface Source {
 export class Certificates {
   readonly #source: Source;
   readonly #log: Log;
-  #material: Material;
+  #material: TlsMaterial;
   /** The file contents from which `#material` was built. */
-  #taken: PortFiles<Found>;
+  #loaded: PortFiles<FileContents>;
   /** The file contents at the last poll. */
-  #seen: PortFiles<Found>;
+  #seen: PortFiles<FileContents>;
   /** The reason why those contents were rejected. It has already been logged. */
-  #refusal: string | undefined;
+  #rejection: string | undefined;
 
-  private constructor(source: Source, files: PortFiles<Found>, material: Material, log: Log) {
+  private constructor(source: Source, files: PortFiles<FileContents>, material: TlsMaterial, log: Log) {
     this.#source = source;
     this.#log = log;
     this.#material = material;
-    this.#taken = files;
+    this.#loaded = files;
     this.#seen = files;
   }
 
   /** Reads the files of `port`. Returns undefined if none are set, or if they are invalid, which adds to `problems`. */
-  static load(config: NodeConfig, port: Port, log: Log, faults: string[]): Certificates | undefined {
-    const place = (kind: 'Cert' | 'Key' | 'Ca'): Place => {
+  static load(config: NodeConfig, port: Port, log: Log, problems: string[]): Certificates | undefined {
+    const place = (kind: 'Cert' | 'Key' | 'Ca'): FileSetting => {
       const path = config[`${port}${kind}File`];
       return { name: `${port}${kind}File (${path})`, path };
     };
@@ -55,8 +55,8 @@ export class Certificates {
     const member = port === 'peer' ? config.nodeId : undefined;
     const files = { cert: readNow(places.cert), key: readNow(places.key), ca: places.ca && readNow(places.ca) };
     const checked = checkMaterial(files, member);
-    if (!('faults' in checked)) return new Certificates({ port, places, member }, files, checked, log);
-    faults.push(...checked.faults);
+    if (!('problems' in checked)) return new Certificates({ port, places, member }, files, checked, log);
+    problems.push(...checked.problems);
     return undefined;
   }
 
@@ -65,45 +65,48 @@ export class Certificates {
   }
 
   /** The material for the next handshake. Each reload replaces the object. */
-  get material(): Material {
+  get material(): TlsMaterial {
     return this.#material;
   }
 
   /** True while the files are invalid. The older certificates remain in use, and a restart would fail. */
-  get refused(): boolean {
-    return this.#refusal !== undefined;
+  get reloadFailing(): boolean {
+    return this.#rejection !== undefined;
   }
 
   /** Reads the files once, and loads them if they are new, stable and valid. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const { port, places, member } = this.#source;
     const { cert, key, ca } = places;
     const files = { cert: await read(cert), key: await read(key), ca: ca && (await read(ca)) };
     // Two consecutive polls must agree, because a half-written bundle can look complete.
-    const atRest = isDeepStrictEqual(files, this.#seen);
+    const stable = isDeepStrictEqual(files, this.#seen);
     this.#seen = files;
-    if (!atRest || (!this.refused && isDeepStrictEqual(files, this.#taken))) return;
+    if (!stable || (!this.reloadFailing && isDeepStrictEqual(files, this.#loaded))) return;
     // Rejected files are validated again at each poll, because a certificate can become valid with time.
     const checked = checkMaterial(files, member);
-    if ('faults' in checked) {
-      const faults = checked.faults.join('; ');
-      if (faults !== this.#refusal)
-        this.#log.error('the certificate files cannot be used; the old certificates remain in use', { port, faults });
-      this.#refusal = faults;
+    if ('problems' in checked) {
+      const problems = checked.problems.join('; ');
+      if (problems !== this.#rejection)
+        this.#log.error('the certificate files cannot be used; the old certificates remain in use', {
+          port,
+          faults: problems,
+        });
+      this.#rejection = problems;
       return;
     }
     this.#announce(checked);
     this.#material = checked;
-    this.#taken = files;
-    this.#refusal = undefined;
+    this.#loaded = files;
+    this.#rejection = undefined;
   }
 
-  #announce(next: Material): void {
+  #announce(next: TlsMaterial): void {
     const { port } = this;
     const { serialNumber: serial, validTo } = next.own;
     this.#log.info('certificates reloaded', { port, serial, validTo, authorities: next.authorities.length });
     // The node cannot know which names its clients dial, but omitting a name is a common mistake at renewal.
-    const namesOf = ({ own }: Material) => own.subjectAltName?.split(', ') ?? [];
+    const namesOf = ({ own }: TlsMaterial) => own.subjectAltName?.split(', ') ?? [];
     const lost = namesOf(this.#material).filter((name) => !namesOf(next).includes(name));
     if (port === 'client' && lost.length > 0)
       this.#log.warn('the new certificate lacks names of the old one; clients that use them cannot connect', {
@@ -112,7 +115,7 @@ export class Certificates {
   }
 }
 
-function readNow({ name, path }: Place): Found {
+function readNow({ name, path }: FileSetting): FileContents {
   try {
     return { name, text: readFileSync(path, 'utf8') };
   } catch (error) {
@@ -121,7 +124,7 @@ function readNow({ name, path }: Place): Found {
 }
 
 /** Reads asynchronously, so that a hung volume cannot block the heartbeats of a running node. */
-async function read({ name, path }: Place): Promise<Found> {
+async function read({ name, path }: FileSetting): Promise<FileContents> {
   try {
     return { name, text: await readFile(path, 'utf8') };
   } catch (error) {

@@ -6,7 +6,7 @@ import { messageOf } from '../../transport/channel.js';
 import { nodesNamed } from '../../transport/peer-tls.js';
 
 /** The result of reading a file. `name` is the setting and the path, for use in messages. */
-export type Found = { readonly name: string } & ({ readonly text: string } | { readonly error: string });
+export type FileContents = { readonly name: string } & ({ readonly text: string } | { readonly error: string });
 
 /** One value for each TLS file of a port. `ca` is undefined if the port does not require client certificates. */
 export interface PortFiles<T> {
@@ -16,7 +16,7 @@ export interface PortFiles<T> {
 }
 
 /** The validated contents of a port's files. */
-export interface Material {
+export interface TlsMaterial {
   /** The options for a listener, which creates its own context. */
   readonly options: SecureContextOptions;
   readonly context: SecureContext;
@@ -31,81 +31,81 @@ const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2
 
 /** Returns the material of `files`, or all their problems. `member` is the node that a peer certificate must name. */
 export function checkMaterial(
-  files: PortFiles<Found>,
+  files: PortFiles<FileContents>,
   member: NodeId | undefined,
-): Material | { readonly faults: readonly string[] } {
-  const faults: string[] = [];
-  const [own, ...intermediates] = certificatesIn(files.cert, faults);
-  const key = keyIn(files.key, own, faults);
-  const authorities = files.ca === undefined ? [] : certificatesIn(files.ca, faults);
+): TlsMaterial | { readonly problems: readonly string[] } {
+  const problems: string[] = [];
+  const [own, ...intermediates] = certificatesIn(files.cert, problems);
+  const key = keyIn(files.key, own, problems);
+  const authorities = files.ca === undefined ? [] : certificatesIn(files.ca, problems);
   const rooted = authorities.some((each) => signs(each, each));
   if (files.ca !== undefined && authorities.length > 0 && !rooted)
-    faults.push(`${files.ca.name} contains no self-signed root certificate: add the root of the CA`);
-  if (own === undefined) return { faults };
+    problems.push(`${files.ca.name} contains no self-signed root certificate: add the root of the CA`);
+  if (own === undefined) return { problems };
   const chain = [own, ...intermediates];
-  const unfit = [...chain.flatMap(dateFaults), ...purposeFaults(own, member)];
+  const unfit = [...chain.flatMap(dateProblems), ...purposeProblems(own, member)];
   if (member !== undefined && rooted && !leadsTo(own, [...chain, ...authorities], authorities))
     unfit.push('is not signed by a CA in peerCaFile: add its CA there first, on every member');
-  faults.push(...unfit.map((fault) => `${files.cert.name} ${fault}`));
-  if (faults.length > 0) return { faults };
+  problems.push(...unfit.map((problem) => `${files.cert.name} ${problem}`));
+  if (problems.length > 0) return { problems };
   const ca = authorities.map(String);
   const options: SecureContextOptions = { cert: chain.map(String).join(''), key, ca, minVersion: 'TLSv1.2' };
   try {
     return { options, context: createSecureContext(options), own, intermediates, authorities };
   } catch (error) {
-    return { faults: [`${files.cert.name} was rejected by OpenSSL: ${messageOf(error)}`] };
+    return { problems: [`${files.cert.name} was rejected by OpenSSL: ${messageOf(error)}`] };
   }
 }
 
-function textIn(file: Found, faults: string[]): string | undefined {
+function textIn(file: FileContents, problems: string[]): string | undefined {
   if ('text' in file) return file.text;
-  faults.push(`${file.name} cannot be read: ${file.error}`);
+  problems.push(`${file.name} cannot be read: ${file.error}`);
   return undefined;
 }
 
 /** Returns all certificates or none. OpenSSL would silently load a bundle only up to the first damaged one. */
-function certificatesIn(file: Found, faults: string[]): X509Certificate[] {
-  const text = textIn(file, faults);
+function certificatesIn(file: FileContents, problems: string[]): X509Certificate[] {
+  const text = textIn(file, problems);
   if (text === undefined) return [];
   const blocks = [...text.matchAll(PEM_BLOCK)].filter(([, label]) => label === 'CERTIFICATE');
   try {
-    if (/^-/m.test(text.replace(PEM_BLOCK, ''))) faults.push(`${file.name} is truncated inside a certificate`);
-    else if (blocks.length === 0) faults.push(`${file.name} contains no certificate in PEM format`);
+    if (/^-/m.test(text.replace(PEM_BLOCK, ''))) problems.push(`${file.name} is truncated inside a certificate`);
+    else if (blocks.length === 0) problems.push(`${file.name} contains no certificate in PEM format`);
     else return blocks.map(([block]) => new X509Certificate(block));
   } catch (error) {
-    faults.push(`${file.name} contains a damaged certificate: ${messageOf(error)}`);
+    problems.push(`${file.name} contains a damaged certificate: ${messageOf(error)}`);
   }
   return [];
 }
 
-function keyIn(file: Found, own: X509Certificate | undefined, faults: string[]): string | undefined {
-  const text = textIn(file, faults);
+function keyIn(file: FileContents, own: X509Certificate | undefined, problems: string[]): string | undefined {
+  const text = textIn(file, problems);
   if (text === undefined) return undefined;
   try {
     const key = createPrivateKey(text);
     if (own?.checkPrivateKey(key) === false)
-      faults.push(`${file.name} is not the key of the certificate: replace the two together`);
+      problems.push(`${file.name} is not the key of the certificate: replace the two together`);
   } catch {
-    faults.push(`${file.name} contains no private key in PEM format without a passphrase`);
+    problems.push(`${file.name} contains no private key in PEM format without a passphrase`);
   }
   return text;
 }
 
-function dateFaults({ validFrom, validTo }: X509Certificate): string[] {
+function dateProblems({ validFrom, validTo }: X509Certificate): string[] {
   if (Date.now() > Date.parse(validTo)) return [`expired on ${validTo}: renew it`];
   return Date.now() < Date.parse(validFrom) ? [`is not valid before ${validFrom}: compare the clocks`] : [];
 }
 
-function purposeFaults(own: X509Certificate, member: NodeId | undefined): string[] {
+function purposeProblems(own: X509Certificate, member: NodeId | undefined): string[] {
   // Despite its type, this is undefined for a certificate that allows every usage.
   const usages = own.keyUsage as readonly string[] | undefined;
   const needed = member === undefined ? (['serverAuth'] as const) : (['serverAuth', 'clientAuth'] as const);
-  const faults = needed
+  const problems = needed
     .filter((usage) => usages?.includes(USAGES[usage]) === false)
     .map((usage) => `lacks the extended key usage ${usage}`);
   if (member !== undefined && !nodesNamed(own.subjectAltName).includes(member))
-    faults.push(`does not name node ${member}: it needs the subject alternative name URI:${nodeUri(member)}`);
-  return faults;
+    problems.push(`does not name node ${member}: it needs the subject alternative name URI:${nodeUri(member)}`);
+  return problems;
 }
 
 /** Whether signatures lead to a root in `trusted`. This only catches mistakes early; OpenSSL authenticates peers. */

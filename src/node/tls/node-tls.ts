@@ -1,16 +1,16 @@
 import type { PeerCertificate } from 'node:tls';
 import { nodeUri } from '../../base/ids.js';
 import type { ClientTls } from '../../server/client-server.js';
-import { subjectFault } from '../../server/principal.js';
+import { subjectProblem } from '../../server/principal.js';
 import { nodesNamed, type PeerTls } from '../../transport/peer-tls.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
-import { UsageFaults } from '../usage-error.js';
+import { UsageError } from '../usage-error.js';
 import { createAcceptor } from './acceptor.js';
 import { Certificates } from './certificates.js';
 
 /** The interval at which the files are polled. A change takes effect after two polls. */
-const LOOK_MS = 500;
+const RELOAD_POLL_MS = 500;
 
 /** The TLS configuration of the client and peer ports. `client` or `peer` is undefined if that port has no TLS. */
 export interface NodeTls {
@@ -24,21 +24,21 @@ export interface NodeTls {
 
 /** Reads the TLS files that `config` names. @throws {@link UsageError} that lists every problem of every file. */
 export function loadTls(config: NodeConfig, log: Log): NodeTls {
-  const faults: string[] = [];
-  const client = Certificates.load(config, 'client', log, faults);
-  const peer = Certificates.load(config, 'peer', log, faults);
-  if (faults.length > 0) throw new UsageFaults('The certificate files cannot be used', faults);
+  const problems: string[] = [];
+  const client = Certificates.load(config, 'client', log, problems);
+  const peer = Certificates.load(config, 'peer', log, problems);
+  if (problems.length > 0) throw new UsageError('The certificate files cannot be used', problems);
   const certificates = [client, peer].filter((each) => each !== undefined);
   return {
     client: client && {
       authenticates: config.clientCaFile !== '',
-      acceptor: (secured) => createAcceptor(client, subjectFault, secured, log),
+      acceptor: (secured) => createAcceptor(client, subjectProblem, secured, log),
     },
     peer: peer && {
       get context() {
         return peer.material.context;
       },
-      acceptor: (secured) => createAcceptor(peer, memberFault, secured, log),
+      acceptor: (secured) => createAcceptor(peer, memberProblem, secured, log),
     },
     certificates,
     watch() {
@@ -46,12 +46,12 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
       const timers = certificates.map((each) => {
         const timer = setTimeout(() => {
           each
-            .look()
+            .poll()
             .finally(() => timer.refresh())
             .catch((error: unknown) => {
               log.error('the certificate files could not be checked', { port: each.port, error: String(error) });
             });
-        }, LOOK_MS);
+        }, RELOAD_POLL_MS);
         return timer.unref();
       });
       return () => {
@@ -61,7 +61,7 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
   };
 }
 
-function memberFault({ subjectaltname }: PeerCertificate): string | undefined {
+function memberProblem({ subjectaltname }: PeerCertificate): string | undefined {
   if (nodesNamed(subjectaltname).length > 0) return undefined;
   return `its certificate is not a member certificate, which has the name URI:${nodeUri('ID')}; clients must use the client port`;
 }

@@ -13,7 +13,7 @@ import type { Revision } from '../../base/revision.js';
 import type { Lease } from '../../lease/types.js';
 
 /** The leader's timer for one live lease. All times are monotonic milliseconds. */
-export interface Timed {
+export interface LeaseTimer {
   readonly domain: Domain;
   readonly token: Revision;
   readonly ttlMs: number;
@@ -26,7 +26,7 @@ export interface Timed {
   /** Set while an Expire is in flight. Holds the renewals and grant responses that wait for its outcome. */
   expiring: (() => void)[] | undefined;
   /** The renewals that wait for a ClearCheckpoint which is not appended yet. */
-  voidWanted: (() => void)[] | undefined;
+  awaitingClear: (() => void)[] | undefined;
   /** False once the lease has ended. */
   live: boolean;
   /** The timer's key in the heap: the time at which it is checked next. */
@@ -34,7 +34,7 @@ export interface Timed {
 }
 
 /** The leases that a new leader inherited and has not yet created timers for. */
-interface Found {
+interface InheritedLeases {
   /** A live iterator, so it may also return leases granted since. Those already have timers. */
   readonly leases: Iterator<Lease>;
   /** The time at which the leader became ready. Each inherited timer counts from it, whenever it is created. */
@@ -45,19 +45,19 @@ interface Found {
  * All lease timers of one leader. A renewal does not reorder the heap; a timer that is checked too early is requeued.
  */
 export interface ExpiryClock {
-  readonly timed: BigMap<Domain, Timed>;
+  readonly timers: BigMap<Domain, LeaseTimer>;
   /** A binary heap by `queuedAt`. It contains each live timer exactly once, unless an Expire of it is in flight. */
-  queue: Timed[];
+  queue: LeaseTimer[];
   /** The number of ended timers in the heap. They are swept once they are the majority, so long TTLs leak no memory. */
   dead: number;
   /** The index in `queue` at which the next sweep continues. */
   sweepAt: number;
-  found: Found | undefined;
+  inherited: InheritedLeases | undefined;
 }
 
 /** A clock without leases. */
 export function createClock(): ExpiryClock {
-  return { timed: new BigMap(), queue: [], dead: 0, sweepAt: 0, found: undefined };
+  return { timers: new BigMap(), queue: [], dead: 0, sweepAt: 0, inherited: undefined };
 }
 
 /**
@@ -72,50 +72,50 @@ export function leaderTtl(ttlMs: number): number {
  * Inherits `leases` at time `from`. {@link startInheritedTimers} creates their timers over several ticks. Creating a
  * million timers at once would stall this leader until it steps down, and then each of its successors.
  */
-export function takeOver(clock: ExpiryClock, leases: Iterable<Lease>, from: number): void {
-  clock.found = { leases: leases[Symbol.iterator](), from };
+export function inheritLeases(clock: ExpiryClock, leases: Iterable<Lease>, from: number): void {
+  clock.inherited = { leases: leases[Symbol.iterator](), from };
 }
 
 /** Creates the timers of at most `limit` inherited leases that are still live. */
-export function timeFound(clock: ExpiryClock, limit: number): void {
-  for (let looks = 0; clock.found !== undefined && looks < limit; looks++) {
-    const next = clock.found.leases.next();
-    if (next.done === true) clock.found = undefined;
-    else timedOf(clock, next.value);
+export function startInheritedTimers(clock: ExpiryClock, limit: number): void {
+  for (let visits = 0; clock.inherited !== undefined && visits < limit; visits++) {
+    const next = clock.inherited.leases.next();
+    if (next.done === true) clock.inherited = undefined;
+    else timerOf(clock, next.value);
   }
 }
 
 /** Returns the timer of a live lease. Creates it if the lease is inherited and has none yet. */
-export function timedOf(clock: ExpiryClock, lease: Lease): Timed {
-  const { timed, found } = clock;
-  const known = timed.get(lease.domain);
+export function timerOf(clock: ExpiryClock, lease: Lease): LeaseTimer {
+  const { timers: timer, inherited } = clock;
+  const known = timer.get(lease.domain);
   if (known === undefined) {
-    assert(found !== undefined, () => `the live lease of ${lease.domain} has no timer`);
-    return startTiming(clock, lease, found.from, leftWhenFound(lease));
+    assert(inherited !== undefined, () => `the live lease of ${lease.domain} has no timer`);
+    return startTimer(clock, lease, inherited.from, inheritedTtl(lease));
   }
   assert(known.token === lease.token, () => `lease ${lease.token} of ${lease.domain} has the timer of ${known.token}`);
   return known;
 }
 
 /** Returns the time at which a live lease expires unless it is renewed, or undefined if the leader is not ready. */
-export function deadlineOf({ timed, found }: ExpiryClock, lease: Lease): number | undefined {
-  const known = timed.get(lease.domain);
+export function deadlineOf({ timers: timer, inherited }: ExpiryClock, lease: Lease): number | undefined {
+  const known = timer.get(lease.domain);
   if (known?.token === lease.token) return known.deadline;
-  return found === undefined ? undefined : found.from + leftWhenFound(lease);
+  return inherited === undefined ? undefined : inherited.from + inheritedTtl(lease);
 }
 
 /**
  * An inherited lease gets its checkpoint, or else a full TTL. This leader changes no checkpoint before the timer
  * exists.
  */
-function leftWhenFound({ ttlMs, checkpointLeftMs }: Lease): number {
+function inheritedTtl({ ttlMs, checkpointLeftMs }: Lease): number {
   return checkpointLeftMs ?? leaderTtl(ttlMs);
 }
 
 /** Starts the timer of a granted or inherited lease. The lease expires `leftMs` after `from`. */
-export function startTiming(clock: ExpiryClock, lease: Lease, from: number, leftMs: number): Timed {
-  assert(clock.timed.get(lease.domain) === undefined, () => `domain ${lease.domain} already has a timer`);
-  const timed: Timed = {
+export function startTimer(clock: ExpiryClock, lease: Lease, from: number, leftMs: number): LeaseTimer {
+  assert(clock.timers.get(lease.domain) === undefined, () => `domain ${lease.domain} already has a timer`);
+  const timer: LeaseTimer = {
     domain: lease.domain,
     token: lease.token,
     ttlMs: lease.ttlMs,
@@ -123,46 +123,46 @@ export function startTiming(clock: ExpiryClock, lease: Lease, from: number, left
     renewedAt: from,
     checkpointIndex: 0,
     expiring: undefined,
-    voidWanted: undefined,
+    awaitingClear: undefined,
     live: true,
     queuedAt: 0,
   };
-  clock.timed.set(lease.domain, timed);
-  enqueue(clock, timed, from + Math.min(leftMs, lease.ttlMs / 2));
-  return timed;
+  clock.timers.set(lease.domain, timer);
+  enqueue(clock, timer, from + Math.min(leftMs, lease.ttlMs / 2));
+  return timer;
 }
 
 /** Records a renewal that arrived at `at`. It never shortens the lease. No Expire of the lease may be in flight. */
-export function renewTimed(timed: Timed, at: number): void {
-  assert(timed.expiring === undefined, () => `lease ${timed.domain} is renewed while its Expire is in flight`);
-  timed.deadline = Math.max(timed.deadline, at + leaderTtl(timed.ttlMs));
-  timed.renewedAt = Math.max(timed.renewedAt, at);
+export function renewTimer(timer: LeaseTimer, at: number): void {
+  assert(timer.expiring === undefined, () => `lease ${timer.domain} is renewed while its Expire is in flight`);
+  timer.deadline = Math.max(timer.deadline, at + leaderTtl(timer.ttlMs));
+  timer.renewedAt = Math.max(timer.renewedAt, at);
 }
 
 /**
  * Removes the timer of an ended lease. Returns its waiting callbacks; a later ClearCheckpoint will not run them again.
  */
-export function stopTiming(clock: ExpiryClock, domain: Domain, token: Revision): (() => void)[] {
-  const timed = clock.timed.get(domain);
-  if (timed?.token !== token) return [];
-  timed.live = false;
-  clock.timed.delete(domain);
-  if (timed.expiring === undefined) {
+export function stopTimer(clock: ExpiryClock, domain: Domain, token: Revision): (() => void)[] {
+  const timer = clock.timers.get(domain);
+  if (timer?.token !== token) return [];
+  timer.live = false;
+  clock.timers.delete(domain);
+  if (timer.expiring === undefined) {
     clock.dead++;
     if (clock.dead > 1_024 && clock.dead * 2 > clock.queue.length) sweep(clock);
   }
-  const { expiring = [], voidWanted } = timed;
-  if (voidWanted === undefined) return expiring;
-  timed.voidWanted = undefined;
-  return [...expiring, ...voidWanted];
+  const { expiring = [], awaitingClear } = timer;
+  if (awaitingClear === undefined) return expiring;
+  timer.awaitingClear = undefined;
+  return [...expiring, ...awaitingClear];
 }
 
 /** The heap cells that one sweep visits. Over half of them have ended then, so sweeps remove more than ends add. */
-const SWEEP_PLACES = 8;
+const SWEEP_CELLS = 8;
 
 /** Removes a few ended leases from the queue. Rebuilding a queue of a million would block the event loop. */
 function sweep(clock: ExpiryClock): void {
-  for (let looks = 0; looks < SWEEP_PLACES; looks++) {
+  for (let visits = 0; visits < SWEEP_CELLS; visits++) {
     if (clock.sweepAt >= clock.queue.length) clock.sweepAt = 0;
     if (clock.queue[clock.sweepAt]?.live === false) {
       removeAt(clock.queue, clock.sweepAt);
@@ -172,41 +172,46 @@ function sweep(clock: ExpiryClock): void {
 }
 
 /** Requeues the timer of a lease whose Expire had no effect. Returns the callbacks that waited for that outcome. */
-export function expireIgnored(clock: ExpiryClock, timed: Timed, now: number): (() => void)[] {
-  const waiting = timed.expiring ?? [];
-  timed.expiring = undefined;
-  enqueue(clock, timed, now);
+export function expireIgnored(clock: ExpiryClock, timer: LeaseTimer, now: number): (() => void)[] {
+  const waiting = timer.expiring ?? [];
+  timer.expiring = undefined;
+  enqueue(clock, timer, now);
   return waiting;
 }
 
 /**
  * Makes a lease due for expiry at `now`, unless its Expire is already in flight. Only `fencepost/testing` uses this.
  */
-export function endTime(clock: ExpiryClock, timed: Timed, now: number): void {
-  if (timed.expiring !== undefined) return;
-  timed.deadline = now;
-  clock.queue = clock.queue.filter((each) => each !== timed).sort((left, right) => left.queuedAt - right.queuedAt);
-  enqueue(clock, timed, now);
+export function expireNow(clock: ExpiryClock, timer: LeaseTimer, now: number): void {
+  if (timer.expiring !== undefined) return;
+  timer.deadline = now;
+  clock.queue = clock.queue.filter((each) => each !== timer).sort((left, right) => left.queuedAt - right.queuedAt);
+  enqueue(clock, timer, now);
 }
 
 /** The timers that are due for an Expire or a Checkpoint. */
-export interface Due {
-  readonly expire: readonly Timed[];
-  readonly checkpoint: readonly Timed[];
+export interface DueTimers {
+  readonly expire: readonly LeaseTimer[];
+  readonly checkpoint: readonly LeaseTimer[];
 }
 
 /** One call visits at most this many timers for each that it may return. Renewed timers are visited and requeued. */
-const LOOKS = 10;
+const VISITS_PER_RESULT = 10;
 
 /**
  * Removes and returns at most `limit` timers that are due at `now`, oldest first. The limit keeps each call short when
  * many leases are due together. The caller must requeue every returned timer, unless it proposes an Expire for it; the
  * outcome of that Expire then removes or requeues the timer.
  */
-export function takeDue(clock: ExpiryClock, now: number, limit: number, flagged: (timed: Timed) => boolean): Due {
-  const expire: Timed[] = [];
-  const checkpoint: Timed[] = [];
-  for (let looks = 0; expire.length + checkpoint.length < limit && looks < LOOKS * limit; looks++) {
+export function takeDue(
+  clock: ExpiryClock,
+  now: number,
+  limit: number,
+  isCheckpointed: (timer: LeaseTimer) => boolean,
+): DueTimers {
+  const expire: LeaseTimer[] = [];
+  const checkpoint: LeaseTimer[] = [];
+  for (let visits = 0; expire.length + checkpoint.length < limit && visits < VISITS_PER_RESULT * limit; visits++) {
     const first = clock.queue[0];
     if (first === undefined || first.queuedAt > now) break;
     removeAt(clock.queue, 0);
@@ -215,7 +220,7 @@ export function takeDue(clock: ExpiryClock, now: number, limit: number, flagged:
       continue;
     }
     if (first.deadline <= now) expire.push(first);
-    else if (flagged(first)) enqueue(clock, first, first.deadline);
+    else if (isCheckpointed(first)) enqueue(clock, first, first.deadline);
     else if (first.renewedAt + first.ttlMs / 2 <= now) {
       checkpoint.push(first);
     } else enqueue(clock, first, Math.min(first.deadline, first.renewedAt + first.ttlMs / 2));
@@ -224,39 +229,39 @@ export function takeDue(clock: ExpiryClock, now: number, limit: number, flagged:
 }
 
 /** Adds a timer to the heap, to be checked at `at`. */
-export function enqueue(clock: ExpiryClock, timed: Timed, at: number): void {
-  timed.queuedAt = at;
-  clock.queue.push(timed);
-  moveUp(clock.queue, clock.queue.length - 1, timed);
+export function enqueue(clock: ExpiryClock, timer: LeaseTimer, at: number): void {
+  timer.queuedAt = at;
+  clock.queue.push(timer);
+  moveUp(clock.queue, clock.queue.length - 1, timer);
 }
 
 /** Stores `timer` at index `from`, or as far above it as the heap order requires. */
-function moveUp(queue: Timed[], from: number, timed: Timed): void {
-  let place = from;
-  while (place > 0) {
-    const parent = (place - 1) >> 1;
+function moveUp(queue: LeaseTimer[], from: number, timer: LeaseTimer): void {
+  let index = from;
+  while (index > 0) {
+    const parent = (index - 1) >> 1;
     const above = queue[parent];
-    if (above === undefined || above.queuedAt <= timed.queuedAt) break;
-    queue[place] = above;
-    place = parent;
+    if (above === undefined || above.queuedAt <= timer.queuedAt) break;
+    queue[index] = above;
+    index = parent;
   }
-  queue[place] = timed;
+  queue[index] = timer;
 }
 
-function removeAt(queue: Timed[], from: number): void {
+function removeAt(queue: LeaseTimer[], from: number): void {
   const last = queue.pop();
   if (last === undefined || from === queue.length) return;
-  let place = from;
+  let index = from;
   for (;;) {
-    let child = 2 * place + 1;
+    let child = 2 * index + 1;
     const left = queue[child];
     if (left === undefined) break;
     const right = queue[child + 1];
     if (right !== undefined && right.queuedAt < left.queuedAt) child++;
     const smaller = queue[child];
     if (smaller === undefined || smaller.queuedAt >= last.queuedAt) break;
-    queue[place] = smaller;
-    place = child;
+    queue[index] = smaller;
+    index = child;
   }
-  moveUp(queue, place, last);
+  moveUp(queue, index, last);
 }

@@ -5,10 +5,10 @@
 import { assert } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
 import { coolDownOf, coolDowns, slotsOf } from '../../lease/lookup.js';
-import { freePlace, slotDomain } from '../../lease/slots.js';
+import { firstFree, slotDomain } from '../../lease/slots.js';
 import type { Applied, CoolDown } from '../../lease/types.js';
 import { proposeInternal } from '../requests/propose.js';
-import type { Context, Cooling, Leadership } from '../state.js';
+import type { Context, CoolDownTimer, Leadership } from '../state.js';
 import { setDue, takeDue } from '../timer-wheel.js';
 import { freeingBatches } from '../waiters/skip.js';
 
@@ -16,33 +16,33 @@ import { freeingBatches } from '../waiters/skip.js';
 const RETRY_MS = 50;
 
 /** Inherits all cool-downs, each with its full duration. Their timers are created over several ticks, as for leases. */
-export function takeOverCoolDowns({ lease, time }: Context, leadership: Leadership): void {
-  leadership.coolingFound = { coolDowns: coolDowns(lease)[Symbol.iterator](), from: time.nowMs };
+export function inheritCoolDowns({ lease, time }: Context, leadership: Leadership): void {
+  leadership.inheritedCoolDowns = { coolDowns: coolDowns(lease)[Symbol.iterator](), from: time.nowMs };
 }
 
 /** Creates the timers of at most `limit` inherited cool-downs. */
-function timeFound(leadership: Leadership, limit: number): void {
-  for (let looks = 0; leadership.coolingFound !== undefined && looks < limit; looks++) {
-    const { coolDowns: found, from } = leadership.coolingFound;
+function startInheritedTimers(leadership: Leadership, limit: number): void {
+  for (let visits = 0; leadership.inheritedCoolDowns !== undefined && visits < limit; visits++) {
+    const { coolDowns: found, from } = leadership.inheritedCoolDowns;
     const next = found.next();
-    if (next.done === true) leadership.coolingFound = undefined;
+    if (next.done === true) leadership.inheritedCoolDowns = undefined;
     // A cool-down that started under this leader already has a timer.
-    else if (!leadership.cooling.has(next.value.domain)) beginCooling(leadership, next.value, from);
+    else if (!leadership.coolDownTimers.has(next.value.domain)) startCoolDownTimer(leadership, next.value, from);
   }
 }
 
 /** Updates the timers for the cool-downs that an entry started or ended. */
 export function settleCoolDowns(context: Context, leadership: Leadership, applied: Applied): void {
-  for (const { domain } of applied.opened) leadership.cooling.delete(domain);
-  for (const coolDown of applied.closed) beginCooling(leadership, coolDown, context.time.nowMs);
+  for (const { domain } of applied.opened) leadership.coolDownTimers.delete(domain);
+  for (const coolDown of applied.closed) startCoolDownTimer(leadership, coolDown, context.time.nowMs);
 }
 
-function beginCooling({ cooling, coolingDue }: Leadership, coolDown: CoolDown, from: number): void {
+function startCoolDownTimer({ coolDownTimers, coolDownsDue }: Leadership, coolDown: CoolDown, from: number): void {
   const { domain, ms } = coolDown;
-  assert(!cooling.has(domain), () => `domain ${domain} already has a cool-down timer`);
-  const begun: Cooling = { coolDown, until: from + ms, dueAt: Infinity };
-  cooling.set(domain, begun);
-  setDue(coolingDue, begun, begun.until);
+  assert(!coolDownTimers.has(domain), () => `domain ${domain} already has a cool-down timer`);
+  const begun: CoolDownTimer = { coolDown, until: from + ms, dueAt: Infinity };
+  coolDownTimers.set(domain, begun);
+  setDue(coolDownsDue, begun, begun.until);
 }
 
 /**
@@ -51,8 +51,9 @@ function beginCooling({ cooling, coolingDue }: Leadership, coolDown: CoolDown, f
  */
 export function coolDownLeftMs(context: Context, domain: Domain): number {
   const { time, lease, leadership } = context;
-  if (leadership === undefined || (leadership.cooling.size === 0 && leadership.coolingFound === undefined)) return 0;
-  if (freePlace(lease, domain) !== undefined) return 0;
+  if (leadership === undefined || (leadership.coolDownTimers.size === 0 && leadership.inheritedCoolDowns === undefined))
+    return 0;
+  if (firstFree(lease, domain) !== undefined) return 0;
   const slots = slotsOf(lease, domain);
   let until = endOf(context, leadership, domain);
   for (let number = 0; number < (slots ?? 0); number++) {
@@ -62,21 +63,21 @@ export function coolDownLeftMs(context: Context, domain: Domain): number {
 }
 
 /** Returns the time at which the cool-down of a domain or slot ends, or Infinity if it has none. */
-function endOf({ lease }: Context, { cooling, coolingFound }: Leadership, domain: Domain): number {
-  const timed = cooling.get(domain);
-  if (timed !== undefined) return timed.until;
-  const found = coolingFound === undefined ? undefined : coolDownOf(lease, domain);
-  return coolingFound === undefined || found === undefined ? Infinity : coolingFound.from + found.ms;
+function endOf({ lease }: Context, { coolDownTimers, inheritedCoolDowns }: Leadership, domain: Domain): number {
+  const timer = coolDownTimers.get(domain);
+  if (timer !== undefined) return timer.until;
+  const found = inheritedCoolDowns === undefined ? undefined : coolDownOf(lease, domain);
+  return inheritedCoolDowns === undefined || found === undefined ? Infinity : inheritedCoolDowns.from + found.ms;
 }
 
 /** Proposes an EndCoolDown for the cool-downs that are due. Called at each tick. */
 export function scanCoolDowns(context: Context, leadership: Leadership): void {
   const { nowMs, unixMs } = context.time;
-  timeFound(leadership, context.options.timedPerTick);
+  startInheritedTimers(leadership, context.options.timersPerTick);
   const parts = freeingBatches(
     context,
     leadership,
-    takeDue(leadership.coolingDue, nowMs),
+    takeDue(leadership.coolDownsDue, nowMs),
     ({ coolDown }) => coolDown.domain,
     ({ coolDown }) => 24 + coolDown.domain.length,
   );
@@ -88,6 +89,6 @@ export function scanCoolDowns(context: Context, leadership: Leadership): void {
     const command = { type: 'endCoolDown', term: leadership.term, domains, atUnixMs: unixMs } as const;
     const frees = part.map(({ name }) => name);
     if (proposeInternal(context, leadership, command, { frees }) !== undefined) continue;
-    for (const { item } of part) setDue(leadership.coolingDue, item, nowMs + RETRY_MS);
+    for (const { item } of part) setDue(leadership.coolDownsDue, item, nowMs + RETRY_MS);
   }
 }

@@ -17,7 +17,7 @@ import { step } from '../../raft/raft.js';
 import { batches } from '../batches.js';
 import { proposeInternal } from '../requests/propose.js';
 import type { Context, Leadership } from '../state.js';
-import { renewTimed, type Timed, timedOf } from './clock.js';
+import { renewTimer, type LeaseTimer, timerOf } from './clock.js';
 
 /**
  * Whether the lease has an applied checkpoint from any leader, or a Checkpoint in flight from this one. A lease counts
@@ -25,10 +25,10 @@ import { renewTimed, type Timed, timedOf } from './clock.js';
  * next leader would resume from the shorter checkpointed TTL and expire the lease early. See
  * `test/scenario/lease/F5-A-checkpoint-in-flight.txt`.
  */
-export function isFlagged(context: Context, timed: Timed): boolean {
-  if (timed.checkpointIndex > context.applied) return true;
-  const lease = leaseOf(context.lease, timed.domain);
-  return lease?.token === timed.token && lease.checkpointLeftMs !== undefined;
+export function isCheckpointed(context: Context, timer: LeaseTimer): boolean {
+  if (timer.checkpointIndex > context.applied) return true;
+  const lease = leaseOf(context.lease, timer.domain);
+  return lease?.token === timer.token && lease.checkpointLeftMs !== undefined;
 }
 
 /** Runs `resume` once a ReadIndex round sent after now is confirmed. It never runs if this node steps down first. */
@@ -68,7 +68,7 @@ export function renewNow(
     const lease = liveLease(context.lease, ref);
     if (lease === undefined) continue;
     open++;
-    renewOne(context, leadership, timedOf(leadership.clock, lease), arrivedAt, settled);
+    renewOne(context, leadership, timerOf(leadership.clock, lease), arrivedAt, settled);
   }
   afterRound(context, leadership, settled);
 }
@@ -76,9 +76,9 @@ export function renewNow(
 /** Runs `resume` once none of the leases has an Expire in flight. One may have been proposed while the call waited. */
 function unlessExpiring(leadership: Leadership, refs: readonly LeaseRef[], resume: () => void): void {
   for (const { domain, token } of refs) {
-    const timed = leadership.clock.timed.get(domain);
-    if (timed?.token !== token || timed.expiring === undefined) continue;
-    timed.expiring.push(() => {
+    const timer = leadership.clock.timers.get(domain);
+    if (timer?.token !== token || timer.expiring === undefined) continue;
+    timer.expiring.push(() => {
       unlessExpiring(leadership, refs, resume);
     });
     return;
@@ -89,7 +89,7 @@ function unlessExpiring(leadership: Leadership, refs: readonly LeaseRef[], resum
 /**
  * Like {@link renewNow} for one granted lease, but without a round: the caller has already confirmed the leadership.
  */
-export function whenAnswerable(
+export function renewConfirmed(
   context: Context,
   leadership: Leadership,
   lease: Lease,
@@ -99,8 +99,8 @@ export function whenAnswerable(
   const live = liveLease(context.lease, lease);
   if (live === undefined) resume();
   else {
-    const timed = timedOf(leadership.clock, live);
-    renewOne(context, leadership, timed, arrivedAt, () => {
+    const timer = timerOf(leadership.clock, live);
+    renewOne(context, leadership, timer, arrivedAt, () => {
       unlessExpiring(leadership, [lease], resume);
     });
   }
@@ -109,43 +109,43 @@ export function whenAnswerable(
 function renewOne(
   context: Context,
   leadership: Leadership,
-  timed: Timed,
+  timer: LeaseTimer,
   arrivedAt: number,
   settled: () => void,
 ): void {
-  if (timed.expiring !== undefined) {
-    timed.expiring.push(() => {
+  if (timer.expiring !== undefined) {
+    timer.expiring.push(() => {
       // The Expire is applied. If the lease survived, the renewal still counts from its arrival.
-      if (timed.live) renewOne(context, leadership, timed, arrivedAt, settled);
+      if (timer.live) renewOne(context, leadership, timer, arrivedAt, settled);
       else settled();
     });
     return;
   }
-  renewTimed(timed, arrivedAt);
-  if (!isFlagged(context, timed)) {
+  renewTimer(timer, arrivedAt);
+  if (!isCheckpointed(context, timer)) {
     settled();
     return;
   }
-  if (timed.voidWanted === undefined) {
-    timed.voidWanted = [];
-    leadership.voidsWanted.push(timed);
+  if (timer.awaitingClear === undefined) {
+    timer.awaitingClear = [];
+    leadership.clearsWanted.push(timer);
   }
-  timed.voidWanted.push(settled);
+  timer.awaitingClear.push(settled);
 }
 
 /**
  * Proposes the needed ClearCheckpoints in batches. Called at the end of each step, which also retries rejected ones.
  */
-export function proposeVoids(context: Context, leadership: Leadership): void {
-  const wanted = leadership.voidsWanted.splice(0).filter((timed) => timed.live);
+export function proposeClearCheckpoints(context: Context, leadership: Leadership): void {
+  const wanted = leadership.clearsWanted.splice(0).filter((timer) => timer.live);
   for (const batch of batches(wanted, ({ domain }) => 40 + domain.length)) {
     const leases = batch.map(({ domain, token }) => ({ domain, token }));
-    const waiting = batch.flatMap((timed) => timed.voidWanted ?? []);
+    const waiting = batch.flatMap((timer) => timer.awaitingClear ?? []);
     const resume = (): void => {
       for (const each of waiting) each();
     };
-    const index = proposeInternal(context, leadership, { type: 'void', leases }, { resume });
-    if (index === undefined) leadership.voidsWanted.push(...batch);
-    else for (const timed of batch) timed.voidWanted = undefined;
+    const index = proposeInternal(context, leadership, { type: 'clearCheckpoint', leases }, { resume });
+    if (index === undefined) leadership.clearsWanted.push(...batch);
+    else for (const timer of batch) timer.awaitingClear = undefined;
   }
 }

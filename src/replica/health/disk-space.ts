@@ -13,7 +13,7 @@ export function diskIsLow(context: Context): boolean {
 }
 
 /** Records a measurement of free space, and starts or ends the alarm. */
-export function takeDiskFree(context: Context, bytes: number): void {
+export function recordDiskFree(context: Context, bytes: number): void {
   const before = ownDiskLow(context);
   context.diskFree = bytes;
   const low = ownDiskLow(context);

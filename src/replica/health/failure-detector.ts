@@ -42,7 +42,7 @@ export function probed(context: Context, node: NodeId, outcome: 'refused' | 'oth
 }
 
 /** Handles a peer's handshake. A new boot id after its stream ended shows that the previous process has died. */
-export function takeHello(context: Context, hello: Extract<Event, { type: 'hello' }>): RaftEffect[] {
+export function handleHello(context: Context, hello: Extract<Event, { type: 'hello' }>): RaftEffect[] {
   const { node, directory, boot } = hello;
   const peer = viewOf(context, node);
   const before = peer.boot;

@@ -5,11 +5,11 @@
  */
 import type { Call } from '../../base/api.js';
 import { ACQUIRE_SHARE, MIN_MEMORY_QUOTA_BYTES } from '../../base/limits.js';
-import { metadataFootprint, type Requested, requestFootprint } from '../../lease/footprint.js';
+import { metadataFootprint, type RequestFields, requestFootprint } from '../../lease/footprint.js';
 import { findRequest } from '../../lease/lookup.js';
 import { listedMembers } from '../membership/current.js';
 import { bulkOf } from '../requests/pacing.js';
-import { type Context, type EntryCall, type Leadership, log, type MemoryQuota } from '../state.js';
+import { type Context, type ClientRequest, type Leadership, log, type MemoryQuota } from '../state.js';
 
 /** The alarm starts above the first share of the quota and ends below the second, so that it does not flap. */
 const ALARM_SHARE = 0.8;
@@ -38,7 +38,7 @@ function smallestQuota(context: Context): MemoryQuota {
 /**
  * Returns the reason to reject a new acquire, or undefined if it fits. Proposed acquires count before they are applied.
  */
-export function overMemoryQuota(context: Context, leadership: Leadership, acquire: Requested): string | undefined {
+export function overMemoryQuota(context: Context, leadership: Leadership, acquire: RequestFields): string | undefined {
   const { node, bytes } = context.memoryQuota;
   const used = context.lease.footprint + leadership.proposedFootprint;
   const needed = requestFootprint(acquire);
@@ -76,7 +76,7 @@ export function overCallLimit(context: Context, call: Call, bytes: number): stri
 }
 
 /** Counts a call that opens (1) or ends (-1). */
-export function countCall(context: Context, { call, footprint }: EntryCall, change: 1 | -1): void {
+export function countCall(context: Context, { call, footprint }: ClientRequest, change: 1 | -1): void {
   context.callFootprint += change * footprint;
   const bulk = bulkOf(call);
   if (bulk !== undefined) context.bulkElements[bulk.type] += change * bulk.elements;

@@ -13,7 +13,7 @@ export function createWatchdog(): WatchdogState {
 }
 
 /** Records that a write was submitted to the store. */
-export function writeBegun(context: Context, name: string): void {
+export function writeStarted(context: Context, name: string): void {
   context.watchdog.writes.set(name, context.time.nowMs);
 }
 

@@ -9,27 +9,27 @@ import { step } from '../../raft/raft.js';
 import type { MemberAddress } from '../../raft/types.js';
 import { followers, lastIndex, membershipOf } from '../../raft/view.js';
 import { memberViews } from '../requests/local-responses.js';
-import { answer, refuse } from '../requests/respond.js';
-import type { Context, Leadership, MemberWork, Served } from '../state.js';
+import { respond, reject } from '../requests/respond.js';
+import type { Context, Leadership, MemberWork, LeaderRequest } from '../state.js';
 import type { Event } from '../types.js';
 import { listedMembers } from './current.js';
 import { type MemberFacts, type MemberStep, nextStep } from './plan.js';
 
 /** Accepts a membership call. A ReadIndex round must have confirmed that this node is the leader. */
-export function changeMembers(leadership: Leadership, served: Served, call: ChangeMembersCall): void {
-  leadership.memberWork.push({ served, call, asked: undefined, found: undefined });
+export function changeMembers(leadership: Leadership, request: LeaderRequest, call: ChangeMembersCall): void {
+  leadership.memberWork.push({ request, call, asked: undefined, found: undefined });
 }
 
 /**
  * Returns the audit fields for an unfinished change that a new leader inherits. Its requester is unknown. If the
  * previous leader already logged the change, it is logged twice.
  */
-export function foundChange({ raft }: Context): Leadership['memberChange'] {
+export function inheritedChange({ raft }: Context): Leadership['memberChange'] {
   return membershipOf(raft).settled ? undefined : { by: 'unknown', change: 'begun under an earlier leader' };
 }
 
 /** Records the identity that the process at a peer address reported. */
-export function takeIdentified(context: Context, event: Extract<Event, { type: 'identified' }>): void {
+export function handleIdentified(context: Context, event: Extract<Event, { type: 'identified' }>): void {
   for (const work of context.leadership?.memberWork ?? []) {
     if (work.call.change.node === event.node && work.asked === event.peerAddress) work.found = event.outcome;
   }
@@ -40,21 +40,21 @@ export function takeIdentified(context: Context, event: Extract<Event, { type: '
  */
 export function advanceMemberWork(context: Context, leadership: Leadership): void {
   if (leadership.memberWork.length === 0 && leadership.memberChange === undefined) return;
-  tellOfChange(context, leadership);
-  for (const work of leadership.memberWork) if (!work.served.done) advance(context, leadership, work);
-  leadership.memberWork = leadership.memberWork.filter(({ served }) => !served.done);
+  auditChange(context, leadership);
+  for (const work of leadership.memberWork) if (!work.request.done) advance(context, leadership, work);
+  leadership.memberWork = leadership.memberWork.filter(({ request }) => !request.done);
 }
 
 function advance(context: Context, leadership: Leadership, work: MemberWork): void {
-  const { served, call } = work;
+  const { request, call } = work;
   const next = nextOf(context, work);
   let { progress } = next;
   switch (next.type) {
     case 'refuse':
-      refuse(context, served, next.reason, progress);
+      reject(context, request, next.reason, progress);
       return;
     case 'done':
-      reply(context, served, true, progress);
+      reply(context, request, true, progress);
       return;
     case 'wait':
       break;
@@ -67,12 +67,12 @@ function advance(context: Context, leadership: Leadership, work: MemberWork): vo
     case 'reconfigure': {
       const [effect] = step(context.raft, { type: 'reconfigure', to: next.to });
       if (effect?.type === 'proposed') {
-        served.proposed = true;
-        leadership.memberChange = { by: served.principal.name, change: `${call.change.type} ${call.change.node}` };
+        request.proposed = true;
+        leadership.memberChange = { by: request.principal.name, change: `${call.change.type} ${call.change.node}` };
       } else progress = 'a leadership transfer is in progress';
     }
   }
-  if (context.time.nowMs >= served.holdUntil) reply(context, served, false, progress);
+  if (context.time.nowMs >= request.holdUntil) reply(context, request, false, progress);
 }
 
 function nextOf(context: Context, { call, found }: MemberWork): MemberStep {
@@ -83,7 +83,7 @@ function nextOf(context: Context, { call, found }: MemberWork): MemberStep {
     self: options.self,
     cluster: genesis.cluster,
     incarnation: genesis.incarnation,
-    roster: { voters: configuration.voters, learners: configuration.learners, addresses: placesOf(context) },
+    roster: { voters: configuration.voters, learners: configuration.learners, addresses: addressesOf(context) },
     since: index,
     lastIndex: lastIndex(raft),
     followers: followers(raft),
@@ -92,17 +92,17 @@ function nextOf(context: Context, { call, found }: MemberWork): MemberStep {
 }
 
 /** Returns the known peer addresses of the listed nodes. */
-function placesOf(context: Context): readonly MemberAddress[] {
-  const places = new Map(listedMembers(context).map(({ node, peerAddress }) => [node, peerAddress]));
-  return [...places].flatMap(([node, peerAddress]) => (peerAddress === '' ? [] : [{ node, peerAddress }]));
+function addressesOf(context: Context): readonly MemberAddress[] {
+  const addresses = new Map(listedMembers(context).map(({ node, peerAddress }) => [node, peerAddress]));
+  return [...addresses].flatMap(([node, peerAddress]) => (peerAddress === '' ? [] : [{ node, peerAddress }]));
 }
 
-function reply(context: Context, served: Served, done: boolean, progress: string): void {
-  answer(context, served, { type: 'changeMembers', done, progress, members: memberViews(context) });
+function reply(context: Context, request: LeaderRequest, done: boolean, progress: string): void {
+  respond(context, request, { type: 'changeMembers', done, progress, members: memberViews(context) });
 }
 
 /** Writes an audit line for each committed step, with the requester, the change and the resulting members. */
-function tellOfChange(context: Context, leadership: Leadership): void {
+function auditChange(context: Context, leadership: Leadership): void {
   const { configuration, index, settled } = membershipOf(context.raft);
   const { memberChange } = leadership;
   if (memberChange === undefined || !settled) return;
@@ -112,7 +112,7 @@ function tellOfChange(context: Context, leadership: Leadership): void {
     ...memberChange,
     voters: voters.map(keyOf).join(' '),
     learners: learners.map(keyOf).join(' '),
-    addresses: placesOf(context)
+    addresses: addressesOf(context)
       .map(({ node, peerAddress }) => `${node}=${peerAddress}`)
       .join(' '),
     revision: revisionAt(context.genesis.history, index),

@@ -8,7 +8,7 @@ import type { Context } from '../state.js';
 import type { ListedMember } from '../types.js';
 
 /** Returns the newest configuration in the log, which is effective even before it is committed. */
-export function configurationInForce({ raft }: Context): Configuration {
+export function currentConfiguration({ raft }: Context): Configuration {
   return membershipOf(raft).configuration;
 }
 
@@ -17,7 +17,7 @@ export function configurationInForce({ raft }: Context): Configuration {
  * configuration file. The address is '' if neither has one.
  */
 export function listedMembers(context: Context): readonly ListedMember[] {
-  const configuration = configurationInForce(context);
+  const configuration = currentConfiguration(context);
   const addresses = [...configuration.addresses, ...context.options.addresses];
   return listMembers(configuration).map(({ member }) => ({
     node: member.node,
@@ -27,10 +27,10 @@ export function listedMembers(context: Context): readonly ListedMember[] {
 }
 
 /** Emits `peers` and `configured` if the configuration has changed. Called at the end of every step. */
-export function showMembers(context: Context): void {
-  const configuration = configurationInForce(context);
-  if (context.shownMembers === configuration) return;
-  context.shownMembers = configuration;
+export function reportMembers(context: Context): void {
+  const configuration = currentConfiguration(context);
+  if (context.reportedMembers === configuration) return;
+  context.reportedMembers = configuration;
   const members = listedMembers(context);
   const peers = new Map<string, MemberAddress>();
   for (const { node, peerAddress } of members) {

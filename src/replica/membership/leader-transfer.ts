@@ -6,20 +6,20 @@ import { revisionAt } from '../../base/revision.js';
 import { step } from '../../raft/raft.js';
 import type { Member } from '../../raft/types.js';
 import { leaderOf } from '../../raft/view.js';
-import { type Context, failed, log, originKey, type Served, type TransferWaiter } from '../state.js';
-import { configurationInForce } from './current.js';
+import { type Context, failed, log, originKey, type LeaderRequest, type TransferWaiter } from '../state.js';
+import { currentConfiguration } from './current.js';
 
 /** Starts a transfer. {@link newLeaderApplied} responds once this node applies an entry of the new leader. */
-export function transferTo(context: Context, served: Served, to: NodeId | undefined): void {
+export function transferTo(context: Context, request: LeaderRequest, to: NodeId | undefined): void {
   const { options, raft } = context;
-  const { voters, learners } = configurationInForce(context);
+  const { voters, learners } = currentConfiguration(context);
   const target: Member | undefined = [...voters, ...learners].find((member) => member.node === to);
   if (to !== undefined && target === undefined) {
-    finishTransfer(context, served, failed(failure('UNKNOWN_MEMBER', `no member is named ${to}`)));
+    finishTransfer(context, request, failed(failure('UNKNOWN_MEMBER', `no member is named ${to}`)));
     return;
   }
   if (to === options.self.node) {
-    finishTransfer(context, served, led(context, options.self.node));
+    finishTransfer(context, request, transferredTo(context, options.self.node));
     return;
   }
   const [effect] = step(raft, { type: 'transfer', to: target });
@@ -27,14 +27,14 @@ export function transferTo(context: Context, served: Served, to: NodeId | undefi
     const message = `leadership was not transferred: ${effect.reason === 'notVoter' ? 'the target is not a voter, or there is no other voter' : effect.reason}`;
     finishTransfer(
       context,
-      served,
+      request,
       failed(
         failure(effect.reason === 'notVoter' ? 'NOT_A_VOTER' : 'TRANSFER_FAILED', message, { outcome: 'not-done' }),
       ),
     );
     return;
   }
-  context.transfers.push({ served, term: raft.hard.term, until: context.time.nowMs + 2 * options.electionMaxMs });
+  context.transfers.push({ request, term: raft.hard.term, until: context.time.nowMs + 2 * options.electionMaxMs });
 }
 
 /** Completes the transfers that started before `term`, of which an entry was just applied. */
@@ -45,7 +45,7 @@ export function newLeaderApplied(context: Context, term: number): void {
   endTransfers(
     context,
     (waiter) => term > waiter.term,
-    () => led(context, leader.node),
+    () => transferredTo(context, leader.node),
   );
 }
 
@@ -76,25 +76,29 @@ function endTransfers(
   ends: (waiter: TransferWaiter) => boolean,
   result: () => Parameters<typeof finishTransfer>[2],
 ): void {
-  const over = context.transfers.filter(ends);
-  if (over.length === 0) return;
-  context.transfers = context.transfers.filter((waiter) => !over.includes(waiter));
-  for (const { served } of over) finishTransfer(context, served, result());
+  const ended = context.transfers.filter(ends);
+  if (ended.length === 0) return;
+  context.transfers = context.transfers.filter((waiter) => !ended.includes(waiter));
+  for (const { request } of ended) finishTransfer(context, request, result());
 }
 
 function timedOut(): ReturnType<typeof failed> {
   return failed(failure('TRANSFER_FAILED', 'the transfer timed out before an entry of a new leader was applied'));
 }
 
-function led(context: Context, leader: NodeId): Context['completed'][number]['result'] {
+function transferredTo(context: Context, leader: NodeId): Context['completed'][number]['result'] {
   const revision = revisionAt(context.genesis.history, context.applied);
   return { type: 'answer', answer: { type: 'transferLeadership', leader }, revision };
 }
 
-function finishTransfer(context: Context, served: Served, result: Context['completed'][number]['result']): void {
-  assert(served.call.type === 'transferLeadership', () => `expected a leadership transfer, got ${served.call.type}`);
-  if (served.done) return;
-  served.done = true;
-  context.leadership?.served.delete(originKey(served.origin));
-  context.completed.push({ served, result });
+function finishTransfer(
+  context: Context,
+  request: LeaderRequest,
+  result: Context['completed'][number]['result'],
+): void {
+  assert(request.call.type === 'transferLeadership', () => `expected a leadership transfer, got ${request.call.type}`);
+  if (request.done) return;
+  request.done = true;
+  context.leadership?.request.delete(originKey(request.origin));
+  context.completed.push({ request, result });
 }

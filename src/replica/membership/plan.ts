@@ -41,11 +41,11 @@ export type MemberStep = { readonly progress: string } & (
 export function nextStep(facts: MemberFacts, call: ChangeMembersCall, found: Identity | undefined): MemberStep {
   const { change, force } = call;
   const { node } = change;
-  const everybody = [...facts.roster.voters, ...facts.roster.learners];
+  const members = [...facts.roster.voters, ...facts.roster.learners];
   if (change.type === 'add') return add(facts, { node, peerAddress: change.peerAddress }, found);
-  if (!everybody.some((member) => member.node === node)) {
-    const text = `${node} is not a member; the members are ${namesOf(everybody)}`;
-    if (change.type !== 'remove') return refuse('UNKNOWN_MEMBER', text);
+  if (!members.some((member) => member.node === node)) {
+    const text = `${node} is not a member; the members are ${namesOf(members)}`;
+    if (change.type !== 'remove') return reject('UNKNOWN_MEMBER', text);
     return done(`${text}. If its node still runs, stop it and delete its data directory`);
   }
   switch (change.type) {
@@ -54,9 +54,9 @@ export function nextStep(facts: MemberFacts, call: ChangeMembersCall, found: Ide
     case 'remove':
       return remove(facts, node, force);
     case 'replace': {
-      const peerAddress = change.peerAddress ?? placeOf(facts, node);
+      const peerAddress = change.peerAddress ?? addressOf(facts, node);
       if (peerAddress === undefined)
-        return refuse('MEMBER_REFUSED', `the address of ${node} is unknown: give its address`);
+        return reject('MEMBER_REFUSED', `the address of ${node} is unknown: give its address`);
       return replace(facts, { node, peerAddress }, found, force);
     }
     case 'setAddress':
@@ -64,15 +64,15 @@ export function nextStep(facts: MemberFacts, call: ChangeMembersCall, found: Ide
   }
 }
 
-function add(facts: MemberFacts, place: MemberAddress, found: Identity | undefined): MemberStep {
-  const { node, peerAddress } = place;
+function add(facts: MemberFacts, address: MemberAddress, found: Identity | undefined): MemberStep {
+  const { node, peerAddress } = address;
   const { voters, learners } = facts.roster;
   const votes = voters.some((voter) => voter.node === node);
   if (votes || learners.some((learner) => learner.node === node)) {
-    const known = placeOf(facts, node) ?? 'an unknown address';
+    const known = addressOf(facts, node) ?? 'an unknown address';
     if (known !== peerAddress) {
       const text = `${node} is already a member, at ${known}: use fencepost member set-address to move it, or member replace for a new disk`;
-      return refuse('MEMBER_REFUSED', text);
+      return reject('MEMBER_REFUSED', text);
     }
     if (votes) return done(`${node} is a voter`);
     return done(`${node} is a learner; fencepost member promote ${node} makes it a voter`);
@@ -80,11 +80,11 @@ function add(facts: MemberFacts, place: MemberAddress, found: Identity | undefin
   // Learners count too, so that a promotion can never exceed the limit.
   if (new Set([...voters, ...learners].map((member) => member.node)).size >= MAX_MEMBERS) {
     const text = `a cluster has at most ${MAX_MEMBERS} members, and this one has ${namesOf([...voters, ...learners])}`;
-    return refuse('MEMBER_REFUSED', `${text}: remove one first, with fencepost member remove`);
+    return reject('MEMBER_REFUSED', `${text}: remove one first, with fencepost member remove`);
   }
-  const directory = directoryAt(facts, place, found);
+  const directory = directoryAt(facts, address, found);
   if (typeof directory !== 'string') return directory;
-  return reconfigure({ voters, learners: [...learners, { node, directory }], addresses: moved(facts, place) });
+  return reconfigure({ voters, learners: [...learners, { node, directory }], addresses: withAddress(facts, address) });
 }
 
 function promote(facts: MemberFacts, node: NodeId, force: boolean): MemberStep {
@@ -92,65 +92,70 @@ function promote(facts: MemberFacts, node: NodeId, force: boolean): MemberStep {
   const learner = learners.find((member) => member.node === node);
   if (learner === undefined) return done(`${node} is a voter`);
   if (voters.some((voter) => voter.node === node)) {
-    return refuse(
+    return reject(
       'MEMBER_REFUSED',
       `the data directory of ${node} is being replaced: run fencepost member replace ${node} to continue`,
     );
   }
   const to = { voters: [...voters, learner], learners: without(learners, node), addresses };
-  return behind(facts, learner) ?? quorumLost(facts, to.voters, force) ?? reconfigure(to);
+  return waitForCatchUp(facts, learner) ?? checkQuorum(facts, to.voters, force) ?? reconfigure(to);
 }
 
 function remove(facts: MemberFacts, node: NodeId, force: boolean): MemberStep {
   const { voters, learners, addresses } = facts.roster;
   // The address stays, because the node's vote may be needed until the change ends. The next change drops it.
   const to = { voters: without(voters, node), learners: without(learners, node), addresses };
-  if (to.voters.length === 0) return refuse('WOULD_LOSE_QUORUM', `${node} is the only voter and cannot be removed`);
+  if (to.voters.length === 0) return reject('WOULD_LOSE_QUORUM', `${node} is the only voter and cannot be removed`);
   const isVoter = to.voters.length < voters.length;
-  return (isVoter ? quorumLost(facts, to.voters, force) : undefined) ?? reconfigure(to);
+  return (isVoter ? checkQuorum(facts, to.voters, force) : undefined) ?? reconfigure(to);
 }
 
 /** Adds the new directory as a learner. The old directory stays a voter until one joint change swaps the two. */
-function replace(facts: MemberFacts, place: MemberAddress, found: Identity | undefined, force: boolean): MemberStep {
-  const { node } = place;
+function replace(facts: MemberFacts, address: MemberAddress, found: Identity | undefined, force: boolean): MemberStep {
+  const { node } = address;
   const { voters, learners } = facts.roster;
-  const directory = directoryAt(facts, place, found);
+  const directory = directoryAt(facts, address, found);
   if (typeof directory !== 'string') return directory;
   const next: Member = { node, directory };
-  const addresses = moved(facts, place);
+  const addresses = withAddress(facts, address);
   const voter = voters.find((member) => member.node === node);
   const others = without(learners, node);
   const text = `${node} is a member with its current data directory (${directory})`;
   // Either the swap is complete, or the old disk is back and the learner that was to replace it is dropped.
-  if (sameMember(voter, next)) return aim(facts, { voters, learners: others, addresses }, text);
-  if (node === facts.self.node) return refuse('MEMBER_REFUSED', `${node} is running as the leader: stop it first`);
+  if (sameMember(voter, next)) return stepTowards(facts, { voters, learners: others, addresses }, text);
+  if (node === facts.self.node) return reject('MEMBER_REFUSED', `${node} is running as the leader: stop it first`);
   const learner = learners.find((member) => sameMember(member, next));
   if (voter === undefined || learner === undefined) {
-    return aim(facts, { voters, learners: [...others, next], addresses }, text);
+    return stepTowards(facts, { voters, learners: [...others, next], addresses }, text);
   }
   const to = { voters: [...without(voters, node), next], learners: others, addresses };
-  return behind(facts, learner) ?? quorumLost(facts, to.voters, force) ?? aim(facts, to, text);
+  return waitForCatchUp(facts, learner) ?? checkQuorum(facts, to.voters, force) ?? stepTowards(facts, to, text);
 }
 
-function setAddress(facts: MemberFacts, place: MemberAddress, found: Identity | undefined, force: boolean): MemberStep {
-  const { node, peerAddress } = place;
+function setAddress(
+  facts: MemberFacts,
+  address: MemberAddress,
+  found: Identity | undefined,
+  force: boolean,
+): MemberStep {
+  const { node, peerAddress } = address;
   const { voters, learners } = facts.roster;
-  if (placeOf(facts, node) === peerAddress) return done(`the address of ${node} is ${peerAddress}`);
+  if (addressOf(facts, node) === peerAddress) return done(`the address of ${node} is ${peerAddress}`);
   if (!force) {
     if (found?.type === 'failed') {
       const text = `no response from ${peerAddress} (${found.reason}): start ${node} there first, with its data directory`;
-      return refuse('MEMBER_REFUSED', text);
+      return reject('MEMBER_REFUSED', text);
     }
-    const directory = directoryAt(facts, place, found);
+    const directory = directoryAt(facts, address, found);
     if (typeof directory !== 'string') return directory;
     if (![...voters, ...learners].some((member) => sameMember(member, { node, directory }))) {
-      return refuse(
+      return reject(
         'MEMBER_REFUSED',
         `${node} runs at ${peerAddress} with a different data directory: run fencepost member replace ${node} ${peerAddress}`,
       );
     }
   }
-  return reconfigure({ voters, learners, addresses: moved(facts, place) });
+  return reconfigure({ voters, learners, addresses: withAddress(facts, address) });
 }
 
 /**
@@ -171,17 +176,17 @@ function directoryAt(
   }
   const at = `the process at ${peerAddress}`;
   if (found.cluster !== cluster)
-    return refuse('MEMBER_REFUSED', `${at} belongs to cluster ${found.cluster}, not ${cluster}`);
-  if (found.node !== node) return refuse('MEMBER_REFUSED', `${at} is ${found.node}, not ${node}`);
+    return reject('MEMBER_REFUSED', `${at} belongs to cluster ${found.cluster}, not ${cluster}`);
+  if (found.node !== node) return reject('MEMBER_REFUSED', `${at} is ${found.node}, not ${node}`);
   if (found.incarnation !== '' && found.incarnation !== incarnation) {
     const text = `the data directory of ${at} belongs to another incarnation of this cluster: start it with an empty one`;
-    return refuse('MEMBER_REFUSED', text);
+    return reject('MEMBER_REFUSED', text);
   }
   return found.directory;
 }
 
 /** Returns a `wait` step, or undefined once the learner lags by at most {@link CAUGHT_UP_ENTRIES}. */
-function behind({ followers, since, lastIndex }: MemberFacts, learner: Member): MemberStep | undefined {
+function waitForCatchUp({ followers, since, lastIndex }: MemberFacts, learner: Member): MemberStep | undefined {
   const follower = followers.find(({ member }) => sameMember(member, learner));
   if (follower?.active !== true) return wait(`${learner.node} has not responded yet; if this persists, check its log`);
   const lag = lastIndex - follower.match;
@@ -191,7 +196,7 @@ function behind({ followers, since, lastIndex }: MemberFacts, learner: Member): 
 }
 
 /** Returns undefined if a majority of the new `voters` responds or the change is forced; otherwise waits or rejects. */
-function quorumLost(
+function checkQuorum(
   { self, followers }: MemberFacts,
   voters: readonly Member[],
   force: boolean,
@@ -199,15 +204,15 @@ function quorumLost(
   const others = voters.filter((voter) => !sameMember(voter, self));
   const viewOf = (voter: Member): FollowerView | undefined => followers.find(({ member }) => sameMember(member, voter));
   // A new leader counts all followers as active for one election timeout. Only a match above 0 proves a response.
-  const silent = others.filter((voter) => viewOf(voter)?.active !== true || viewOf(voter)?.match === 0);
-  if (force || 2 * silent.length < voters.length) return undefined;
-  const text = `the new configuration would have ${voters.length} voters, and the leader has no response from ${namesOf(silent)}`;
-  if (silent.some((voter) => viewOf(voter)?.active === true)) return wait(`${text} yet`);
-  return refuse('WOULD_LOSE_QUORUM', `${text}: start them first, or force the change`);
+  const unresponsive = others.filter((voter) => viewOf(voter)?.active !== true || viewOf(voter)?.match === 0);
+  if (force || 2 * unresponsive.length < voters.length) return undefined;
+  const text = `the new configuration would have ${voters.length} voters, and the leader has no response from ${namesOf(unresponsive)}`;
+  if (unresponsive.some((voter) => viewOf(voter)?.active === true)) return wait(`${text} yet`);
+  return reject('WOULD_LOSE_QUORUM', `${text}: start them first, or force the change`);
 }
 
 /** Returns the step that reconfigures to `to`, or `done` if that is already the configuration. */
-function aim({ roster }: MemberFacts, to: Roster, progress: string): MemberStep {
+function stepTowards({ roster }: MemberFacts, to: Roster, progress: string): MemberStep {
   return rosterText(roster) === rosterText(to) ? done(progress) : reconfigure(to);
 }
 
@@ -218,17 +223,17 @@ function reconfigure({ voters, learners, addresses }: Roster): MemberStep {
 }
 
 function rosterText({ voters, learners, addresses }: Roster): string {
-  const places = addresses.map(({ node, peerAddress }) => `${node}=${peerAddress}`);
-  return [voters.map(keyOf), learners.map(keyOf), places].map((part) => part.toSorted().join()).join(' ');
+  const endpoints = addresses.map(({ node, peerAddress }) => `${node}=${peerAddress}`);
+  return [voters.map(keyOf), learners.map(keyOf), endpoints].map((part) => part.toSorted().join()).join(' ');
 }
 
-function placeOf({ roster }: MemberFacts, node: NodeId): string | undefined {
+function addressOf({ roster }: MemberFacts, node: NodeId): string | undefined {
   return roster.addresses.find((listed) => listed.node === node)?.peerAddress;
 }
 
 /** Returns the addresses with one node's address changed or added. */
-function moved({ roster }: MemberFacts, place: MemberAddress): readonly MemberAddress[] {
-  return [...roster.addresses.filter(({ node }) => node !== place.node), place];
+function withAddress({ roster }: MemberFacts, address: MemberAddress): readonly MemberAddress[] {
+  return [...roster.addresses.filter(({ node }) => node !== address.node), address];
 }
 
 function without(members: readonly Member[], node: NodeId): readonly Member[] {
@@ -247,6 +252,6 @@ function wait(progress: string): MemberStep {
   return { type: 'wait', progress };
 }
 
-function refuse(reason: Reason, progress: string): MemberStep {
+function reject(reason: Reason, progress: string): MemberStep {
   return { type: 'refuse', reason, progress };
 }

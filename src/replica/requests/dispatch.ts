@@ -8,62 +8,62 @@ import { assert } from '../../base/assert.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { differenceOf } from '../../lease/acquire.js';
-import type { Command, Passing, Stamped } from '../../lease/commands.js';
+import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
 import { findRequest } from '../../lease/lookup.js';
 import type { Applied } from '../../lease/types.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
-import { timedOf } from '../expiry/clock.js';
+import { timerOf } from '../expiry/clock.js';
 import { afterRound, renewNow } from '../expiry/renewal.js';
 import { diskIsLow } from '../health/disk-space.js';
 import { overMemoryQuota } from '../health/memory.js';
 import { stateChange } from '../limits.js';
 import { changeMembers } from '../membership/change.js';
 import { transferTo } from '../membership/leader-transfer.js';
-import { type Context, type Leadership, originKey, type PendingEntry, type Served } from '../state.js';
-import { holdCall } from '../waiters/queue.js';
-import { passedOver } from '../waiters/skip.js';
-import { domainAnswer, listAnswer } from './local-responses.js';
+import { type Context, type Leadership, originKey, type PendingEntry, type LeaderRequest } from '../state.js';
+import { startLongPoll } from '../waiters/queue.js';
+import { waitersToSkip } from '../waiters/skip.js';
+import { getResponse, listResponse } from './local-responses.js';
 import { bulkOf, callCost, pace, type PacedQueue, readCost } from './pacing.js';
 import { acquireBytes, acquireCommand, ownerOf, tryPropose } from './propose.js';
-import { answer, answerGranted, answerResult, refuse, refuseReuse } from './respond.js';
-import { isOthers, leaseState, renewedState } from './views.js';
+import { respond, respondGranted, respondWithResult, reject, rejectReuse } from './respond.js';
+import { belongsToOther, leaseState, renewedState } from './views.js';
 
 /** Accepts a request. It gets exactly one result through `context.completed`, unless it is cancelled. */
-export function serve(context: Context, leadership: Leadership, served: Served): void {
-  leadership.served.set(originKey(served.origin), served);
-  if (leadership.ready === undefined) leadership.waiting.push(served);
-  else start(context, leadership, served);
+export function serve(context: Context, leadership: Leadership, request: LeaderRequest): void {
+  leadership.request.set(originKey(request.origin), request);
+  if (leadership.ready === undefined) leadership.waiting.push(request);
+  else start(context, leadership, request);
 }
 
 /** Starts the requests that waited for the leader's no-op, or for a leadership transfer that was aborted. */
 export function serveWaiting(context: Context, leadership: Leadership): void {
-  for (const served of leadership.waiting.splice(0)) if (!served.done) start(context, leadership, served);
+  for (const request of leadership.waiting.splice(0)) if (!request.done) start(context, leadership, request);
 }
 
 /** Ends every open request with `notLeader`, so that it can be routed again. Called at step-down. */
-export function handBack(context: Context, leadership: Leadership): void {
-  for (const served of leadership.served.values()) {
+export function returnRequests(context: Context, leadership: Leadership): void {
+  for (const request of leadership.request.values()) {
     // A transfer request outlives the leadership and gets the outcome of the transfer.
-    if (served.call.type === 'transferLeadership') continue;
-    served.done = true;
+    if (request.call.type === 'transferLeadership') continue;
+    request.done = true;
     context.completed.push({
-      served,
-      result: { type: 'notLeader', outcome: served.proposed ? 'unknown' : 'not-done' },
+      request,
+      result: { type: 'notLeader', outcome: request.proposed ? 'unknown' : 'not-done' },
     });
   }
-  leadership.served.clear();
+  leadership.request.clear();
 }
 
 /** Starts a call now, or in a later step if too many have arrived at once. */
-function start(context: Context, leadership: Leadership, served: Served): void {
-  pace(queueFor(leadership, served), served.arrivedAt, () => {
-    if (served.done) return 1;
-    startNow(context, leadership, served);
-    return callCost(served.call);
+function start(context: Context, leadership: Leadership, request: LeaderRequest): void {
+  pace(queueFor(leadership, request), request.arrivedAt, () => {
+    if (request.done) return 1;
+    startNow(context, leadership, request);
+    return callCost(request.call);
   });
 }
 
-function queueFor(leadership: Leadership, { call }: Served): PacedQueue {
+function queueFor(leadership: Leadership, { call }: LeaderRequest): PacedQueue {
   if (call.type !== 'renew' && call.type !== 'release') return leadership.otherCalls;
   return bulkOf(call) === undefined ? leadership.holderCalls : leadership.largeRenewals;
 }
@@ -72,27 +72,27 @@ function queueFor(leadership: Leadership, { call }: Served): PacedQueue {
  * Responds to a read whose ReadIndex round is confirmed. The response may be built in a later step: a newer state is
  * still linearizable, and a leader that steps down hands the call back.
  */
-function answerRead(context: Context, served: Served, build: () => GetAnswer | ListAnswer): void {
-  pace(context.reads, served.arrivedAt, () => {
-    if (served.done) return 1;
+function respondToRead(context: Context, request: LeaderRequest, build: () => GetAnswer | ListAnswer): void {
+  pace(context.reads, request.arrivedAt, () => {
+    if (request.done) return 1;
     const response = build();
-    answer(context, served, response);
+    respond(context, request, response);
     return readCost(response);
   });
 }
 
-function startNow(context: Context, leadership: Leadership, served: Served): void {
-  const { call } = served;
-  const owner = ownerOf(served);
+function startNow(context: Context, leadership: Leadership, request: LeaderRequest): void {
+  const { call } = request;
+  const owner = ownerOf(request);
   switch (call.type) {
     case 'acquire':
-      startAcquire(context, leadership, served);
+      startAcquire(context, leadership, request);
       return;
     case 'renew': {
-      const own = call.leases.filter((ref) => !isOthers(context.lease, ref, owner));
-      renewNow(context, leadership, own, served.arrivedAt, () => {
+      const own = call.leases.filter((ref) => !belongsToOther(context.lease, ref, owner));
+      renewNow(context, leadership, own, request.arrivedAt, () => {
         const results = call.leases.map((ref) => renewedState(context.lease, ref, owner));
-        answer(context, served, { type: 'renew', results });
+        respond(context, request, { type: 'renew', results });
       });
       return;
     }
@@ -100,89 +100,95 @@ function startNow(context: Context, leadership: Leadership, served: Served): voi
       propose(
         context,
         leadership,
-        { type: 'release', ...call.lease, owner, ...freeing(context, leadership, call.lease.domain) },
-        served,
+        { type: 'release', ...call.lease, owner, ...handoffFields(context, leadership, call.lease.domain) },
+        request,
       );
       return;
     case 'withdraw': {
       const { domain, requestId } = call;
-      const command = { type: 'withdraw', domain, requestId, owner, ...freeing(context, leadership, domain) } as const;
-      propose(context, leadership, command, served);
+      const command = {
+        type: 'withdraw',
+        domain,
+        requestId,
+        owner,
+        ...handoffFields(context, leadership, domain),
+      } as const;
+      propose(context, leadership, command, request);
       return;
     }
     case 'forceRelease': {
       const { domain, token, note } = call;
-      const by = served.principal.name;
+      const by = request.principal.name;
       const command = {
         type: 'forceRelease',
         domain,
         token,
         note,
         by,
-        ...freeing(context, leadership, domain),
+        ...handoffFields(context, leadership, domain),
       } as const;
-      propose(context, leadership, command, served);
+      propose(context, leadership, command, request);
       return;
     }
     case 'changeLimits': {
-      const command = { type: 'limits', change: stateChange(call.change), by: served.principal.name } as const;
-      propose(context, leadership, command, served);
+      const command = { type: 'limits', change: stateChange(call.change), by: request.principal.name } as const;
+      propose(context, leadership, command, request);
       return;
     }
     case 'verify':
       afterRound(context, leadership, () => {
-        answer(context, served, { type: 'verify', outcome: leaseState(context.lease, call.lease) });
+        respond(context, request, { type: 'verify', outcome: leaseState(context.lease, call.lease) });
       });
       return;
     case 'get':
       afterRound(context, leadership, () => {
-        answerRead(context, served, () => domainAnswer(context, call.domain));
+        respondToRead(context, request, () => getResponse(context, call.domain));
       });
       return;
     case 'list':
       afterRound(context, leadership, () => {
-        answerRead(context, served, () => listAnswer(context, call));
+        respondToRead(context, request, () => listResponse(context, call));
       });
       return;
     case 'changeMembers':
       // The round also covers calls that change nothing: a deposed leader must not report an outdated configuration.
       afterRound(context, leadership, () => {
-        changeMembers(leadership, served, call);
+        changeMembers(leadership, request, call);
       });
       return;
     case 'transferLeadership':
-      transferTo(context, served, call.to);
+      transferTo(context, request, call.to);
       return;
   }
 }
 
 /** Starts an acquire, or restarts it after the Expire or EndWait that it waited for is applied. */
-export function startAcquire(context: Context, leadership: Leadership, served: Served): void {
-  const { call } = served;
+export function startAcquire(context: Context, leadership: Leadership, request: LeaderRequest): void {
+  const { call } = request;
   assert(call.type === 'acquire', () => `expected an acquire, got ${call.type}`);
-  if (waitsForItsEnd(context, leadership, served)) return;
+  if (deferForEndWait(context, leadership, request)) return;
   const known = findRequest(context.lease, call.requestId);
-  const command = acquireCommand(context, served, call);
+  const command = acquireCommand(context, request, call);
   switch (known?.type) {
     case undefined: {
       if (diskIsLow(context)) {
         const floor = context.options.diskFloorBytes;
         const message = `less than ${floor} bytes are free on the leader, or on at least half of the voters`;
-        refuse(context, served, 'DISK_FULL', message);
+        reject(context, request, 'DISK_FULL', message);
         return;
       }
       const over = overMemoryQuota(context, leadership, command);
       if (over === undefined) break;
-      refuse(context, served, 'QUOTA_EXCEEDED', over);
+      reject(context, request, 'QUOTA_EXCEEDED', over);
       return;
     }
     case 'live': {
       // A repeated Acquire is a renewal and follows the same rules, because the client counts its deadline from this
       // call. It waits for an Expire in flight. Its own entry then confirms the leadership in place of a round.
-      const timed = timedOf(leadership.clock, known.lease);
-      if (timed.expiring !== undefined) {
-        timed.expiring.push(() => {
-          startAgain(context, leadership, served);
+      const timer = timerOf(leadership.clock, known.lease);
+      if (timer.expiring !== undefined) {
+        timer.expiring.push(() => {
+          startAgain(context, leadership, request);
         });
         return;
       }
@@ -191,68 +197,68 @@ export function startAcquire(context: Context, leadership: Leadership, served: S
     case 'waiting': {
       // A `queued` response promises nothing, so no entry is needed. If the domain is free, `offer` proposes the call.
       const difference = differenceOf(context.lease, command, known);
-      if (difference === undefined) holdCall(context, leadership, served, known.waiter);
-      else refuseReuse(context, served, difference);
+      if (difference === undefined) startLongPoll(context, leadership, request, known.waiter);
+      else rejectReuse(context, request, difference);
       return;
     }
     case 'finished':
       break;
   }
-  propose(context, leadership, command, served);
+  propose(context, leadership, command, request);
 }
 
 /**
  * Defers an acquire while an EndWait of its id is in flight, and returns whether it did. The EndWait revokes any grant
  * made in the meantime, so the client must not learn of one. The acquire restarts after the outcome.
  */
-function waitsForItsEnd(context: Context, leadership: Leadership, served: Served): boolean {
-  if (served.call.type !== 'acquire') return false;
-  const ending = leadership.waits.attachments.get(served.call.requestId)?.ending;
+function deferForEndWait(context: Context, leadership: Leadership, request: LeaderRequest): boolean {
+  if (request.call.type !== 'acquire') return false;
+  const ending = leadership.waits.tracked.get(request.call.requestId)?.ending;
   ending?.waiting.push(() => {
-    startAgain(context, leadership, served);
+    startAgain(context, leadership, request);
   });
   return ending !== undefined;
 }
 
-function startAgain(context: Context, leadership: Leadership, served: Served): void {
-  if (!served.done) startAcquire(context, leadership, served);
+function startAgain(context: Context, leadership: Leadership, request: LeaderRequest): void {
+  if (!request.done) startAcquire(context, leadership, request);
 }
 
 /** Returns the skip list and the timestamp for a command that may free `domain`. */
-function freeing(context: Context, leadership: Leadership, domain: Domain): Passing & Stamped {
-  return { detached: passedOver(context, leadership, nameOf(domain)), atUnixMs: context.time.unixMs };
+function handoffFields(context: Context, leadership: Leadership, domain: Domain): SkipList & Timestamped {
+  return { detached: waitersToSkip(context, leadership, nameOf(domain)), atUnixMs: context.time.unixMs };
 }
 
-function propose(context: Context, leadership: Leadership, command: Command, served: Served): void {
-  const effect = tryPropose(context, leadership, command, served);
-  if (effect.type !== 'proposed') rejected(context, leadership, served, effect);
+function propose(context: Context, leadership: Leadership, command: Command, request: LeaderRequest): void {
+  const effect = tryPropose(context, leadership, command, request);
+  if (effect.type !== 'proposed') rejected(context, leadership, request, effect);
 }
 
-function rejected(context: Context, leadership: Leadership, served: Served, effect: RaftEffect): void {
+function rejected(context: Context, leadership: Leadership, request: LeaderRequest, effect: RaftEffect): void {
   assert(effect.type === 'rejected', () => `a proposal had the unexpected effect ${effect.type}`);
   switch (effect.reason) {
     case 'uncommittedLimit': {
-      context.meter?.refused();
+      context.meter?.rejected();
       const most = context.options.maxUncommittedBytes;
       const limit =
-        served.call.type === 'acquire'
+        request.call.type === 'acquire'
           ? `${acquireBytes(context)} bytes wait to be committed, of ${most} at most: acquires are rejected first`
           : `${most} bytes wait to be committed`;
-      refuse(context, served, 'OVERLOADED', `more than ${limit}`);
+      reject(context, request, 'OVERLOADED', `more than ${limit}`);
       return;
     }
     case 'unappliedLimit':
-      context.meter?.refused();
-      refuse(
+      context.meter?.rejected();
+      reject(
         context,
-        served,
+        request,
         'OVERLOADED',
         `more than ${context.options.maxUnappliedEntries} entries wait to be applied`,
       );
       return;
     case 'transferring':
       // The transfer ends within an election timeout. The request then starts here, or is routed to the new leader.
-      leadership.waiting.push(served);
+      leadership.waiting.push(request);
       return;
     case 'notLeader':
     case 'termChanged':
@@ -264,13 +270,13 @@ function rejected(context: Context, leadership: Leadership, served: Served, effe
 }
 
 /** Responds to the request of an applied entry. A grant or a queued request may have to wait longer. */
-export function answerEntry(context: Context, leadership: Leadership, entry: PendingEntry, applied: Applied): void {
-  const { served } = entry;
-  if (served === undefined || served.done) return;
+export function respondToEntry(context: Context, leadership: Leadership, entry: PendingEntry, applied: Applied): void {
+  const { request } = entry;
+  if (request === undefined || request.done) return;
   const { result } = applied;
   // Another Acquire of this id may have been in flight when its EndWait was proposed. The EndWait revokes that grant.
-  if (result.type === 'granted' && waitsForItsEnd(context, leadership, served)) return;
-  if (result.type === 'granted') answerGranted(context, leadership, served, result.lease);
-  else if (result.type === 'queued') holdCall(context, leadership, served, result.waiter);
-  else answerResult(context, served, result);
+  if (result.type === 'granted' && deferForEndWait(context, leadership, request)) return;
+  if (result.type === 'granted') respondGranted(context, leadership, request, result.lease);
+  else if (result.type === 'queued') startLongPoll(context, leadership, request, result.waiter);
+  else respondWithResult(context, request, result);
 }

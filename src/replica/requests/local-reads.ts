@@ -6,7 +6,7 @@ import type { Context, LocalReads } from '../state.js';
 import type { CallId, CallResult } from '../types.js';
 import { appliedRevision } from '../watch/subscriptions.js';
 import { headerOf } from './header.js';
-import { domainAnswer, listAnswer } from './local-responses.js';
+import { getResponse, listResponse } from './local-responses.js';
 import { pace, readCost } from './pacing.js';
 
 /** Returns the state for a node with no open reads. */
@@ -18,8 +18,8 @@ export function createLocalReads(hashBudget: number): LocalReads {
 export function takeLocalRead(context: Context, id: CallId, call: Call): boolean {
   if (call.type === 'getStateHash') takeHash(context, id);
   else if (call.type === 'get' && call.freshness === 'local')
-    read(context, id, () => domainAnswer(context, call.domain));
-  else if (call.type === 'list' && call.freshness === 'local') read(context, id, () => listAnswer(context, call));
+    read(context, id, () => getResponse(context, call.domain));
+  else if (call.type === 'list' && call.freshness === 'local') read(context, id, () => listResponse(context, call));
   else return false;
   return true;
 }

@@ -20,20 +20,20 @@ import { coolDownLeftMs } from '../expiry/cool-down.js';
 import { historyAlarms } from '../health/alarms.js';
 import { directoryAlarms } from '../health/failure-detector.js';
 import { limitsAlarm, sharedLimits } from '../limits.js';
-import { configurationInForce, listedMembers } from '../membership/current.js';
+import { currentConfiguration, listedMembers } from '../membership/current.js';
 import type { Context } from '../state.js';
 import type { CallResult } from '../types.js';
 import { domainBytes } from './sizes.js';
 import { leaseState, leaseView, waiterView } from './views.js';
 
 /** The response to a cheap local call; undefined for any other. */
-export function answerHere(context: Context, call: Call): CallResult | undefined {
-  const answer = answerFor(context, call);
+export function localResult(context: Context, call: Call): CallResult | undefined {
+  const answer = localResponse(context, call);
   if (answer === undefined) return undefined;
   return { type: 'answer', answer, revision: revisionAt(context.genesis.history, context.applied) };
 }
 
-function answerFor(context: Context, call: Call): Answer | undefined {
+function localResponse(context: Context, call: Call): Answer | undefined {
   switch (call.type) {
     case 'getStatus':
       return status(context);
@@ -56,13 +56,13 @@ function answerFor(context: Context, call: Call): Answer | undefined {
 }
 
 /** One domain with its waiters. */
-export function domainAnswer(context: Context, domain: Domain): GetAnswer {
+export function getResponse(context: Context, domain: Domain): GetAnswer {
   const waiters = queueOf(context.lease, domain).slice(0, SHOWN_WAITERS).map(waiterView);
   return { type: 'get', ...domainView(context, domain), waiters };
 }
 
 /** A page of domains. It ends at `pageSize` domains or at the byte budget, but never before its first domain. */
-export function listAnswer(context: Context, { prefix, after, pageSize }: ListCall): ListAnswer {
+export function listResponse(context: Context, { prefix, after, pageSize }: ListCall): ListAnswer {
   const names = listNames(context.lease, prefix, after, pageSize + 1);
   const domains: DomainView[] = [];
   let bytes = 0;
@@ -110,9 +110,9 @@ function status(context: Context): GetStatusAnswer {
     alarms: [
       ...context.alarms.values(),
       ...historyAlarms(context),
-      ...noMemberAlarm(context),
+      ...notMemberAlarm(context),
       ...directoryAlarms(context),
-      ...holdAlarm(context),
+      ...grantFreezeAlarm(context),
       ...otherLimits(context),
     ],
     limits: sharedLimits(context.lease.limits),
@@ -120,7 +120,7 @@ function status(context: Context): GetStatusAnswer {
 }
 
 /** Reports the remaining time of the grant freeze. Only the leader knows it. */
-function holdAlarm({ lease, leadership, genesis, time }: Context): readonly string[] {
+function grantFreezeAlarm({ lease, leadership, genesis, time }: Context): readonly string[] {
   if (!lease.holding || leadership?.ready === undefined) return [];
   const left = Math.max(0, Math.ceil(genesis.holdMs - (time.nowMs - leadership.ready.since)));
   return [
@@ -136,7 +136,7 @@ function otherLimits({ options, lease }: Context): readonly string[] {
 /** Returns the members of the current configuration. Only the leader knows their reachability and lag. */
 export function memberViews(context: Context): MemberView[] {
   const { raft, options } = context;
-  const { voters, outgoing } = configurationInForce(context);
+  const { voters, outgoing } = currentConfiguration(context);
   const seen = followers(raft);
   const last = lastIndex(raft);
   return listedMembers(context).map(({ node, directory, peerAddress }) => {
@@ -153,7 +153,7 @@ export function memberViews(context: Context): MemberView[] {
 }
 
 /** Tells the operator what to do if this node has the cluster's Genesis but is not a member, as far as it knows. */
-function noMemberAlarm({ raft, options }: Context): readonly string[] {
+function notMemberAlarm({ raft, options }: Context): readonly string[] {
   const { node, directory } = options.self;
   if (isMember(raft)) return [];
   return [

@@ -9,11 +9,16 @@ import { requestFootprint } from '../../lease/footprint.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
 import { uncommittedBytes } from '../../raft/view.js';
-import type { Context, Leadership, PendingEntry, Served } from '../state.js';
+import type { Context, Leadership, PendingEntry, LeaderRequest } from '../state.js';
 import { countFreeing, freedBy } from '../waiters/skip.js';
 
 /** Proposes the command of `request`. Returns the Raft core's `proposed` or `rejected` effect. */
-export function tryPropose(context: Context, leadership: Leadership, command: Command, served: Served): RaftEffect {
+export function tryPropose(
+  context: Context,
+  leadership: Leadership,
+  command: Command,
+  request: LeaderRequest,
+): RaftEffect {
   const payload = context.codec.encode(command);
   const uncommitted = uncommittedBytes(context.raft);
   if (command.type === 'acquire' && uncommitted > 0 && uncommitted + payload.length > acquireBytes(context)) {
@@ -23,11 +28,11 @@ export function tryPropose(context: Context, leadership: Leadership, command: Co
   const [effect] = effects;
   assert(effects.length === 1 && effect !== undefined, 'a proposal has one immediate effect');
   if (effect.type === 'proposed') {
-    served.proposed = true;
+    request.proposed = true;
     if (command.type === 'acquire') leadership.proposedFootprint += requestFootprint(command);
     const frees = freedBy(command);
     const at = context.time.nowMs;
-    leadership.pending.set(effect.index, { term: effect.term, command, at, served, resume: undefined, frees });
+    leadership.pending.set(effect.index, { term: effect.term, command, at, request, resume: undefined, frees });
     context.meter?.proposed();
     countFreeing(leadership, frees, 1);
   }
@@ -40,16 +45,16 @@ export function acquireBytes({ options }: Context): number {
 }
 
 /** Proposes the Acquire of a waiter's long poll. Returns false if the proposal was rejected. */
-export function proposeAcquire(context: Context, leadership: Leadership, served: Served): boolean {
-  assert(served.call.type === 'acquire', () => `expected an acquire, got ${served.call.type}`);
-  const command = acquireCommand(context, served, served.call);
-  return tryPropose(context, leadership, command, served).type === 'proposed';
+export function proposeAcquire(context: Context, leadership: Leadership, request: LeaderRequest): boolean {
+  assert(request.call.type === 'acquire', () => `expected an acquire, got ${request.call.type}`);
+  const command = acquireCommand(context, request, request.call);
+  return tryPropose(context, leadership, command, request).type === 'proposed';
 }
 
 /** Builds the command for an acquire call, with the leader's current wall clock. */
-export function acquireCommand(context: Context, served: Served, call: AcquireCall): AcquireCommand {
+export function acquireCommand(context: Context, request: LeaderRequest, call: AcquireCall): AcquireCommand {
   const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision } = call;
-  const { principal } = served;
+  const { principal } = request;
   return {
     type: 'acquire',
     domain,
@@ -62,13 +67,13 @@ export function acquireCommand(context: Context, served: Served, call: AcquireCa
     slots,
     seenRevision,
     atUnixMs: context.time.unixMs,
-    owner: ownerOf(served),
+    owner: ownerOf(request),
     principal: principal.name,
   };
 }
 
 /** Returns the subject that the request's id is bound to, or '' if the client is not authenticated. */
-export function ownerOf({ principal }: Served): string {
+export function ownerOf({ principal }: LeaderRequest): string {
   return principal.authenticated ? principal.name : '';
 }
 
@@ -90,7 +95,7 @@ export function proposeInternal(
   const payload = context.codec.encode(command);
   const [effect] = step(context.raft, { type: 'propose', payload, onlyInTerm: leadership.term, exempt });
   if (effect?.type !== 'proposed') return undefined;
-  const entry: PendingEntry = { term: effect.term, command, at: context.time.nowMs, served: undefined, resume, frees };
+  const entry: PendingEntry = { term: effect.term, command, at: context.time.nowMs, request: undefined, resume, frees };
   leadership.pending.set(effect.index, entry);
   context.meter?.proposed();
   countFreeing(leadership, frees, 1);

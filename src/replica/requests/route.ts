@@ -9,21 +9,21 @@ import { failure, type Failure, type Reason } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
 import {
   ACQUIRE_SHARE,
-  ANSWER_BEFORE_DEADLINE_MS,
-  HOLD_WITHOUT_LEADER_MS,
-  MAX_HOLD_MS,
-  MEMBER_CHANGE_HOLD_MS,
+  RESPOND_BEFORE_DEADLINE_MS,
+  MAX_PARKED_MS,
+  MAX_LONG_POLL_MS,
+  MEMBER_CHANGE_POLL_MS,
 } from '../../base/limits.js';
 import { revisionAt } from '../../base/revision.js';
 import { commitIndex, isMember, lastIndex, leaderOf } from '../../raft/view.js';
 import { callFootprint, countCall, overCallLimit } from '../health/memory.js';
-import { type Context, type EntryCall, failed, type Served } from '../state.js';
+import { type Context, type ClientRequest, failed, type LeaderRequest } from '../state.js';
 import { dropDue, setDue, takeDue } from '../timer-wheel.js';
 import type { CallId, CallResult, Event } from '../types.js';
 import { serve } from './dispatch.js';
 import { headerOf } from './header.js';
 import { takeLocalRead } from './local-reads.js';
-import { answerHere } from './local-responses.js';
+import { localResult } from './local-responses.js';
 import { abandon } from './respond.js';
 
 /** The delay before a call is forwarded again after `notLeader` or a lost forwarding stream, in milliseconds. */
@@ -33,17 +33,17 @@ const RETRY_FORWARD_MS = 20;
  * The leader may keep a long poll open until `respondBy`, when other calls time out. Its response then still has to
  * reach this node. Such a call therefore times out later, by this fraction of the margin before its deadline.
  */
-const HOLD_MARGIN = 0.4;
+const LONG_POLL_MARGIN = 0.4;
 
 /** Calls that a node never retries. After an unknown outcome, the operator should inspect the cluster first. */
-const OPERATORS_CALLS: ReadonlySet<Call['type']> = new Set(['forceRelease', 'transferLeadership', 'changeLimits']);
+const OPERATOR_CALLS: ReadonlySet<Call['type']> = new Set(['forceRelease', 'transferLeadership', 'changeLimits']);
 
 /** Accepts a client's call. Responds to it locally if possible, and otherwise routes it. */
-export function takeCall(context: Context, event: Extract<Event, { type: 'call' }>): void {
+export function acceptCall(context: Context, event: Extract<Event, { type: 'call' }>): void {
   const { id, principal, timeoutMs, call } = event;
   assert(!context.calls.has(id), () => `call ${id} is already open`);
   if (takeLocalRead(context, id, call)) return;
-  const here = answerHere(context, call);
+  const here = localResult(context, call);
   if (here !== undefined) {
     deliver(context, id, here);
     return;
@@ -59,89 +59,91 @@ export function takeCall(context: Context, event: Extract<Event, { type: 'call' 
     return;
   }
   const { nowMs } = context.time;
-  const marginMs = Math.min(ANSWER_BEFORE_DEADLINE_MS, timeoutMs / 4);
-  const answerBy = nowMs + timeoutMs - marginMs;
-  const entry: EntryCall = {
+  const marginMs = Math.min(RESPOND_BEFORE_DEADLINE_MS, timeoutMs / 4);
+  const respondBy = nowMs + timeoutMs - marginMs;
+  const clientRequest: ClientRequest = {
     id,
     principal,
-    call: stamped(context, call as ForwardableCall),
-    answerBy,
-    giveUpAt: call.type === 'acquire' || call.type === 'changeMembers' ? answerBy + marginMs * HOLD_MARGIN : answerBy,
+    call: withSeenRevision(context, call as ForwardableCall),
+    respondBy,
+    giveUpAt:
+      call.type === 'acquire' || call.type === 'changeMembers' ? respondBy + marginMs * LONG_POLL_MARGIN : respondBy,
     deadline: nowMs + timeoutMs,
-    holdUntil: holdUntil(call, nowMs, answerBy),
+    holdUntil: holdUntil(call, nowMs, respondBy),
     footprint,
     attempted: false,
     at: { type: 'held', since: nowMs, notBefore: nowMs },
     dueAt: Infinity,
   };
-  context.calls.set(id, entry);
-  countCall(context, entry, 1);
-  context.held++;
-  route(context, entry);
+  context.calls.set(id, clientRequest);
+  countCall(context, clientRequest, 1);
+  context.parked++;
+  route(context, clientRequest);
 }
 
 /** Returns the end of the long poll for a queued acquire or a membership change. Other calls have no long poll. */
-function holdUntil(call: Call, now: number, answerBy: number): number {
-  if (call.type === 'changeMembers') return Math.min(now + MEMBER_CHANGE_HOLD_MS, answerBy);
-  return call.type === 'acquire' ? Math.min(now + call.ttlMs / 2, now + MAX_HOLD_MS, answerBy) : now;
+function holdUntil(call: Call, now: number, respondBy: number): number {
+  if (call.type === 'changeMembers') return Math.min(now + MEMBER_CHANGE_POLL_MS, respondBy);
+  return call.type === 'acquire' ? Math.min(now + call.ttlMs / 2, now + MAX_LONG_POLL_MS, respondBy) : now;
 }
 
 /**
  * Sets a missing `seenRevision` to this node's commit revision. This happens once, before the first forward. A higher
  * value on a later forward could hide that the first copy took effect and its record was evicted.
  */
-function stamped(context: Context, call: ForwardableCall): ForwardableCall {
+function withSeenRevision(context: Context, call: ForwardableCall): ForwardableCall {
   if (call.type !== 'acquire' || call.seenRevision > 0) return call;
   return { ...call, seenRevision: revisionAt(context.genesis.history, commitIndex(context.raft)) };
 }
 
 /** Sends a parked call to the leader, or leaves it parked if the limits allow that. */
-export function route(context: Context, entry: EntryCall): void {
-  pass(context, entry);
-  if (context.calls.get(entry.id) === entry) setDue(context.callsDue, entry, lookAt(entry, context.time.nowMs));
+export function route(context: Context, clientRequest: ClientRequest): void {
+  forwardOrPark(context, clientRequest);
+  if (context.calls.get(clientRequest.id) === clientRequest)
+    setDue(context.callsDue, clientRequest, nextDueAt(clientRequest, context.time.nowMs));
 }
 
 /** Returns the time of the call's next timeout or retry. */
-function lookAt({ at, answerBy, giveUpAt }: EntryCall, now: number): number {
+function nextDueAt({ at, respondBy, giveUpAt }: ClientRequest, now: number): number {
   if (at.type !== 'held') return giveUpAt;
-  const until = Math.min(answerBy, at.since + HOLD_WITHOUT_LEADER_MS);
+  const until = Math.min(respondBy, at.since + MAX_PARKED_MS);
   return at.notBefore > now ? Math.min(at.notBefore, until) : until;
 }
 
-function pass(context: Context, entry: EntryCall): void {
-  const { at } = entry;
-  assert(at.type === 'held', () => `call ${entry.id} is routed while ${at.type}`);
+function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
+  const { at } = clientRequest;
+  assert(at.type === 'held', () => `call ${clientRequest.id} is routed while ${at.type}`);
   const { nowMs } = context.time;
   const { leadership } = context;
   if (leadership !== undefined) {
-    const served: Served = {
-      origin: { type: 'own', id: entry.id },
-      principal: entry.principal,
-      call: entry.call,
+    const request: LeaderRequest = {
+      origin: { type: 'own', id: clientRequest.id },
+      principal: clientRequest.principal,
+      call: clientRequest.call,
       arrivedAt: nowMs,
-      arrivedBehind: lastIndex(context.raft),
-      holdUntil: entry.holdUntil,
+      lastIndexAtArrival: lastIndex(context.raft),
+      holdUntil: clientRequest.holdUntil,
       proposed: false,
       done: false,
     };
-    context.held--;
-    entry.at = { type: 'served', served };
-    serve(context, leadership, served);
+    context.parked--;
+    clientRequest.at = { type: 'served', request };
+    serve(context, leadership, request);
     return;
   }
   const leader = leaderOf(context.raft);
   if (leader !== undefined && leader.node !== context.options.self.node && at.notBefore <= nowMs) {
-    context.held--;
-    entry.at = { type: 'forwarded', to: leader.node };
-    const { id, principal, call } = entry;
+    context.parked--;
+    clientRequest.at = { type: 'forwarded', to: leader.node };
+    const { id, principal, call } = clientRequest;
     context.out.push({
       type: 'forward',
       to: leader.node,
       id,
       term: context.raft.hard.term,
       principal,
-      timeoutMs: Math.max(1, entry.deadline - nowMs),
-      holdMs: Math.max(0, entry.holdUntil - nowMs),
+      timeoutMs: Math.max(1, clientRequest.deadline - nowMs),
+      holdMs: Math.max(0, clientRequest.holdUntil - nowMs),
       call,
     });
     return;
@@ -149,21 +151,27 @@ function pass(context: Context, entry: EntryCall): void {
   if (leader === undefined && !isMember(context.raft)) {
     // No leader will contact a node that is not a member, so parking the call is pointless.
     const { node } = context.options.self;
-    finish(context, entry.id);
-    const outcome = entry.attempted ? 'unknown' : 'not-done';
-    fail(context, entry.id, 'NO_LEADER', `node ${node} is not a member of the cluster: call another node`, outcome);
+    finish(context, clientRequest.id);
+    const outcome = clientRequest.attempted ? 'unknown' : 'not-done';
+    fail(
+      context,
+      clientRequest.id,
+      'NO_LEADER',
+      `node ${node} is not a member of the cluster: call another node`,
+      outcome,
+    );
     return;
   }
   const { maxHeldCalls } = context.options;
-  const most = entry.call.type === 'acquire' ? Math.ceil(maxHeldCalls * ACQUIRE_SHARE) : maxHeldCalls;
-  if (context.held > most) {
-    finish(context, entry.id);
+  const most = clientRequest.call.type === 'acquire' ? Math.ceil(maxHeldCalls * ACQUIRE_SHARE) : maxHeldCalls;
+  if (context.parked > most) {
+    finish(context, clientRequest.id);
     fail(
       context,
-      entry.id,
+      clientRequest.id,
       'TOO_MANY_HELD_CALLS',
       `node ${context.options.self.node} knows no leader and already has ${most} calls waiting for one`,
-      entry.attempted ? 'unknown' : 'not-done',
+      clientRequest.attempted ? 'unknown' : 'not-done',
     );
   }
 }
@@ -174,29 +182,30 @@ function pass(context: Context, entry: EntryCall): void {
 export function routeAll(context: Context): void {
   const leader = leaderOf(context.raft)?.node;
   const leads = context.leadership !== undefined;
-  for (const entry of context.calls.values()) {
+  for (const clientRequest of context.calls.values()) {
     // A transfer request gets its response from the old leader, once the new one is elected.
-    if (entry.call.type === 'transferLeadership' && entry.at.type !== 'held') continue;
-    if (entry.at.type === 'forwarded' && (leads || (leader !== undefined && entry.at.to !== leader))) {
-      context.out.push({ type: 'forwardCancel', to: entry.at.to, id: entry.id });
-      takeBack(context, entry, 'unknown', context.time.nowMs);
-    } else if (entry.at.type === 'held') route(context, entry);
+    if (clientRequest.call.type === 'transferLeadership' && clientRequest.at.type !== 'held') continue;
+    if (clientRequest.at.type === 'forwarded' && (leads || (leader !== undefined && clientRequest.at.to !== leader))) {
+      context.out.push({ type: 'forwardCancel', to: clientRequest.at.to, id: clientRequest.id });
+      reroute(context, clientRequest, 'unknown', context.time.nowMs);
+    } else if (clientRequest.at.type === 'held') route(context, clientRequest);
   }
 }
 
 /** Handles the result of a forwarded call. */
-export function takeForwardResult(context: Context, from: NodeId, id: CallId, result: CallResult): void {
-  const entry = context.calls.get(id);
-  if (entry?.at.type !== 'forwarded' || entry.at.to !== from) return;
-  if (result.type === 'notLeader') takeBack(context, entry, result.outcome, context.time.nowMs + RETRY_FORWARD_MS);
-  else conclude(context, entry, result);
+export function handleForwardResult(context: Context, from: NodeId, id: CallId, result: CallResult): void {
+  const clientRequest = context.calls.get(id);
+  if (clientRequest?.at.type !== 'forwarded' || clientRequest.at.to !== from) return;
+  if (result.type === 'notLeader')
+    reroute(context, clientRequest, result.outcome, context.time.nowMs + RETRY_FORWARD_MS);
+  else conclude(context, clientRequest, result);
 }
 
 /** Handles the end of the forwarding stream to `node`. The calls in flight on it have an unknown outcome. */
 export function forwardLost(context: Context, node: NodeId): void {
-  for (const entry of context.calls.values()) {
-    if (entry.at.type === 'forwarded' && entry.at.to === node)
-      takeBack(context, entry, 'unknown', context.time.nowMs + RETRY_FORWARD_MS);
+  for (const clientRequest of context.calls.values()) {
+    if (clientRequest.at.type === 'forwarded' && clientRequest.at.to === node)
+      reroute(context, clientRequest, 'unknown', context.time.nowMs + RETRY_FORWARD_MS);
   }
 }
 
@@ -204,54 +213,54 @@ export function forwardLost(context: Context, node: NodeId): void {
  * Routes a call again after an attempt ended with `outcome`. The call keeps its request id, `seenRevision` and
  * deadline, so it still takes effect at most once. An operator's call is not retried; it fails with an unknown outcome.
  */
-function takeBack(context: Context, entry: EntryCall, outcome: Failure['outcome'], notBefore: number): void {
-  assert(entry.at.type !== 'held', () => `call ${entry.id} is rerouted while it is parked`);
-  if (outcome === 'unknown') entry.attempted = true;
-  if (OPERATORS_CALLS.has(entry.call.type)) {
-    finish(context, entry.id);
+function reroute(context: Context, clientRequest: ClientRequest, outcome: Failure['outcome'], notBefore: number): void {
+  assert(clientRequest.at.type !== 'held', () => `call ${clientRequest.id} is rerouted while it is parked`);
+  if (outcome === 'unknown') clientRequest.attempted = true;
+  if (OPERATOR_CALLS.has(clientRequest.call.type)) {
+    finish(context, clientRequest.id);
     fail(
       context,
-      entry.id,
+      clientRequest.id,
       'LEADER_CHANGED',
       'the leader changed while the call was in flight; check whether it took effect before you repeat it',
       'unknown',
     );
     return;
   }
-  entry.at = { type: 'held', since: context.time.nowMs, notBefore };
-  context.held++;
-  route(context, entry);
+  clientRequest.at = { type: 'held', since: context.time.nowMs, notBefore };
+  context.parked++;
+  route(context, clientRequest);
 }
 
 /** Drops a call without a response, and cancels it at the leader. */
 export function cancelCall(context: Context, id: CallId): void {
   context.localReads.open.delete(id);
-  const entry = context.calls.get(id);
-  if (entry === undefined) return;
+  const clientRequest = context.calls.get(id);
+  if (clientRequest === undefined) return;
   finish(context, id);
-  if (entry.at.type === 'forwarded') context.out.push({ type: 'forwardCancel', to: entry.at.to, id });
-  if (entry.at.type === 'served') abandon(context, entry.at.served);
+  if (clientRequest.at.type === 'forwarded') context.out.push({ type: 'forwardCancel', to: clientRequest.at.to, id });
+  if (clientRequest.at.type === 'served') abandon(context, clientRequest.at.request);
 }
 
 /** Fails the calls that have timed out and retries the parked calls that are due. Called at each tick. */
 export function scanCalls(context: Context): void {
   const { nowMs } = context.time;
-  for (const entry of takeDue(context.callsDue, nowMs, Infinity)) {
-    const { at } = entry;
-    const heldTooLong = at.type === 'held' && nowMs - at.since >= HOLD_WITHOUT_LEADER_MS;
-    if (nowMs >= (at.type === 'held' ? entry.answerBy : entry.giveUpAt) || heldTooLong) {
-      const mayBeInLog = at.type === 'forwarded' || (at.type === 'served' && at.served.proposed);
-      const outcome = entry.attempted || mayBeInLog ? 'unknown' : 'not-done';
-      cancelCall(context, entry.id);
-      const waited = heldTooLong ? `for ${HOLD_WITHOUT_LEADER_MS} ms` : 'until shortly before its deadline';
+  for (const clientRequest of takeDue(context.callsDue, nowMs, Infinity)) {
+    const { at } = clientRequest;
+    const heldTooLong = at.type === 'held' && nowMs - at.since >= MAX_PARKED_MS;
+    if (nowMs >= (at.type === 'held' ? clientRequest.respondBy : clientRequest.giveUpAt) || heldTooLong) {
+      const mayBeInLog = at.type === 'forwarded' || (at.type === 'served' && at.request.proposed);
+      const outcome = clientRequest.attempted || mayBeInLog ? 'unknown' : 'not-done';
+      cancelCall(context, clientRequest.id);
+      const waited = heldTooLong ? `for ${MAX_PARKED_MS} ms` : 'until shortly before its deadline';
       fail(
         context,
-        entry.id,
+        clientRequest.id,
         'NO_LEADER',
         `node ${context.options.self.node} waited ${waited} and no leader responded to the call`,
         outcome,
       );
-    } else if (at.type === 'held') route(context, entry);
+    } else if (at.type === 'held') route(context, clientRequest);
   }
 }
 
@@ -260,39 +269,39 @@ export function returnResults(context: Context): void {
   // A result may complete further requests. The array is drained whole, because repeated `shift` is slow on long
   // arrays.
   while (context.completed.length > 0) {
-    for (const { served, result } of context.completed.splice(0)) {
-      const { origin } = served;
-      if (origin.type === 'own') answerOwn(context, origin.id, result);
+    for (const { request, result } of context.completed.splice(0)) {
+      const { origin } = request;
+      if (origin.type === 'own') respondToOwnClient(context, origin.id, result);
       else context.out.push({ type: 'forwardResult', to: origin.node, id: origin.id, result });
     }
   }
 }
 
-function answerOwn(context: Context, id: CallId, result: CallResult): void {
-  const entry = context.calls.get(id);
-  if (entry === undefined) return;
+function respondToOwnClient(context: Context, id: CallId, result: CallResult): void {
+  const clientRequest = context.calls.get(id);
+  if (clientRequest === undefined) return;
   if (result.type === 'notLeader') {
-    takeBack(context, entry, result.outcome, context.time.nowMs);
+    reroute(context, clientRequest, result.outcome, context.time.nowMs);
     return;
   }
-  conclude(context, entry, result);
+  conclude(context, clientRequest, result);
 }
 
 /** Sends a call's result. A failure gets the outcome `unknown` if an earlier attempt may have reached a log. */
-function conclude(context: Context, entry: EntryCall, result: CallResult): void {
-  finish(context, entry.id);
-  if (result.type === 'failure' && entry.attempted)
-    deliver(context, entry.id, failed({ ...result.failure, outcome: 'unknown' }));
-  else deliver(context, entry.id, result);
+function conclude(context: Context, clientRequest: ClientRequest, result: CallResult): void {
+  finish(context, clientRequest.id);
+  if (result.type === 'failure' && clientRequest.attempted)
+    deliver(context, clientRequest.id, failed({ ...result.failure, outcome: 'unknown' }));
+  else deliver(context, clientRequest.id, result);
 }
 
 function finish(context: Context, id: CallId): void {
-  const entry = context.calls.get(id);
-  if (entry === undefined) return;
-  if (entry.at.type === 'held') context.held--;
+  const clientRequest = context.calls.get(id);
+  if (clientRequest === undefined) return;
+  if (clientRequest.at.type === 'held') context.parked--;
   context.calls.delete(id);
-  countCall(context, entry, -1);
-  dropDue(context.callsDue, entry);
+  countCall(context, clientRequest, -1);
+  dropDue(context.callsDue, clientRequest);
 }
 
 function deliver(context: Context, id: CallId, result: CallResult): void {

@@ -3,7 +3,7 @@ import type { EndedView, LeaseRef, LeaseState, LeaseView, WaiterView } from '../
 import { assert } from '../../base/assert.js';
 import type { RequestId } from '../../base/ids.js';
 import { describeEnd, endedRequest, findRequest, leaseOf, liveLease } from '../../lease/lookup.js';
-import { isForeign } from '../../lease/reuse.js';
+import { hasOtherOwner } from '../../lease/reuse.js';
 import type { State } from '../../lease/state.js';
 import type { Lease, Waiter } from '../../lease/types.js';
 
@@ -37,9 +37,9 @@ export function leaseState(state: State, ref: LeaseRef): LeaseState {
 /**
  * Whether the lease is live and bound to a subject other than `owner`. Domain and token are public and prove nothing.
  */
-export function isOthers(state: State, ref: LeaseRef, owner: string): boolean {
+export function belongsToOther(state: State, ref: LeaseRef, owner: string): boolean {
   const lease = liveLease(state, ref);
-  return lease !== undefined && isForeign(lease, { owner });
+  return lease !== undefined && hasOtherOwner(lease, { owner });
 }
 
 /**
@@ -47,7 +47,7 @@ export function isOthers(state: State, ref: LeaseRef, owner: string): boolean {
  * succeed.
  */
 export function renewedState(state: State, ref: LeaseRef, owner: string): LeaseState {
-  if (!isOthers(state, ref, owner)) return leaseState(state, ref);
+  if (!belongsToOther(state, ref, owner)) return leaseState(state, ref);
   const note = 'the lease belongs to another certificate subject';
   return { type: 'ended', ended: { lease: ref, reason: 'never_granted', by: '', note, currentToken: ref.token } };
 }

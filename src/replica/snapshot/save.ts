@@ -9,8 +9,8 @@ import { changedBytes, takeChanges } from '../../lease/records.js';
 import { entryAt } from '../../raft/log.js';
 import { step } from '../../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../../raft/types.js';
-import { configurationAt, handedIndex } from '../../raft/view.js';
-import { type Context, type CutState, log } from '../state.js';
+import { configurationAt, submittedIndex } from '../../raft/view.js';
+import { type Context, type SnapshotState, log } from '../state.js';
 
 /** The bytes counted for an entry in addition to its payload. */
 const ENTRY_OVERHEAD = 32;
@@ -18,53 +18,61 @@ const ENTRY_OVERHEAD = 32;
 const ENTRY_HEAP_BYTES = 170;
 
 /** Returns the snapshot state after startup or after an installed snapshot. */
-export function createCuts(snapshotIndex: number, anchorIndex: number): CutState {
+export function createSnapshotState(snapshotIndex: number, compactionIndex: number): SnapshotState {
   return {
     durable: snapshotIndex,
-    underWay: undefined,
+    inFlight: undefined,
     dirtySince: undefined,
-    keepFrom: anchorIndex + 1,
+    keepFrom: compactionIndex + 1,
     keptBytes: 0,
   };
 }
 
 /** Accounts for an applied entry. */
 export function entryApplied(context: Context, entry: Entry): void {
-  const { cuts } = context;
-  cuts.dirtySince ??= context.time.nowMs;
-  cuts.keptBytes += entry.payload.length + ENTRY_OVERHEAD;
+  const { snapshots } = context;
+  snapshots.dirtySince ??= context.time.nowMs;
+  snapshots.keptBytes += entry.payload.length + ENTRY_OVERHEAD;
 }
 
 /** Saves a snapshot if one is due. Must be called after this step's log writes are submitted. */
-export function cutIfDue(context: Context): void {
-  const { cuts, applied, options } = context;
-  if (cuts.underWay !== undefined || cuts.dirtySince === undefined || applied > handedIndex(context.raft)) return;
-  const aged = context.time.nowMs - cuts.dirtySince >= options.cutMs;
-  if (!aged && changedBytes(context.lease) < options.cutBytes) return;
+export function saveSnapshotIfDue(context: Context): void {
+  const { snapshots, applied, options } = context;
+  if (snapshots.inFlight !== undefined || snapshots.dirtySince === undefined || applied > submittedIndex(context.raft))
+    return;
+  const aged = context.time.nowMs - snapshots.dirtySince >= options.snapshotAfterMs;
+  if (!aged && changedBytes(context.lease) < options.snapshotAfterBytes) return;
   const { configuration, index } = configurationAt(context.raft, applied);
   const meta: SnapshotMeta = { index: applied, term: context.appliedTerm, configuration, configurationIndex: index };
   advanceKeepFrom(context);
-  cuts.dirtySince = undefined;
-  cuts.underWay = { meta, keepFrom: cuts.keepFrom };
-  context.out.push({ type: 'cut', cut: { meta, changes: takeChanges(context.lease), keepFrom: cuts.keepFrom } });
+  snapshots.dirtySince = undefined;
+  snapshots.inFlight = { meta, keepFrom: snapshots.keepFrom };
+  context.out.push({
+    type: 'saveSnapshot',
+    snapshot: { meta, changes: takeChanges(context.lease), keepFrom: snapshots.keepFrom },
+  });
 }
 
 /** Handles a snapshot that became durable. Only now may it be sent to followers, and the log before it be compacted. */
-export function cutWritten(context: Context, index: number): void {
-  const { cuts, raft } = context;
-  const { underWay } = cuts;
+export function snapshotWritten(context: Context, index: number): void {
+  const { snapshots, raft } = context;
+  const { inFlight } = snapshots;
   // A snapshot from the leader may have replaced the state in the meantime. The completed write is then obsolete.
-  if (underWay?.meta.index !== index) return;
-  cuts.underWay = undefined;
-  assert(index >= cuts.durable, () => `snapshot at ${index} is older than the durable one at ${cuts.durable}`);
-  cuts.durable = index;
-  step(raft, { type: 'snapshotTaken', meta: underWay.meta });
-  if (underWay.keepFrom > raft.log.anchor.index + 1) step(raft, { type: 'compact', index: underWay.keepFrom - 1 });
+  if (inFlight?.meta.index !== index) return;
+  snapshots.inFlight = undefined;
+  assert(
+    index >= snapshots.durable,
+    () => `snapshot at ${index} is older than the durable one at ${snapshots.durable}`,
+  );
+  snapshots.durable = index;
+  step(raft, { type: 'snapshotTaken', meta: inFlight.meta });
+  if (inFlight.keepFrom > raft.log.compactionPoint.index + 1)
+    step(raft, { type: 'compact', index: inFlight.keepFrom - 1 });
 }
 
 /** Resets the snapshot state after a received snapshot replaced the state and the log. */
-export function resetCuts(context: Context, meta: SnapshotMeta): void {
-  Object.assign(context.cuts, createCuts(meta.index, meta.index));
+export function resetSnapshotState(context: Context, meta: SnapshotMeta): void {
+  Object.assign(context.snapshots, createSnapshotState(meta.index, meta.index));
 }
 
 /**
@@ -73,7 +81,7 @@ export function resetCuts(context: Context, meta: SnapshotMeta): void {
  * entries exceed a separate limit, the transfer is aborted instead.
  */
 function advanceKeepFrom(context: Context): void {
-  const { cuts, options, outgoing, applied } = context;
+  const { snapshots, options, outgoing, applied } = context;
   let needed = Infinity;
   for (const [key, { index, keepUntil }] of outgoing) {
     if (keepUntil !== undefined && keepUntil <= context.time.nowMs) outgoing.delete(key);
@@ -96,18 +104,18 @@ function advanceKeepFrom(context: Context): void {
   const maxHeapBytes = Math.min(LOG_KEEP_HEAP_BYTES, options.memoryQuotaBytes);
   while (
     keepsMoreThan(context, options.logKeepBytes, maxHeapBytes) &&
-    cuts.keepFrom <= applied &&
-    cuts.keepFrom < needed
+    snapshots.keepFrom <= applied &&
+    snapshots.keepFrom < needed
   ) {
-    const entry = entryAt(context.raft.log, cuts.keepFrom);
-    assert(entry !== undefined, () => `kept entry ${cuts.keepFrom} is missing from the log`);
-    cuts.keptBytes -= entry.payload.length + ENTRY_OVERHEAD;
-    cuts.keepFrom = entry.index + 1;
+    const entry = entryAt(context.raft.log, snapshots.keepFrom);
+    assert(entry !== undefined, () => `kept entry ${snapshots.keepFrom} is missing from the log`);
+    snapshots.keptBytes -= entry.payload.length + ENTRY_OVERHEAD;
+    snapshots.keepFrom = entry.index + 1;
   }
 }
 
 /** Whether the kept log exceeds `maxBytes` on disk or `maxHeapBytes` in memory. */
-function keepsMoreThan({ cuts, applied }: Context, maxBytes: number, maxHeapBytes: number): boolean {
-  const entries = applied - cuts.keepFrom + 1;
-  return cuts.keptBytes > maxBytes || cuts.keptBytes + entries * ENTRY_HEAP_BYTES > maxHeapBytes;
+function keepsMoreThan({ snapshots, applied }: Context, maxBytes: number, maxHeapBytes: number): boolean {
+  const entries = applied - snapshots.keepFrom + 1;
+  return snapshots.keptBytes > maxBytes || snapshots.keptBytes + entries * ENTRY_HEAP_BYTES > maxHeapBytes;
 }

@@ -6,7 +6,7 @@
 import { assert } from '../../base/assert.js';
 import { revisionAt } from '../../base/revision.js';
 import { loadInSteps } from '../../lease/load.js';
-import { inForce, isVoter } from '../../raft/configuration.js';
+import { currentConfiguration, isVoter } from '../../raft/configuration.js';
 import { keyOf } from '../../raft/member.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect, Member } from '../../raft/types.js';
@@ -21,11 +21,11 @@ const KEEP_BEHIND = 2;
 export function sendSnapshot(context: Context, effect: Extract<RaftEffect, { type: 'sendSnapshot' }>): void {
   const { to, request } = effect;
   const key = keyOf(to);
-  context.outgoing.set(key, { to, index: context.cuts.durable, since: context.time.nowMs, keepUntil: undefined });
+  context.outgoing.set(key, { to, index: context.snapshots.durable, since: context.time.nowMs, keepUntil: undefined });
   // Only a learner's first snapshot is paced. If it needs another, compaction may have outrun the paced transfer.
   const first = context.leadership?.sentSnapshot.has(key) === false;
   context.leadership?.sentSnapshot.add(key);
-  const paced = first && !isVoter(inForce(context.raft.configurations), key);
+  const paced = first && !isVoter(currentConfiguration(context.raft.configurations), key);
   context.out.push({ type: 'sendSnapshot', to, term: context.raft.hard.term, request, paced });
 }
 
@@ -43,15 +43,15 @@ export function snapshotSent(context: Context, to: Member, index: number, ok: bo
 }
 
 /** Validates a received chunk and stages it. */
-export function takeChunk(context: Context, from: Member, chunk: SnapshotChunk): void {
+export function handleChunk(context: Context, from: Member, chunk: SnapshotChunk): void {
   const { term, request, sequence, meta, summary, records, total } = chunk;
   if (term < context.raft.hard.term) {
-    refuse(context, from, chunk, `a snapshot of term ${term}; this node is in term ${context.raft.hard.term}`);
+    rejectChunk(context, from, chunk, `a snapshot of term ${term}; this node is in term ${context.raft.hard.term}`);
     return;
   }
   if (isInstalling(context.raft)) {
     // A new transfer would clear the staged records, which the queued install is about to use.
-    refuse(context, from, chunk, 'a snapshot is being installed; send again when it is done');
+    rejectChunk(context, from, chunk, 'a snapshot is being installed; send again when it is done');
     return;
   }
   if (sequence === 0) {
@@ -68,7 +68,7 @@ export function takeChunk(context: Context, from: Member, chunk: SnapshotChunk):
     incoming.next !== sequence ||
     incoming.last !== undefined
   ) {
-    refuse(context, from, chunk, `chunk ${sequence} of transfer ${request} was not expected`);
+    rejectChunk(context, from, chunk, `chunk ${sequence} of transfer ${request} was not expected`);
     return;
   }
   incoming.next++;
@@ -76,7 +76,7 @@ export function takeChunk(context: Context, from: Member, chunk: SnapshotChunk):
   if (total !== undefined) {
     if (incoming.records.length !== total.count) {
       context.incoming = undefined;
-      refuse(
+      rejectChunk(
         context,
         from,
         chunk,
@@ -130,13 +130,13 @@ export function chunksEnded(context: Context, from: Member): void {
 }
 
 /** Drops the staged snapshot after the Raft core rejected it. */
-export function snapshotRefused(context: Context): void {
+export function snapshotRejected(context: Context): void {
   assert(context.incoming?.last !== undefined, 'the rejected snapshot was not staged');
   context.incoming = undefined;
 }
 
-function refuse(context: Context, from: Member, { term, request }: SnapshotChunk, reason: string): void {
+function rejectChunk(context: Context, from: Member, { term, request }: SnapshotChunk, reason: string): void {
   // The rejection closes the connection without a `chunksEnded` event, so the partial transfer must be dropped here.
   if (context.incoming?.term === term && context.incoming.request === request) chunksEnded(context, from);
-  context.out.push({ type: 'refuseChunks', from, reason });
+  context.out.push({ type: 'rejectChunks', from, reason });
 }

@@ -9,16 +9,16 @@
 import { BigMap } from '../../base/big-map.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
-import { currentToken, leaseInTheWay, queueOf, queues } from '../../lease/lookup.js';
-import { freePlace } from '../../lease/slots.js';
+import { currentToken, blockingLease, queueOf, queues } from '../../lease/lookup.js';
+import { firstFree } from '../../lease/slots.js';
 import type { Applied, Waiter } from '../../lease/types.js';
 import { afterRound } from '../expiry/renewal.js';
 import { proposeAcquire } from '../requests/propose.js';
-import { answerAcquire, answerGranted, answerNotGranted } from '../requests/respond.js';
+import { respondToAcquire, respondGranted, respondNotGranted } from '../requests/respond.js';
 import { endedView } from '../requests/views.js';
-import type { Attachment, Context, Leadership, Served, Waits } from '../state.js';
-import { createDueList } from '../timer-wheel.js';
-import { attach, attachmentOf, forget, lookAgain } from './tracker.js';
+import type { TrackedWaiter, Context, Leadership, LeaderRequest, Waits } from '../state.js';
+import { createTimerWheel } from '../timer-wheel.js';
+import { trackWaiter, trackedWaiterOf, untrackWaiter, reschedule } from './tracker.js';
 
 /** The interval at which rejected offers are retried, in milliseconds. */
 const RETRY_OFFER_MS = 20;
@@ -26,9 +26,9 @@ const RETRY_OFFER_MS = 20;
 /** Returns the state for a leader that tracks no waiters yet. */
 export function createWaits(): Waits {
   return {
-    attachments: new BigMap(),
+    tracked: new BigMap(),
     found: undefined,
-    due: createDueList(),
+    due: createTimerWheel(),
     freeing: new Map(),
     unoffered: new Set(),
     offeredAgainAt: 0,
@@ -39,12 +39,12 @@ export function createWaits(): Waits {
  * Inherits all waiters. Their waits and grace periods restart now. {@link trackInheritedWaiters} tracks them over
  * several ticks, because tracking a few hundred thousand at once would take almost an election timeout.
  */
-export function takeOverWaits({ lease, time }: Context, { waits }: Leadership): void {
+export function inheritWaiters({ lease, time }: Context, { waits }: Leadership): void {
   waits.found = { queues: queues(lease)[Symbol.iterator](), from: time.nowMs };
 }
 
 /** Tracks about `limit` more inherited waiters, one whole queue at a time. Called at each tick. */
-export function findWaiters(context: Context, leadership: Leadership, limit: number): void {
+export function trackInheritedWaiters(context: Context, leadership: Leadership, limit: number): void {
   const { waits } = leadership;
   for (let left = limit; waits.found !== undefined && left > 0;) {
     const next = waits.found.queues.next();
@@ -53,24 +53,24 @@ export function findWaiters(context: Context, leadership: Leadership, limit: num
       return;
     }
     const [name, queue] = next.value;
-    for (const waiter of queue) attachmentOf(context, leadership, waiter);
+    for (const waiter of queue) trackedWaiterOf(context, leadership, waiter);
     waits.unoffered.add(name);
     left -= queue.length;
   }
 }
 
 /** Keeps a waiter's call open as a long poll. If the domain is free, it is offered to the connected waiters. */
-export function holdCall(context: Context, leadership: Leadership, served: Served, waiter: Waiter): void {
-  const attachment = attachmentOf(context, leadership, waiter);
-  if (attachment.offered === served) attachment.offered = undefined;
-  attachment.calls.add(served);
-  lookAgain(context, leadership, attachment);
+export function startLongPoll(context: Context, leadership: Leadership, request: LeaderRequest, waiter: Waiter): void {
+  const trackedWaiter = trackedWaiterOf(context, leadership, waiter);
+  if (trackedWaiter.offered === request) trackedWaiter.offered = undefined;
+  trackedWaiter.calls.add(request);
+  reschedule(context, leadership, trackedWaiter);
   offer(context, leadership, waiter.domain);
 }
 
 /** Updates the waiters after an entry: tracks a new one, responds to those that left, and offers the freed domains. */
 export function settleWaits(context: Context, leadership: Leadership, applied: Applied, index: number): void {
-  if (applied.queued !== undefined) attach(context, leadership, applied.queued);
+  if (applied.queued !== undefined) trackWaiter(context, leadership, applied.queued);
   for (const waiter of applied.left) leave(context, leadership, applied, waiter, index);
   for (const { lease } of applied.ended) endWaitApplied(context, leadership, lease.requestId, index);
   for (const { lease } of applied.ended) offer(context, leadership, nameOf(lease.domain));
@@ -79,52 +79,52 @@ export function settleWaits(context: Context, leadership: Leadership, applied: A
 }
 
 /** Offers the free domains to their connected waiters after the grant freeze has ended. */
-export function holdEnded(context: Context, leadership: Leadership): void {
+export function grantFreezeEnded(context: Context, leadership: Leadership): void {
   for (const [name] of queues(context.lease)) offer(context, leadership, name);
 }
 
 /** Responds to the long polls of a waiter that left its queue, with or without a grant. */
 function leave(context: Context, leadership: Leadership, applied: Applied, waiter: Waiter, index: number): void {
   const { requestId } = waiter;
-  const attachment = attachmentOf(context, leadership, waiter);
+  const trackedWaiter = trackedWaiterOf(context, leadership, waiter);
   const lease = applied.granted.find((granted) => granted.requestId === requestId);
   if (lease === undefined) {
-    over(context, leadership, attachment, index);
+    respondEnded(context, leadership, trackedWaiter, index);
     return;
   }
   // The EndWait in flight will revoke this grant, so the client must not learn of it.
-  if (attachment.ending !== undefined) return;
-  forget(leadership, attachment);
+  if (trackedWaiter.ending !== undefined) return;
+  untrackWaiter(leadership, trackedWaiter);
   // The offered call gets its response from its own entry.
-  for (const served of attachment.calls) {
-    if (served === attachment.offered) continue;
-    whenConfirmed(context, leadership, served, index, () => {
-      answerGranted(context, leadership, served, lease);
+  for (const request of trackedWaiter.calls) {
+    if (request === trackedWaiter.offered) continue;
+    whenConfirmed(context, leadership, request, index, () => {
+      respondGranted(context, leadership, request, lease);
     });
   }
 }
 
 /** Handles an ended lease. Its waiter is still tracked only if it was granted while its EndWait was in flight. */
 function endWaitApplied(context: Context, leadership: Leadership, requestId: RequestId, index: number): void {
-  const attachment = leadership.waits.attachments.get(requestId);
-  if (attachment !== undefined) over(context, leadership, attachment, index);
+  const trackedWaiter = leadership.waits.tracked.get(requestId);
+  if (trackedWaiter !== undefined) respondEnded(context, leadership, trackedWaiter, index);
 }
 
 /** Responds to a waiter whose request the entry at `index` ended, before any grant was reported to the client. */
-function over(context: Context, leadership: Leadership, attachment: Attachment, index: number): void {
-  const { waiter, calls, offered, ending } = attachment;
+function respondEnded(context: Context, leadership: Leadership, trackedWaiter: TrackedWaiter, index: number): void {
+  const { waiter, calls, offered, ending } = trackedWaiter;
   const { requestId, domain } = waiter;
-  forget(leadership, attachment);
+  untrackWaiter(leadership, trackedWaiter);
   const ended = endedView(context.lease, requestId);
   // A Withdraw may have been applied before the EndWait.
-  const waitOver = ending?.over === true && ended.reason === 'left_queue';
-  for (const served of calls) {
-    if (served === offered) continue;
-    whenConfirmed(context, leadership, served, index, () => {
-      if (waitOver) answerNotGranted(context, served, 'wait_over', leaseInTheWay(context.lease, domain));
+  const waitOver = ending?.timedOut === true && ended.reason === 'left_queue';
+  for (const request of calls) {
+    if (request === offered) continue;
+    whenConfirmed(context, leadership, request, index, () => {
+      if (waitOver) respondNotGranted(context, request, 'wait_over', blockingLease(context.lease, domain));
       else {
         const now = currentToken(context.lease, ended.lease?.domain ?? domain);
-        answerAcquire(context, served, { type: 'ended', ended: { ...ended, currentToken: now } });
+        respondToAcquire(context, request, { type: 'ended', ended: { ...ended, currentToken: now } });
       }
     });
   }
@@ -139,14 +139,14 @@ function over(context: Context, leadership: Leadership, attachment: Attachment, 
 function whenConfirmed(
   context: Context,
   leadership: Leadership,
-  served: Served,
+  request: LeaderRequest,
   index: number,
-  answer: () => void,
+  respond: () => void,
 ): void {
-  if (index > served.arrivedBehind) answer();
+  if (index > request.lastIndexAtArrival) respond();
   else {
     afterRound(context, leadership, () => {
-      if (!served.done) answer();
+      if (!request.done) respond();
     });
   }
 }
@@ -156,19 +156,19 @@ function whenConfirmed(
  * happens when a handoff skipped the waiter, or after a grant freeze. Applying that entry triggers the next offer.
  */
 function offer(context: Context, leadership: Leadership, name: Domain): void {
-  const { attachments, unoffered } = leadership.waits;
+  const { tracked, unoffered } = leadership.waits;
   unoffered.delete(name);
   const queue = queueOf(context.lease, name);
-  if (queue.length === 0 || context.lease.holding || freePlace(context.lease, name) === undefined) return;
+  if (queue.length === 0 || context.lease.holding || firstFree(context.lease, name) === undefined) return;
   for (const { requestId } of queue) {
-    const attachment = attachments.get(requestId);
-    if (attachment === undefined || attachment.ending !== undefined) continue;
-    if (attachment.offered !== undefined) return;
-    const [served] = attachment.calls;
-    if (served === undefined) continue;
-    if (proposeAcquire(context, leadership, served)) {
-      attachment.offered = served;
-      lookAgain(context, leadership, attachment);
+    const trackedWaiter = tracked.get(requestId);
+    if (trackedWaiter === undefined || trackedWaiter.ending !== undefined) continue;
+    if (trackedWaiter.offered !== undefined) return;
+    const [request] = trackedWaiter.calls;
+    if (request === undefined) continue;
+    if (proposeAcquire(context, leadership, request)) {
+      trackedWaiter.offered = request;
+      reschedule(context, leadership, trackedWaiter);
     } else unoffered.add(name);
     return;
   }

@@ -12,10 +12,10 @@ import type { Domain, RequestId } from '../../base/ids.js';
 import { MAX_SKIPPED_WAITERS } from '../../base/limits.js';
 import type { Command } from '../../lease/commands.js';
 import { queueOf } from '../../lease/lookup.js';
-import { freePlaces } from '../../lease/slots.js';
+import { freeCount } from '../../lease/slots.js';
 import { batches } from '../batches.js';
 import type { Context, Leadership } from '../state.js';
-import { attachmentOf, isDetached } from './tracker.js';
+import { trackedWaiterOf, isDisconnected } from './tracker.js';
 
 /** The encoded size of one request id in a skip list, in bytes. */
 const ID_BYTES = 38;
@@ -28,18 +28,18 @@ export interface Freeing<T> {
 }
 
 /** Returns the skip list for an entry that frees `frees` domains or slots of `name`, based on the applied state. */
-export function passedOver(context: Context, leadership: Leadership, name: Domain, frees = 1): RequestId[] {
+export function waitersToSkip(context: Context, leadership: Leadership, name: Domain, frees = 1): RequestId[] {
   const detached: RequestId[] = [];
   const listed: RequestId[] = [];
   const queue = queueOf(context.lease, name);
   if (queue.length === 0) return listed;
-  let left = mayBeFree(context, leadership, name) + frees;
+  let left = maxFree(context, leadership, name) + frees;
   if (left === 0) return listed;
   for (const waiter of queue) {
     if (listed.length + detached.length === MAX_SKIPPED_WAITERS) break;
     const { requestId } = waiter;
-    const attachment = attachmentOf(context, leadership, waiter);
-    if (isDetached(context, attachment)) detached.push(requestId);
+    const trackedWaiter = trackedWaiterOf(context, leadership, waiter);
+    if (isDisconnected(context, trackedWaiter)) detached.push(requestId);
     else {
       listed.push(...detached.splice(0));
       left--;
@@ -51,8 +51,8 @@ export function passedOver(context: Context, leadership: Leadership, name: Domai
 }
 
 /** Returns the maximum number of domains or slots of `name` that are free once the entries in flight are applied. */
-export function mayBeFree({ lease }: Context, { waits }: Leadership, name: Domain): number {
-  return freePlaces(lease, name) + (waits.freeing.get(name) ?? 0);
+export function maxFree({ lease }: Context, { waits }: Leadership, name: Domain): number {
+  return freeCount(lease, name) + (waits.freeing.get(name) ?? 0);
 }
 
 /** Returns the name in which a client's command may free a domain or slot, or remove a waiter. */
@@ -94,7 +94,7 @@ export function* freeingBatches<T>(
     else these.push(item);
   }
   const all = [...byName].flatMap(([name, these]) => {
-    const detached = passedOver(context, leadership, name, frees(name, these.length));
+    const detached = waitersToSkip(context, leadership, name, frees(name, these.length));
     return these.map((item): Freeing<T> => ({ item, name, detached }));
   });
   const bytes = ({ item, name, detached }: Freeing<T>, before: Freeing<T> | undefined): number =>

@@ -1,28 +1,34 @@
 /** Tracks each waiter at the leader: its open calls and its next timeout. */
 import { assert } from '../../base/assert.js';
 import type { Waiter } from '../../lease/types.js';
-import type { Attachment, Context, Leadership, Served } from '../state.js';
+import type { TrackedWaiter, Context, Leadership, LeaderRequest } from '../state.js';
 import { dropDue, setDue } from '../timer-wheel.js';
 
 /** Starts tracking a waiter that was just queued. */
-export function attach(context: Context, leadership: Leadership, waiter: Waiter): void {
-  begin(context, leadership, waiter, true, context.time.nowMs);
+export function trackWaiter(context: Context, leadership: Leadership, waiter: Waiter): void {
+  createTracked(context, leadership, waiter, true, context.time.nowMs);
 }
 
 /** Returns the leader's record of a waiter. Creates it if the waiter is inherited and not tracked yet. */
-export function attachmentOf(context: Context, leadership: Leadership, waiter: Waiter): Attachment {
-  const { attachments, found } = leadership.waits;
-  const known = attachments.get(waiter.requestId);
+export function trackedWaiterOf(context: Context, leadership: Leadership, waiter: Waiter): TrackedWaiter {
+  const { tracked, found } = leadership.waits;
+  const known = tracked.get(waiter.requestId);
   if (known !== undefined) return known;
   assert(found !== undefined, () => `waiter ${waiter.requestId} is not tracked by the leader`);
-  return begin(context, leadership, waiter, false, found.from);
+  return createTracked(context, leadership, waiter, false, found.from);
 }
 
-function begin(context: Context, leadership: Leadership, waiter: Waiter, seen: boolean, from: number): Attachment {
+function createTracked(
+  context: Context,
+  leadership: Leadership,
+  waiter: Waiter,
+  seen: boolean,
+  from: number,
+): TrackedWaiter {
   const { requestId, waitMs } = waiter;
-  const { attachments } = leadership.waits;
-  assert(!attachments.has(requestId), () => `waiter ${requestId} is already tracked`);
-  const attachment: Attachment = {
+  const { tracked } = leadership.waits;
+  assert(!tracked.has(requestId), () => `waiter ${requestId} is already tracked`);
+  const trackedWaiter: TrackedWaiter = {
     waiter,
     calls: new Set(),
     silentSince: from,
@@ -32,47 +38,50 @@ function begin(context: Context, leadership: Leadership, waiter: Waiter, seen: b
     ending: undefined,
     dueAt: Infinity,
   };
-  attachments.set(requestId, attachment);
-  lookAgain(context, leadership, attachment);
-  return attachment;
+  tracked.set(requestId, trackedWaiter);
+  reschedule(context, leadership, trackedWaiter);
+  return trackedWaiter;
 }
 
 /** Stops tracking a waiter. */
-export function forget({ waits }: Leadership, attachment: Attachment): void {
-  waits.attachments.delete(attachment.waiter.requestId);
-  dropDue(waits.due, attachment);
+export function untrackWaiter({ waits }: Leadership, trackedWaiter: TrackedWaiter): void {
+  waits.tracked.delete(trackedWaiter.waiter.requestId);
+  dropDue(waits.due, trackedWaiter);
 }
 
 /** Removes an ended call from its waiter's long polls. The grace period counts from the end of the last one. */
-export function letGo(context: Context, leadership: Leadership, served: Served): void {
-  if (served.call.type !== 'acquire') return;
-  const attachment = leadership.waits.attachments.get(served.call.requestId);
-  if (attachment?.calls.delete(served) !== true) return;
-  attachment.silentSince = context.time.nowMs;
-  attachment.seen = true;
-  if (attachment.offered === served) attachment.offered = undefined;
-  lookAgain(context, leadership, attachment);
+export function removeLongPoll(context: Context, leadership: Leadership, request: LeaderRequest): void {
+  if (request.call.type !== 'acquire') return;
+  const trackedWaiter = leadership.waits.tracked.get(request.call.requestId);
+  if (trackedWaiter?.calls.delete(request) !== true) return;
+  trackedWaiter.silentSince = context.time.nowMs;
+  trackedWaiter.seen = true;
+  if (trackedWaiter.offered === request) trackedWaiter.offered = undefined;
+  reschedule(context, leadership, trackedWaiter);
 }
 
 /** Whether the waiter would not learn of a grant. An inherited waiter counts as connected during its grace period. */
-export function isDetached({ time, options }: Context, { calls, seen, silentSince, ending }: Attachment): boolean {
+export function isDisconnected(
+  { time, options }: Context,
+  { calls, seen, silentSince, ending }: TrackedWaiter,
+): boolean {
   if (ending !== undefined) return true;
   return calls.size === 0 && (seen || time.nowMs - silentSince >= options.waiterGraceMs);
 }
 
 /** Schedules the waiter's next timeout. Must be called after each change to its record. */
-export function lookAgain({ options }: Context, { waits }: Leadership, attachment: Attachment): void {
-  const { calls, seen, silentSince, waitUntil, offered, ending } = attachment;
+export function reschedule({ options }: Context, { waits }: Leadership, trackedWaiter: TrackedWaiter): void {
+  const { calls, seen, silentSince, waitUntil, offered, ending } = trackedWaiter;
   // No timeout may send a response while the EndWait is in flight.
   if (ending !== undefined) {
-    dropDue(waits.due, attachment);
+    dropDue(waits.due, trackedWaiter);
     return;
   }
   let at = Infinity;
-  for (const served of calls) if (served !== offered) at = Math.min(at, served.holdUntil);
+  for (const request of calls) if (request !== offered) at = Math.min(at, request.holdUntil);
   if (offered === undefined) {
     if (calls.size > 0 || seen) at = Math.min(at, waitUntil);
     if (calls.size === 0) at = Math.min(at, silentSince + options.waiterGraceMs);
   }
-  setDue(waits.due, attachment, at);
+  setDue(waits.due, trackedWaiter, at);
 }

@@ -19,8 +19,8 @@ import {
   remember,
   type RevisionChanges,
 } from './event-buffer.js';
-import { next, type Watcher, type Watching } from './state.js';
-import { appliedRevision, sendNews } from './subscriptions.js';
+import { next, type Watcher, type WatchState } from './state.js';
+import { appliedRevision, sendMessage } from './subscriptions.js';
 
 /** The revisions that one watcher reads in a turn, and that all watchers together read in a step. */
 const READ_A_TURN = 2_000;
@@ -65,13 +65,13 @@ export function deliverChanges(context: Context): void {
 }
 
 /** Marks an up-to-date watcher as behind, because an event at `revision` matches its prefix. */
-function wake(watching: Watching, watcher: Watcher, revision: Revision): void {
+function wake(watching: WatchState, watcher: Watcher, revision: Revision): void {
   if (watcher.behind || watcher.from > revision) return;
   watcher.from = revision;
   setBehind(watching, watcher);
 }
 
-function setBehind(watching: Watching, watcher: Watcher): void {
+function setBehind(watching: WatchState, watcher: Watcher): void {
   watcher.behind = true;
   if (watcher.ready) watching.due.add(watcher);
 }
@@ -82,7 +82,7 @@ function deliver(context: Context, watcher: Watcher): number {
   const { ring } = watching;
   assert(watcher.behind && watcher.ready, () => `watch ${watcher.id} is not due for delivery`);
   if (watcher.from < ring.oldest) {
-    sendNews(context, watcher, appliedRevision(context), { type: 'compacted', oldest: ring.oldest });
+    sendMessage(context, watcher, appliedRevision(context), { type: 'compacted', oldest: ring.oldest });
     return 1;
   }
   const { batchBytes, messageBytes } = options.watch;
@@ -105,7 +105,7 @@ function deliver(context: Context, watcher: Watcher): number {
     watcher.skip = 0;
   }
   const complete = watcher.behind ? ((watcher.from - 1) as Revision) : appliedRevision(context);
-  if (events.length > 0) sendNews(context, watcher, complete, { type: 'events', events });
+  if (events.length > 0) sendMessage(context, watcher, complete, { type: 'events', events });
   return read + 1;
 }
 
@@ -127,7 +127,7 @@ function sendPart(context: Context, watcher: Watcher, of: RevisionChanges, skip:
   assert(read < of.changes.length, () => `revision ${of.revision} was split although it fits into one message`);
   watcher.from = of.revision;
   watcher.skip = read;
-  sendNews(context, watcher, (of.revision - 1) as Revision, { type: 'events', events });
+  sendMessage(context, watcher, (of.revision - 1) as Revision, { type: 'events', events });
   return 1;
 }
 

@@ -22,7 +22,7 @@ export interface Watcher {
 }
 
 /** The watches of one node. */
-export interface Watching {
+export interface WatchState {
   readonly ring: ChangeRing;
   readonly watchers: Map<WatchId, Watcher>;
   /**
@@ -40,7 +40,7 @@ export interface Watching {
 }
 
 /** Returns the state without watchers. The ring starts at the revision after `applied`. */
-export function createWatching(applied: Revision, { batchBytes, messageBytes }: WatchLimits): Watching {
+export function createWatchState(applied: Revision, { batchBytes, messageBytes }: WatchLimits): WatchState {
   // A split revision is sent in messages of its own. This limit ensures that the current batch is empty at that point.
   assert(
     batchBytes <= messageBytes,
@@ -64,7 +64,7 @@ export function next(revision: Revision): Revision {
 }
 
 /** Ends a watch. Its stream counts against the quota until it is closed. */
-export function dropWatcher(watching: Watching, watcher: Watcher): void {
+export function dropWatcher(watching: WatchState, watcher: Watcher): void {
   const { id, prefix } = watcher;
   watching.watchers.delete(id);
   watching.due.delete(watcher);
@@ -78,7 +78,7 @@ export function dropWatcher(watching: Watching, watcher: Watcher): void {
 }
 
 /** Registers a watcher for delivery. */
-export function addWatcher({ watchers, due, byPrefix, prefixLengths }: Watching, watcher: Watcher): void {
+export function addWatcher({ watchers, due, byPrefix, prefixLengths }: WatchState, watcher: Watcher): void {
   const { id, prefix } = watcher;
   watchers.set(id, watcher);
   if (watcher.behind) due.add(watcher);

@@ -7,7 +7,7 @@ import { assert } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
 import { WATCH_AHEAD_MS, WATCH_PROGRESS_MS } from '../../base/limits.js';
 import { type Revision, revisionAt, ZERO_REVISION } from '../../base/revision.js';
-import type { WatchNews } from '../../base/watch.js';
+import type { WatchUpdate } from '../../base/watch.js';
 import { leaderOf } from '../../raft/view.js';
 import { headerAt } from '../requests/header.js';
 import type { Context } from '../state.js';
@@ -20,9 +20,9 @@ export function openWatch(context: Context, event: Extract<Event, { type: 'watch
   const { id, principal, call } = event;
   assert(!watching.streams.has(id), () => `watch ${id} is already open`);
   const count = watching.principals.get(principal.name) ?? 0;
-  const refusal = refusalOf(context, principal.name, count);
-  if (refusal !== undefined) {
-    context.out.push({ type: 'watchFailed', id, failure: refusal });
+  const rejection = rejectionOf(context, principal.name, count);
+  if (rejection !== undefined) {
+    context.out.push({ type: 'watchFailed', id, failure: rejection });
     return;
   }
   watching.streams.set(id, principal.name);
@@ -65,13 +65,13 @@ export function watchClosed({ watching }: Context, id: WatchId): void {
 }
 
 /** Sends one message. The next one has to wait for `watchReady`. */
-export function sendNews(context: Context, watcher: Watcher, revision: Revision, news: WatchNews): void {
+export function sendMessage(context: Context, watcher: Watcher, revision: Revision, update: WatchUpdate): void {
   const { id } = watcher;
   assert(watcher.ready, () => `watch ${id} already has a message in flight`);
-  context.out.push({ type: 'watchNews', id, header: headerAt(context, revision), news });
+  context.out.push({ type: 'watchUpdate', id, header: headerAt(context, revision), update });
   watcher.ready = false;
   watcher.sentAt = context.time.nowMs;
-  if (news.type === 'compacted') dropWatcher(context.watching, watcher);
+  if (update.type === 'compacted') dropWatcher(context.watching, watcher);
 }
 
 /** Sends progress messages and ends the watches that have timed out. Called at each tick. */
@@ -90,7 +90,7 @@ export function scanWatchers(context: Context): void {
     if (watcher.from > next(applied)) {
       if (nowMs - watcher.since >= WATCH_AHEAD_MS) fail(context, watcher, nodeBehind(context, watcher.from, applied));
     } else if (watcher.ready && nowMs - watcher.sentAt >= WATCH_PROGRESS_MS) {
-      sendNews(context, watcher, applied, { type: 'progress' });
+      sendMessage(context, watcher, applied, { type: 'progress' });
     }
   }
 }
@@ -111,16 +111,17 @@ export function appliedRevision({ genesis, applied }: Context): Revision {
   return revisionAt(genesis.history, applied);
 }
 
-function refusalOf(context: Context, principal: string, count: number): Failure | undefined {
+function rejectionOf(context: Context, principal: string, count: number): Failure | undefined {
   const { watch } = context.options;
   if (context.stopping !== undefined) return stoppingWatch(context);
   if (isLeaderless(context)) return noLeader(context);
-  if (count >= watch.watchersPerPrincipal) return over(principal, watch.watchersPerPrincipal);
-  if (context.watching.streams.size >= watch.watchers) return over(`node ${context.options.self.node}`, watch.watchers);
+  if (count >= watch.watchersPerPrincipal) return overQuota(principal, watch.watchersPerPrincipal);
+  if (context.watching.streams.size >= watch.watchers)
+    return overQuota(`node ${context.options.self.node}`, watch.watchers);
   return undefined;
 }
 
-function over(of: string, limit: number): Failure {
+function overQuota(of: string, limit: number): Failure {
   return failure('QUOTA_EXCEEDED', `${of} has reached its limit of watchers: ${limit}`);
 }
 

@@ -3,7 +3,7 @@ export interface Ordered {
   /** The distinct domains that the operation touches. A slot is represented by the name of its semaphore. */
   readonly names: readonly string[];
   /** The number of names for which an earlier operation is still ahead of this one. */
-  before: number;
+  blockers: number;
 }
 
 /**
@@ -16,35 +16,35 @@ export interface Ordered {
  */
 export class DomainOrder<T extends Ordered> {
   /** The unfinished operations by name, in arrival order. Only the first of each queue may be in flight. */
-  readonly #lines = new Map<string, T[]>();
+  readonly #queues = new Map<string, T[]>();
 
   /** Appends an operation to its queues. Returns true if it may start immediately. */
   enter(operation: T): boolean {
     for (const name of operation.names) {
-      const line = this.#lines.get(name);
-      if (line === undefined) this.#lines.set(name, [operation]);
+      const queue = this.#queues.get(name);
+      if (queue === undefined) this.#queues.set(name, [operation]);
       else {
-        line.push(operation);
-        operation.before++;
+        queue.push(operation);
+        operation.blockers++;
       }
     }
-    return operation.before === 0;
+    return operation.blockers === 0;
   }
 
   /** Removes an operation that has finished or was abandoned. Returns the operations that may start now. */
   leave(operation: T): T[] {
     const freed: T[] = [];
     for (const name of operation.names) {
-      const line = this.#lines.get(name) ?? [];
-      const place = line.indexOf(operation);
-      if (place < 0) continue;
-      line.splice(place, 1);
-      if (line.length === 0) this.#lines.delete(name);
-      const next = line[place];
+      const queue = this.#queues.get(name) ?? [];
+      const position = queue.indexOf(operation);
+      if (position < 0) continue;
+      queue.splice(position, 1);
+      if (queue.length === 0) this.#queues.delete(name);
+      const next = queue[position];
       // Removing an operation from the middle of a queue unblocks nothing.
-      if (place > 0 || next === undefined) continue;
-      next.before--;
-      if (next.before === 0) freed.push(next);
+      if (position > 0 || next === undefined) continue;
+      next.blockers--;
+      if (next.blockers === 0) freed.push(next);
     }
     return freed;
   }

@@ -2,7 +2,7 @@ import type { Header } from '../../base/api.js';
 import { type OperationOutcome, ResponseBatch } from '../../wire/public/pipeline.js';
 
 /** The writable half of a grpc-js stream. */
-export interface Outlet {
+export interface ResultSink {
   /** Returns false to signal backpressure, which lasts until {@link ResultWriter.drained}. */
   write(bytes: Buffer): boolean;
   /** Reports additional result bytes that are waiting to be written or read. */
@@ -10,20 +10,20 @@ export interface Outlet {
 }
 
 /** Writes the results of one stream. The results of one event-loop turn are batched into one message. */
-export class Answers {
-  readonly #outlet: Outlet;
+export class ResultWriter {
+  readonly #sink: ResultSink;
   readonly #flushed: () => void;
   readonly #batch = new ResponseBatch();
   readonly #messages: { readonly bytes: Buffer; readonly count: number }[] = [];
   #header: Header | undefined;
   #unsent = 0;
   #scheduled = false;
-  #clogged = false;
+  #backpressured = false;
   #closed = false;
 
   /** `flushed` is called after each flush, when the stream's window may have room again. */
-  constructor(outlet: Outlet, flushed: () => void) {
-    this.#outlet = outlet;
+  constructor(sink: ResultSink, flushed: () => void) {
+    this.#sink = sink;
     this.#flushed = flushed;
   }
 
@@ -41,7 +41,7 @@ export class Answers {
       seen === undefined || seen.revision <= header.revision ? header : { ...header, revision: seen.revision };
     const before = this.#batch.bytes;
     this.#batch.add(id, outcome);
-    this.#outlet.queued(this.#batch.bytes - before);
+    this.#sink.queued(this.#batch.bytes - before);
     this.#unsent++;
     if (this.#batch.full) this.#pack();
     if (this.#scheduled) return;
@@ -54,7 +54,7 @@ export class Answers {
 
   /** Resumes writing after backpressure. */
   drained(): void {
-    this.#clogged = false;
+    this.#backpressured = false;
     this.#flush();
   }
 
@@ -68,19 +68,19 @@ export class Answers {
     if (this.#header === undefined || this.#batch.count === 0) return;
     const { count, bytes: resultBytes } = this.#batch;
     const bytes = this.#batch.finish(this.#header);
-    this.#outlet.queued(bytes.length - resultBytes);
+    this.#sink.queued(bytes.length - resultBytes);
     this.#messages.push({ bytes, count });
     this.#header = undefined;
   }
 
   #flush(): void {
     if (this.#closed) return;
-    if (!this.#clogged) {
+    if (!this.#backpressured) {
       this.#pack();
       for (const { bytes, count } of this.#messages.splice(0)) {
         this.#unsent -= count;
         // The stream buffers the message even if `write` returns false.
-        if (!this.#outlet.write(bytes)) this.#clogged = true;
+        if (!this.#sink.write(bytes)) this.#backpressured = true;
       }
     }
     this.#flushed();

@@ -5,10 +5,10 @@ export const MAX_NODE_RUNNING = 4_096;
 /** The heap that the open operations of all streams may take, in bytes. */
 export const MAX_NODE_FOOTPRINT = getHeapStatistics().heap_size_limit / 16;
 /** The number of operations that a stream may start before the next stream's turn. */
-const TURN = 64;
+const OPERATIONS_PER_TURN = 64;
 
 /** A stream, as the scheduler sees it. */
-export interface Sharer {
+export interface ScheduledStream {
   /** True if the stream has a ready operation and is below its own limit. */
   readonly startable: boolean;
   /** Starts one operation. It counts as in flight until {@link StreamScheduler.freed}. */
@@ -19,9 +19,9 @@ export interface Sharer {
  * Starts the operations of all pipeline streams of a node in round-robin order, a few per stream, and limits the total
  * in flight. A stream with a long backlog therefore delays the other streams only briefly.
  */
-export class Shares {
+export class StreamScheduler {
   #footprint = 0;
-  readonly #line = new Set<Sharer>();
+  readonly #queue = new Set<ScheduledStream>();
   #running = 0;
   #scheduled = false;
 
@@ -43,21 +43,21 @@ export class Shares {
   }
 
   /** Queues a stream for a turn if it can start an operation. Turns are given out in a microtask. */
-  want(sharer: Sharer): void {
-    if (!sharer.startable) return;
-    this.#line.add(sharer);
+  enqueue(stream: ScheduledStream): void {
+    if (!stream.startable) return;
+    this.#queue.add(stream);
     this.#schedule();
   }
 
   /** Reports that an operation is no longer in flight. */
   freed(): void {
     this.#running--;
-    if (this.#line.size > 0) this.#schedule();
+    if (this.#queue.size > 0) this.#schedule();
   }
 
   /** Removes a stream that has ended. */
-  leave(sharer: Sharer): void {
-    this.#line.delete(sharer);
+  leave(stream: ScheduledStream): void {
+    this.#queue.delete(stream);
   }
 
   #schedule(): void {
@@ -65,20 +65,20 @@ export class Shares {
     this.#scheduled = true;
     queueMicrotask(() => {
       this.#scheduled = false;
-      this.#share();
+      this.#runTurns();
     });
   }
 
-  #share(): void {
-    for (const sharer of this.#line) {
+  #runTurns(): void {
+    for (const stream of this.#queue) {
       if (this.#running >= MAX_NODE_RUNNING) return;
       // Re-adding moves the stream to the back. A Set iterates in insertion order and visits entries added meanwhile.
-      this.#line.delete(sharer);
-      for (let n = 0; n < TURN && this.#running < MAX_NODE_RUNNING && sharer.startable; n++) {
+      this.#queue.delete(stream);
+      for (let n = 0; n < OPERATIONS_PER_TURN && this.#running < MAX_NODE_RUNNING && stream.startable; n++) {
         this.#running++;
-        sharer.startOne();
+        stream.startOne();
       }
-      if (sharer.startable) this.#line.add(sharer);
+      if (stream.startable) this.#queue.add(stream);
     }
   }
 }

@@ -13,15 +13,15 @@ import { parseRequest } from '../../wire/public/request-parse.js';
 import { bulkOverload } from '../bulk.js';
 import type { CallAccount } from '../call-account.js';
 import type { CallAccounts } from '../call-accounts.js';
-import { type HandlerContext, notFormed, unformedHeader } from '../handler.js';
+import { type HandlerContext, notFormed, defaultHeader } from '../handler.js';
 import type { Intake } from '../intake.js';
 import { callerOf } from '../principal.js';
-import { endOf } from '../status.js';
-import { Shares } from './scheduler.js';
-import { type Inlet, PipelineStream, type StreamPorts } from './stream.js';
+import { callStatusOf } from '../status.js';
+import { StreamScheduler } from './scheduler.js';
+import { type PipelineDuplex, PipelineStream, type StreamPorts } from './stream.js';
 
 /** The interval at which pending operations are polled. It is about the time that an entry takes to be applied. */
-const LOOK_MS = 2;
+const POLL_MS = 2;
 
 type RawStream = ServerDuplexStream<Buffer, Buffer>;
 
@@ -39,7 +39,7 @@ export class Pipelines {
   readonly #accounts: CallAccounts;
   readonly #intake: Intake;
   readonly #report: (error: unknown) => void;
-  readonly #shares = new Shares();
+  readonly #scheduler = new StreamScheduler();
   readonly #streams = new Set<PipelineStream>();
   /** The header of the latest response. It is reused for results that do not come from the replica. */
   #header: Header;
@@ -52,7 +52,7 @@ export class Pipelines {
     this.#accounts = accounts;
     this.#context = context;
     this.#report = report;
-    this.#header = unformedHeader(context);
+    this.#header = defaultHeader(context);
   }
 
   /** The gRPC handler of the method. It never throws. */
@@ -60,14 +60,14 @@ export class Pipelines {
     const account = this.#accounts.of(raw)?.bidirectional();
     const reading: Reading = { windowFull: false, deferred: false, ended: false };
     const connection = raw.getPeer();
-    const stream = new PipelineStream(inletOf(raw, account, reading), this.#portsFor(callerOf(raw), account));
-    const over = (): void => {
+    const stream = new PipelineStream(duplexOf(raw, account, reading), this.#portsFor(callerOf(raw), account));
+    const drop = (): void => {
       stream.drop();
       this.#streams.delete(stream);
     };
-    const refuse = (fault: Failure): void => {
-      over();
-      raw.emit('error', endOf(fault));
+    const reject = (problem: Failure): void => {
+      drop();
+      raw.emit('error', callStatusOf(problem));
     };
     this.#streams.add(stream);
     const receive = (bytes: Buffer): void => {
@@ -75,15 +75,15 @@ export class Pipelines {
       // Once the stream has been ended, messages that were already buffered must not start operations.
       if (!this.#streams.has(stream)) return;
       try {
-        const fault = stream.receive(bytes);
-        if (fault !== undefined) refuse(fault);
+        const problem = stream.receive(bytes);
+        if (problem !== undefined) reject(problem);
       } catch (error) {
         if (error instanceof UnreadablePipeline) {
-          refuse(failure('INVALID_REQUEST', error.message));
+          reject(failure('INVALID_REQUEST', error.message));
           return;
         }
         this.#report(error);
-        refuse(failure('INTERNAL', "an unexpected error occurred; see this node's log"));
+        reject(failure('INTERNAL', "an unexpected error occurred; see this node's log"));
       }
     };
     raw.on('data', (bytes: Buffer) => {
@@ -105,8 +105,8 @@ export class Pipelines {
       if (!reading.deferred) stream.finish();
     });
     // Emitted when the client or the connection ends the stream, or when our own end did not reach the client.
-    raw.on('cancelled', over);
-    raw.on('close', over);
+    raw.on('cancelled', drop);
+    raw.on('close', drop);
     raw.on('error', () => undefined);
     if (this.#closing) stream.finish();
   };
@@ -120,59 +120,59 @@ export class Pipelines {
   #portsFor(principal: Principal, account: CallAccount | undefined): StreamPorts {
     const { calls, isWaiting } = this.#context;
     return {
-      shares: this.#shares,
+      scheduler: this.#scheduler,
       isWaiting,
       parse: (operation) => this.#parse(operation),
-      open: (call, timeoutMs, answered) => {
+      open: (call, timeoutMs, onResult) => {
         if (!calls.attached) return notFormed(this.#context);
         return calls.open(principal, timeoutMs, call, (header, result) => {
           // This runs inside the replica's step. A response of the wrong type is a bug and ends the node.
           this.#header = header;
           const outcome = outcomeOf(call.type, result);
           const overload = outcome.type === 'answer' ? bulkOverload(outcome.answer, account) : undefined;
-          answered(header, overload === undefined ? outcome : { type: 'failure', failure: overload });
+          onResult(header, overload === undefined ? outcome : { type: 'failure', failure: overload });
         });
       },
       cancel: (id) => {
         calls.cancel(id);
       },
       header: () => this.#header,
-      watch: () => {
+      requestPoll: () => {
         this.#timer ??= setInterval(() => {
-          this.#look();
-        }, LOOK_MS).unref();
+          this.#poll();
+        }, POLL_MS).unref();
       },
     };
   }
 
-  #parse({ request, fault }: PipelineOperation): PipelineCall | Failure {
-    if (fault !== undefined) return failure('INVALID_REQUEST', fault);
+  #parse({ request, problem }: PipelineOperation): PipelineCall | Failure {
+    if (problem !== undefined) return failure('INVALID_REQUEST', problem);
     if (request === undefined) {
       const text = 'operation must be exactly one of acquire, renew, release and withdraw';
       return failure('INVALID_REQUEST', text);
     }
     const parsed = parseRequest(request, this.#context.limits);
-    if ('faults' in parsed) return failure('INVALID_REQUEST', parsed.faults.join('; '));
+    if ('problems' in parsed) return failure('INVALID_REQUEST', parsed.problems.join('; '));
     const { ok } = parsed;
     assert(ok.type === request.type, () => `a request of type ${request.type} was parsed as ${ok.type}`);
     if (ok.type !== 'acquire') return ok;
     return { ...ok, requestId: ok.requestId ?? (randomUUID() as RequestId) };
   }
 
-  #look(): void {
-    let calm = true;
+  #poll(): void {
+    let idle = true;
     for (const stream of this.#streams) {
-      if (stream.calm) continue;
-      stream.look();
-      calm &&= stream.calm;
+      if (stream.idle) continue;
+      stream.poll();
+      idle &&= stream.idle;
     }
-    if (!calm) return;
+    if (!idle) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
   }
 }
 
-function inletOf(raw: RawStream, account: CallAccount | undefined, reading: Reading): Inlet {
+function duplexOf(raw: RawStream, account: CallAccount | undefined, reading: Reading): PipelineDuplex {
   return {
     write: (bytes) => raw.write(bytes, () => account?.responseSent(bytes.length)),
     queued: (bytes) => account?.responseQueued(bytes),

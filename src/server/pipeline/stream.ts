@@ -3,15 +3,15 @@ import type { Call, Header } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
-import { ANSWER_BEFORE_DEADLINE_MS, MAX_CALL_MS } from '../../base/limits.js';
+import { RESPOND_BEFORE_DEADLINE_MS, MAX_CALL_MS } from '../../base/limits.js';
 import { contentFootprint } from '../../replica/health/memory.js';
 import type { CallId } from '../../replica/types.js';
-import { operationCountFault, type PipelineOperation, readOperations } from '../../wire/public/pipeline-decode.js';
+import { operationCountProblem, type PipelineOperation, readOperations } from '../../wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { OperationOutcome } from '../../wire/public/pipeline.js';
 import { DomainOrder, type Ordered } from './ordering.js';
-import { Answers, type Outlet } from './responses.js';
-import type { Sharer, Shares } from './scheduler.js';
+import { ResultWriter, type ResultSink } from './responses.js';
+import type { ScheduledStream, StreamScheduler } from './scheduler.js';
 
 /** Reading pauses when a stream has this many open operations. Acquires that may wait do not count. */
 export const STREAM_WINDOW = 2_048;
@@ -26,29 +26,29 @@ const OPERATION_BYTES = 512;
 /** The timeout of an operation that sets none. */
 const DEFAULT_OPERATION_MS = 10_000;
 /** The interval at which the deadlines of unstarted operations are checked. */
-const DEADLINES_MS = 20;
+const DEADLINE_CHECK_MS = 20;
 
 /** The dependencies of a {@link PipelineStream}. */
 export interface StreamPorts {
-  readonly shares: Shares;
+  readonly scheduler: StreamScheduler;
   /** Returns the call of a valid operation, or the validation failure. */
   parse(operation: PipelineOperation): PipelineCall | Failure;
   /**
    * Dispatches a call to the replica, or returns a failure if the replica has not started. `onResult` is called at most
    * once, and never synchronously.
    */
-  open(call: Call, timeoutMs: number, answered: (header: Header, outcome: OperationOutcome) => void): CallId | Failure;
+  open(call: Call, timeoutMs: number, onResult: (header: Header, outcome: OperationOutcome) => void): CallId | Failure;
   cancel(id: CallId): void;
   /** Whether the request is queued in this node's applied state. */
   isWaiting(request: RequestId): boolean;
   /** Returns the header for results that do not come from the replica. */
   header(): Header;
   /** Requests periodic calls of {@link PipelineStream.poll} until the stream is idle. */
-  watch(): void;
+  requestPoll(): void;
 }
 
 /** Both halves of a grpc-js stream. */
-export interface Inlet extends Outlet {
+export interface PipelineDuplex extends ResultSink {
   pause(): unknown;
   resume(): unknown;
   end(): unknown;
@@ -60,11 +60,11 @@ interface Operation extends Ordered {
   /** The estimated heap of the operation, in bytes. */
   readonly footprint: number;
   /** The latest time to respond. It is shortly before `deadline`, when the client gives up. */
-  readonly answerBy: number;
+  readonly respondBy: number;
   readonly deadline: number;
   /** Only `running` counts as in flight. `waiting` is an acquire that is known to be in its domain's queue. */
   phase: 'blocked' | 'ready' | 'running' | 'waiting' | 'done';
-  under: CallId | undefined;
+  callId: CallId | undefined;
 }
 
 /**
@@ -72,10 +72,10 @@ interface Operation extends Ordered {
  * turn, and writes the results in batches. It stops reading while its window is full. An operation that is still queued
  * here shortly before its deadline fails with `TIMED_OUT`.
  */
-export class PipelineStream implements Sharer {
-  readonly #inlet: Inlet;
+export class PipelineStream implements ScheduledStream {
+  readonly #duplex: PipelineDuplex;
   readonly #ports: StreamPorts;
-  readonly #answers: Answers;
+  readonly #results: ResultWriter;
   readonly #order = new DomainOrder<Operation>();
   readonly #open = new Map<number, Operation>();
   readonly #blocked = new Set<Operation>();
@@ -84,26 +84,26 @@ export class PipelineStream implements Sharer {
   #next = 0;
   /** The in-flight acquires that may wait and are not yet known to be queued. */
   readonly #mayWait = new Set<Operation>();
-  #lookedAt = 0;
+  #deadlinesCheckedAt = 0;
   #running = 0;
-  #patient = 0;
+  #waitable = 0;
   /** The share of the window that open operations take. */
   #weight = 0;
   #paused = false;
   /** Set when the client has half-closed or the node is stopping. The stream then ends after its last result. */
   #ending = false;
-  #over = false;
+  #ended = false;
 
-  constructor(inlet: Inlet, ports: StreamPorts) {
-    this.#inlet = inlet;
+  constructor(duplex: PipelineDuplex, ports: StreamPorts) {
+    this.#duplex = duplex;
     this.#ports = ports;
-    this.#answers = new Answers(inlet, () => {
+    this.#results = new ResultWriter(duplex, () => {
       this.#flushed();
     });
   }
 
   /** True if no operation needs polling. */
-  get calm(): boolean {
+  get idle(): boolean {
     return this.#blocked.size === 0 && this.#next === this.#ready.length && this.#mayWait.size === 0;
   }
 
@@ -117,16 +117,16 @@ export class PipelineStream implements Sharer {
    */
   receive(bytes: Buffer): Failure | undefined {
     const operations = readOperations(bytes);
-    const fault = this.#faultOf(operations);
-    if (fault !== undefined) return failure('INVALID_REQUEST', fault);
+    const problem = this.#problemOf(operations);
+    if (problem !== undefined) return failure('INVALID_REQUEST', problem);
     const now = performance.now();
     for (const operation of operations) this.#take(operation, now);
-    this.#ports.shares.want(this);
+    this.#ports.scheduler.enqueue(this);
     if (this.#pressure >= STREAM_WINDOW && !this.#paused) {
       this.#paused = true;
-      this.#inlet.pause();
+      this.#duplex.pause();
     }
-    if (!this.calm) this.#ports.watch();
+    if (!this.idle) this.#ports.requestPoll();
     return undefined;
   }
 
@@ -138,32 +138,32 @@ export class PipelineStream implements Sharer {
       this.#next = 0;
     }
     if (operation?.phase !== 'ready') {
-      this.#ports.shares.freed();
+      this.#ports.scheduler.freed();
       return;
     }
     this.#running++;
     operation.phase = 'running';
-    if (isPatient(operation.call)) {
+    if (isWaitable(operation.call)) {
       this.#mayWait.add(operation);
-      this.#ports.watch();
+      this.#ports.requestPoll();
     }
     const timeoutMs = Math.max(1, operation.deadline - performance.now());
-    const under = this.#ports.open(operation.call, timeoutMs, (header, outcome) => {
-      this.#answer(operation, header, outcome);
+    const callId = this.#ports.open(operation.call, timeoutMs, (header, outcome) => {
+      this.#respond(operation, header, outcome);
     });
-    if (typeof under === 'number') operation.under = under;
-    else this.#answer(operation, this.#ports.header(), { type: 'failure', failure: under });
+    if (typeof callId === 'number') operation.callId = callId;
+    else this.#respond(operation, this.#ports.header(), { type: 'failure', failure: callId });
   }
 
   /** Times out the operations that could not start in time, and unblocks those behind an acquire that is now queued. */
-  look(): void {
+  poll(): void {
     const now = performance.now();
-    if (now - this.#lookedAt >= DEADLINES_MS) {
-      this.#lookedAt = now;
-      for (const operation of this.#blocked) this.#giveUp(operation, now);
+    if (now - this.#deadlinesCheckedAt >= DEADLINE_CHECK_MS) {
+      this.#deadlinesCheckedAt = now;
+      for (const operation of this.#blocked) this.#timeOutIfDue(operation, now);
       for (let at = this.#next; at < this.#ready.length; at++) {
         const operation = this.#ready[at];
-        if (operation?.phase === 'ready') this.#giveUp(operation, now);
+        if (operation?.phase === 'ready') this.#timeOutIfDue(operation, now);
       }
     }
     for (const operation of this.#mayWait) {
@@ -173,12 +173,12 @@ export class PipelineStream implements Sharer {
       this.#stopRunning();
       this.#release(operation);
     }
-    this.#ports.shares.want(this);
+    this.#ports.scheduler.enqueue(this);
   }
 
   /** Resumes writing results after backpressure. */
   drained(): void {
-    this.#answers.drained();
+    this.#results.drained();
   }
 
   /** Ends the stream after its last result. Called when the client has half-closed or the node is stopping. */
@@ -189,15 +189,15 @@ export class PipelineStream implements Sharer {
 
   /** Cancels all operations. Called when the gRPC stream has ended. */
   drop(): void {
-    if (this.#over) return;
-    this.#over = true;
-    this.#answers.close();
-    this.#ports.shares.leave(this);
+    if (this.#ended) return;
+    this.#ended = true;
+    this.#results.close();
+    this.#ports.scheduler.leave(this);
     for (const operation of this.#open.values()) {
-      if (operation.under !== undefined) this.#ports.cancel(operation.under);
-      if (operation.phase === 'running') this.#ports.shares.freed();
+      if (operation.callId !== undefined) this.#ports.cancel(operation.callId);
+      if (operation.phase === 'running') this.#ports.scheduler.freed();
       operation.phase = 'done';
-      this.#ports.shares.unreserve(operation.footprint);
+      this.#ports.scheduler.unreserve(operation.footprint);
     }
     this.#open.clear();
     this.#blocked.clear();
@@ -208,11 +208,11 @@ export class PipelineStream implements Sharer {
 
   /** The used part of the window, including unsent results. */
   get #pressure(): number {
-    return this.#weight + this.#answers.unsent;
+    return this.#weight + this.#results.unsent;
   }
 
-  #faultOf(operations: readonly PipelineOperation[]): string | undefined {
-    if (operations.length === 0) return operationCountFault(0);
+  #problemOf(operations: readonly PipelineOperation[]): string | undefined {
+    if (operations.length === 0) return operationCountProblem(0);
     const ids = new Set<number>();
     const twice = new Set<number>();
     for (const { id } of operations) {
@@ -226,20 +226,20 @@ export class PipelineStream implements Sharer {
   #take(incoming: PipelineOperation, now: number): void {
     const call = this.#ports.parse(incoming);
     if ('reason' in call) {
-      this.#answers.add(incoming.id, this.#ports.header(), { type: 'failure', failure: call });
+      this.#results.add(incoming.id, this.#ports.header(), { type: 'failure', failure: call });
       return;
     }
-    const patient = isPatient(call);
-    if (patient && this.#patient >= MAX_STREAM_WAITING) {
+    const waitable = isWaitable(call);
+    if (waitable && this.#waitable >= MAX_STREAM_WAITING) {
       const text = `this stream already has ${MAX_STREAM_WAITING} acquires that may wait; let some finish, or open another stream`;
-      this.#answers.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
+      this.#results.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
       return;
     }
     const footprint = OPERATION_BYTES + contentFootprint(call);
     // Small renewals, releases and withdrawals must always be accepted. The window bounds their memory.
-    if (!this.#ports.shares.reserve(footprint, call.type !== 'acquire' && weightOf(call) === 1)) {
+    if (!this.#ports.scheduler.reserve(footprint, call.type !== 'acquire' && weightOf(call) === 1)) {
       const text = 'the open pipelined operations of this node take too much memory; send fewer at a time';
-      this.#answers.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
+      this.#results.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
       return;
     }
     const timeoutMs = Math.min(incoming.timeoutMs === 0 ? DEFAULT_OPERATION_MS : incoming.timeoutMs, MAX_CALL_MS);
@@ -248,14 +248,14 @@ export class PipelineStream implements Sharer {
       call,
       footprint,
       names: namesOf(call),
-      before: 0,
-      answerBy: now + timeoutMs - Math.min(ANSWER_BEFORE_DEADLINE_MS, timeoutMs / 4),
+      blockers: 0,
+      respondBy: now + timeoutMs - Math.min(RESPOND_BEFORE_DEADLINE_MS, timeoutMs / 4),
       deadline: now + timeoutMs,
       phase: 'ready',
-      under: undefined,
+      callId: undefined,
     };
     this.#open.set(operation.id, operation);
-    if (patient) this.#patient++;
+    if (waitable) this.#waitable++;
     else this.#weight += weightOf(call);
     if (this.#order.enter(operation)) this.#ready.push(operation);
     else {
@@ -264,17 +264,17 @@ export class PipelineStream implements Sharer {
     }
   }
 
-  #giveUp(operation: Operation, now: number): void {
-    if (now < operation.answerBy) return;
+  #timeOutIfDue(operation: Operation, now: number): void {
+    if (now < operation.respondBy) return;
     const text =
       operation.phase === 'blocked'
         ? 'the operation timed out behind an earlier operation of its stream on the same domain'
         : 'the operation timed out waiting for its turn, because the stream sent more than the node can process';
-    const fault = failure('TIMED_OUT', `${text}; it was not started`, { outcome: 'not-done' });
-    this.#answer(operation, this.#ports.header(), { type: 'failure', failure: fault });
+    const problem = failure('TIMED_OUT', `${text}; it was not started`, { outcome: 'not-done' });
+    this.#respond(operation, this.#ports.header(), { type: 'failure', failure: problem });
   }
 
-  #answer(operation: Operation, header: Header, outcome: OperationOutcome): void {
+  #respond(operation: Operation, header: Header, outcome: OperationOutcome): void {
     if (operation.phase === 'done') return;
     if (operation.phase === 'running') this.#stopRunning();
     if (operation.phase !== 'waiting') {
@@ -284,16 +284,16 @@ export class PipelineStream implements Sharer {
     }
     operation.phase = 'done';
     this.#open.delete(operation.id);
-    this.#ports.shares.unreserve(operation.footprint);
-    if (isPatient(operation.call)) this.#patient--;
+    this.#ports.scheduler.unreserve(operation.footprint);
+    if (isWaitable(operation.call)) this.#waitable--;
     else this.#weight -= weightOf(operation.call);
-    this.#answers.add(operation.id, header, outcome);
-    this.#ports.shares.want(this);
+    this.#results.add(operation.id, header, outcome);
+    this.#ports.scheduler.enqueue(this);
   }
 
   #stopRunning(): void {
     this.#running--;
-    this.#ports.shares.freed();
+    this.#ports.scheduler.freed();
   }
 
   /** Unblocks the operations that are ordered behind `operation`. */
@@ -308,20 +308,20 @@ export class PipelineStream implements Sharer {
   #flushed(): void {
     if (this.#paused && this.#pressure < STREAM_WINDOW / 2) {
       this.#paused = false;
-      this.#inlet.resume();
+      this.#duplex.resume();
     }
     this.#endIfDone();
   }
 
   #endIfDone(): void {
-    if (!this.#ending || this.#over || this.#open.size > 0 || this.#answers.unsent > 0) return;
-    this.#over = true;
-    this.#inlet.end();
+    if (!this.#ending || this.#ended || this.#open.size > 0 || this.#results.unsent > 0) return;
+    this.#ended = true;
+    this.#duplex.end();
   }
 }
 
 /** An acquire that may wait can stay open for long. It must not occupy the window, or it would block reading. */
-function isPatient(call: PipelineCall): boolean {
+function isWaitable(call: PipelineCall): boolean {
   return call.type === 'acquire' && call.waitMs > 0;
 }
 

@@ -70,7 +70,7 @@ export function decodeBlock(bytes: Uint8Array, what: string): DecodedBlock {
   if (end < HEADER_BYTES) throw new CorruptBytes(what, `is too short (${bytes.length} bytes)`);
   const view = viewOf(bytes);
   const before = view.getUint32(13);
-  const begins: number[] = [];
+  const offsets: number[] = [];
   const chains: number[] = [];
   let at = HEADER_BYTES;
   let chain = before;
@@ -78,7 +78,7 @@ export function decodeBlock(bytes: Uint8Array, what: string): DecodedBlock {
     const next = at + ENTRY_BYTES > end ? end + 1 : at + ENTRY_BYTES + view.getUint32(at + 17);
     if (next > end) throw new CorruptBytes(what, 'is truncated');
     chain = crc32c(bytes.subarray(at, next), chain);
-    begins.push(at);
+    offsets.push(at);
     chains.push(chain);
     at = next;
   }
@@ -90,7 +90,12 @@ export function decodeBlock(bytes: Uint8Array, what: string): DecodedBlock {
     throw new CorruptBytes(what, `has format ${format}; this version of Fencepost reads format ${FORMAT}`);
   }
   const first = getUint64(view, 1, what);
-  return { first, before, chains, entries: begins.map((begin, i) => readEntry(bytes, view, begin, first + i, what)) };
+  return {
+    first,
+    before,
+    chains,
+    entries: offsets.map((offset, i) => readEntry(bytes, view, offset, first + i, what)),
+  };
 }
 
 function readEntry(bytes: Uint8Array, view: DataView, at: number, expected: number, what: string): Entry {

@@ -29,7 +29,7 @@ export interface ChainPosition {
 }
 
 /** Describes the snapshot in a state table. It is written in the same batch as the snapshot's records. */
-export interface CutMeta {
+export interface TableMeta {
   /** The prefix of the table that it describes. */
   readonly prefix: number;
   /** The table holds the state at exactly this applied position. */
@@ -37,7 +37,7 @@ export interface CutMeta {
   readonly incarnation: Incarnation;
   readonly history: History;
   /** The last compacted entry. Blocks that begin at or below it are obsolete. */
-  readonly anchor: ChainPosition;
+  readonly compactionPoint: ChainPosition;
   /** The number of records in the table. With `sum`, the sum of their digests, it reveals a lost or stale record. */
   readonly count: number;
   readonly sum: Digest;
@@ -102,8 +102,8 @@ export function decodePointer(bytes: Uint8Array): number {
 }
 
 /** Encodes a table's meta record. */
-export function encodeCutMeta(meta: CutMeta): Uint8Array {
-  const { snapshot, anchor } = meta;
+export function encodeTableMeta(meta: TableMeta): Uint8Array {
+  const { snapshot, compactionPoint } = meta;
   return new RecordWriter(META.kind, META.format)
     .uint64(meta.prefix)
     .uint64(snapshot.index)
@@ -113,9 +113,9 @@ export function encodeCutMeta(meta: CutMeta): Uint8Array {
     .text(meta.incarnation)
     .uint64(meta.history.base)
     .uint64(meta.history.start)
-    .uint64(anchor.index)
-    .uint64(anchor.term)
-    .uint32(anchor.chain)
+    .uint64(compactionPoint.index)
+    .uint64(compactionPoint.term)
+    .uint32(compactionPoint.chain)
     .uint64(meta.count)
     .uint32(meta.sum.high)
     .uint32(meta.sum.low)
@@ -124,7 +124,7 @@ export function encodeCutMeta(meta: CutMeta): Uint8Array {
 }
 
 /** The inverse of {@link encodeTableMeta}. */
-export function decodeCutMeta(bytes: Uint8Array): CutMeta {
+export function decodeTableMeta(bytes: Uint8Array): TableMeta {
   const reader = new RecordReader(bytes, META.kind, META.format, META.what);
   const prefix = reader.uint64();
   const [index, term] = [reader.uint64(), reader.uint64()];
@@ -132,7 +132,7 @@ export function decodeCutMeta(bytes: Uint8Array): CutMeta {
   const configurationIndex = reader.uint64();
   const incarnation = reader.text() as Incarnation;
   const history = { base: reader.uint64() as Revision, start: reader.uint64() };
-  const anchor = { index: reader.uint64(), term: reader.uint64(), chain: reader.uint32() };
+  const compactionPoint = { index: reader.uint64(), term: reader.uint64(), chain: reader.uint32() };
   const count = reader.uint64();
   const sum = { high: reader.uint32(), low: reader.uint32() };
   const summary = decodeSummary(reader.bytes());
@@ -143,7 +143,7 @@ export function decodeCutMeta(bytes: Uint8Array): CutMeta {
     snapshot: { index, term, configuration, configurationIndex },
     incarnation,
     history,
-    anchor,
+    compactionPoint,
     count,
     sum,
     summary,

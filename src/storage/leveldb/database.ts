@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
 import { Level } from 'level';
-import { isLevelError, refusedByLevel, refusing, type Database, type Databases } from '../database.js';
+import { isLevelError, wrapLevelError, withDirectoryErrors, type Database, type Databases } from '../database.js';
 import type { Files } from '../files.js';
 import { DirectoryRefused, REPLACE_MEMBER } from '../refused.js';
 import { checkDatabaseFiles } from './verify.js';
@@ -29,7 +29,7 @@ export const levelDatabases: Databases = {
   },
   async open(location, files) {
     await checkLevelLog(location, files);
-    await refusing(location, () => checkFiles(location, files));
+    await withDirectoryErrors(location, () => checkFiles(location, files));
     const database = await openLevel(location);
     try {
       await checkLevelLog(location, files);
@@ -62,7 +62,7 @@ async function openLevel(location: string): Promise<Database> {
           { cause },
         );
       }
-      throw refusedByLevel(location, cause ?? error);
+      throw wrapLevelError(location, cause ?? error);
     }
   }
 }

@@ -7,8 +7,8 @@ export class CorruptBytes extends Error {
   /** The record or message that was being decoded, e.g. `command acquire`. */
   readonly what: string;
 
-  constructor(what: string, fault: string, options?: ErrorOptions) {
-    super(`${what}: ${fault}`, options);
+  constructor(what: string, problem: string, options?: ErrorOptions) {
+    super(`${what}: ${problem}`, options);
     this.what = what;
   }
 }

@@ -3,7 +3,7 @@
  * names the message (`what`) and the field.
  */
 import { assert } from '../../base/assert.js';
-import { domainFault, leasedDomainFault, MAX_SLOTS } from '../../base/domain.js';
+import { domainProblem, leasedDomainProblem, MAX_SLOTS } from '../../base/domain.js';
 import {
   type BootId,
   type DirectoryId,
@@ -128,23 +128,23 @@ export function slotCount(fields: Fields, field: string, what: string): number {
 
 /** A domain or a semaphore name. */
 export function domain(fields: Fields, field: string, what: string): Domain {
-  return checkedDomain(fields, field, what, domainFault);
+  return checkedDomain(fields, field, what, domainProblem);
 }
 
 /** A name that can be leased: a domain or a semaphore slot. */
 export function leasedDomain(fields: Fields, field: string, what: string): Domain {
-  return checkedDomain(fields, field, what, leasedDomainFault);
+  return checkedDomain(fields, field, what, leasedDomainProblem);
 }
 
 function checkedDomain(
   fields: Fields,
   field: string,
   what: string,
-  faultOf: (text: string) => string | undefined,
+  problemOf: (text: string) => string | undefined,
 ): Domain {
   const value = anyText(fields, field, what);
-  const fault = faultOf(value);
-  if (fault !== undefined) throw new CorruptBytes(what, `${field} ${fault}`);
+  const problem = problemOf(value);
+  if (problem !== undefined) throw new CorruptBytes(what, `${field} ${problem}`);
   return value as Domain;
 }
 

@@ -7,7 +7,7 @@ import { CorruptBytes } from './corrupt.js';
 
 const MAX_UINT32 = 0xffff_ffff;
 
-interface Halves {
+interface LongWords {
   readonly high: number;
   readonly low: number;
 }
@@ -35,13 +35,13 @@ export function uint32(value: number, what: string): number {
  */
 export function fromWire(value: unknown, what: string, field: string): number {
   if (typeof value === 'number' && value >= 0) return value;
-  if (!isHalves(value)) throw new CorruptBytes(what, `${field} is not an unsigned integer`);
+  if (!isLong(value)) throw new CorruptBytes(what, `${field} is not an unsigned integer`);
   const number = (value.high >>> 0) * 2 ** 32 + (value.low >>> 0);
   if (number > Number.MAX_SAFE_INTEGER) throw new CorruptBytes(what, `${field} is above 2^53 - 1`);
   return number;
 }
 
-function isHalves(value: unknown): value is Halves {
+function isLong(value: unknown): value is LongWords {
   return (
     typeof value === 'object' &&
     value !== null &&

@@ -5,7 +5,7 @@
 import protobuf from 'protobufjs';
 
 /** The longest cached string, in bytes. The library decodes longer ones. */
-const SHORT = 64;
+const MAX_CACHED_BYTES = 64;
 /** The last string read for each hash bucket. A collision only costs an allocation. */
 const RECENT = new Array<string>(1_024).fill('');
 
@@ -15,7 +15,7 @@ export class FieldReader extends protobuf.Reader {
     const { buf: bytes, pos } = this;
     const length = bytes[pos] ?? Infinity;
     const start = pos + 1;
-    if (length > SHORT || start + length > this.len) return super.string();
+    if (length > MAX_CACHED_BYTES || start + length > this.len) return super.string();
     let hash = 0;
     for (let at = start; at < start + length; at++) {
       const byte = bytes[at] ?? 0;
@@ -23,16 +23,16 @@ export class FieldReader extends protobuf.Reader {
       hash = (Math.imul(hash, 31) + byte) | 0;
     }
     this.pos = start + length;
-    const place = hash & (RECENT.length - 1);
-    const recent = RECENT[place] ?? '';
-    if (recent.length === length && standsAt(recent, bytes, start)) return recent;
+    const bucket = hash & (RECENT.length - 1);
+    const recent = RECENT[bucket] ?? '';
+    if (recent.length === length && matchesAt(recent, bytes, start)) return recent;
     const units = new Array<number>(length);
     for (let at = 0; at < length; at++) units[at] = bytes[start + at] ?? 0;
-    return (RECENT[place] = String.fromCharCode(...units));
+    return (RECENT[bucket] = String.fromCharCode(...units));
   }
 }
 
-function standsAt(text: string, bytes: Uint8Array, start: number): boolean {
+function matchesAt(text: string, bytes: Uint8Array, start: number): boolean {
   for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) !== bytes[start + at]) return false;
   return true;
 }

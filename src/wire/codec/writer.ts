@@ -11,11 +11,11 @@ const BYTES = 2;
 /** The maximum size of a varint for a number up to 2^53 − 1. */
 const MAX_VARINT = 8;
 /** Messages share buffers of this size, because allocating one per message costs more than encoding it. */
-const PIECE_BYTES = 16 * 1024;
+const BUFFER_BYTES = 16 * 1024;
 
 /** Writes messages one after another. */
 export class FieldWriter {
-  #bytes = new Uint8Array(PIECE_BYTES);
+  #bytes = new Uint8Array(BUFFER_BYTES);
   /** The offset of the current message. */
   #start = 0;
   #at = 0;
@@ -113,7 +113,7 @@ export class FieldWriter {
   #reserve(more: number): void {
     if (this.#at + more <= this.#bytes.length) return;
     const written = this.#bytes.subarray(this.#start, this.#at);
-    this.#bytes = new Uint8Array(Math.max(PIECE_BYTES, 2 * (written.length + more)));
+    this.#bytes = new Uint8Array(Math.max(BUFFER_BYTES, 2 * (written.length + more)));
     this.#bytes.set(written);
     this.#start = 0;
     this.#at = written.length;

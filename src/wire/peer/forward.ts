@@ -127,7 +127,7 @@ export function decodeForwardedResult(bytes: Uint8Array): ForwardedResult {
 
 function readCall(type: ForwardableCall['type'], bytes: Uint8Array, what: string): ForwardableCall {
   const parsed = parseRequest(METHOD_OF[type].requestDeserialize(asBuffer(bytes)), NO_TTL_LIMITS);
-  if ('faults' in parsed) throw new CorruptBytes(what, parsed.faults.join('; '));
+  if ('problems' in parsed) throw new CorruptBytes(what, parsed.problems.join('; '));
   const call = parsed.ok;
   if (call.type === 'getStatus' || call.type === 'getStateHash') throw new CorruptBytes(what, 'cannot be forwarded');
   if (call.type !== 'acquire') return call;

@@ -44,14 +44,14 @@ export function decodeFormRequest(bytes: Uint8Array): FormRequest {
 
 /** Encodes the response to a bootstrap probe. */
 export function encodeFormResponse(response: FormResponse): Uint8Array {
-  return encodeFields(FORM_RESPONSE, { forming: response.forming, ...requestFields(response) });
+  return encodeFields(FORM_RESPONSE, { bootstrapping: response.bootstrapping, ...requestFields(response) });
 }
 
 /** Throws `CorruptBytes`. */
 export function decodeFormResponse(bytes: Uint8Array): FormResponse {
   const what = 'form response';
   const fields = decodeFields(FORM_RESPONSE, bytes, what);
-  return { forming: flag(fields, 'forming', what), ...readRequest(fields, what) };
+  return { bootstrapping: flag(fields, 'bootstrapping', what), ...readRequest(fields, what) };
 }
 
 /** Returns the fields of a nested Hello. */

@@ -76,8 +76,8 @@ export function readMessage(fields: Fields): Message {
 }
 
 function readResult(body: Fields, what: string): AppendReply['result'] {
-  return variant(body, 'result', what) === 'proved'
-    ? { type: 'proved', index: integer(body, 'proved', what) }
+  return variant(body, 'result', what) === 'matched'
+    ? { type: 'matched', index: integer(body, 'matched', what) }
     : { type: 'conflict', hint: readPosition(body, 'conflict', what) };
 }
 

@@ -63,7 +63,7 @@ function writeBody(message: Message): void {
       return;
     case 'appendReply':
       writer.integer(1, uint64(message.request, 'request'));
-      if (message.result.type === 'proved') writer.integer(2, uint64(message.result.index, 'proved'));
+      if (message.result.type === 'matched') writer.integer(2, uint64(message.result.index, 'matched'));
       else writePosition(3, message.result.hint);
       writer.integer(4, uint64(message.durable, 'durable'));
       writer.flag(5, message.diskLow);

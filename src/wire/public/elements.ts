@@ -9,25 +9,25 @@ import { PREFIX_COUNT_RULE } from '../../base/shared-limits.js';
 import { PROTO_DIRECTORY } from './proto-path.js';
 
 interface ListLimit {
-  readonly most: number;
-  readonly fault: (count: number) => string;
+  readonly max: number;
+  readonly problem: (count: number) => string;
 }
 
 /** The limit on each request's repeated or map field. A test checks that every such field is here, one per message. */
 export const LIST_LIMITS: Readonly<Record<string, ListLimit>> = {
   RenewRequest: {
-    most: MAX_RENEW_LEASES,
-    fault: (count) => `leases has ${count} elements; it must have 1 to ${MAX_RENEW_LEASES}`,
+    max: MAX_RENEW_LEASES,
+    problem: (count) => `leases has ${count} elements; it must have 1 to ${MAX_RENEW_LEASES}`,
   },
   // Keys are distinct, so valid metadata has fewer entries than bytes.
   AcquireRequest: {
-    most: MAX_METADATA_BYTES,
-    fault: (count) =>
+    max: MAX_METADATA_BYTES,
+    problem: (count) =>
       `metadata has ${count} entries; at most ${MAX_METADATA_BYTES} bytes of keys and values are allowed`,
   },
   PrefixQuotas: {
-    most: MAX_PREFIX_QUOTAS,
-    fault: (count) => `prefix_quotas.quotas ${PREFIX_COUNT_RULE}, not ${count}`,
+    max: MAX_PREFIX_QUOTAS,
+    problem: (count) => `prefix_quotas.quotas ${PREFIX_COUNT_RULE}, not ${count}`,
   },
 };
 
@@ -43,26 +43,26 @@ export interface ElementCount {
   /** Nested messages and map entries at every depth. */
   elements: number;
   /** Describes the first list that is too long. */
-  fault: string | undefined;
+  problem: string | undefined;
 }
 
 /** Counts the message of `type` that ends at `end`, and moves the reader there. Throws for malformed bytes. */
 export function countElements(type: protobuf.Type, reader: protobuf.Reader, end: number): ElementCount {
-  const count: ElementCount = { elements: 0, fault: undefined };
+  const count: ElementCount = { elements: 0, problem: undefined };
   walk(shapeOf(type), reader, end, count);
   return count;
 }
 
 /** Returns an error message if `elements` valid elements cannot fit into `bytes` bytes, and otherwise undefined. */
-export function densityFault(elements: number, bytes: number): string | undefined {
+export function densityProblem(elements: number, bytes: number): string | undefined {
   if (elements <= FREE_ELEMENTS + bytes / MIN_ELEMENT_BYTES) return undefined;
   return `the message has ${elements} elements in ${bytes} bytes; most of them are empty`;
 }
 
 /** Returns the reason why a message must not be decoded, or undefined if there is none. Throws for malformed bytes. */
-export function elementsFault(type: protobuf.Type, bytes: Uint8Array): string | undefined {
-  const { elements, fault } = countElements(type, protobuf.Reader.create(bytes), bytes.length);
-  return fault ?? densityFault(elements, bytes.length);
+export function elementsProblem(type: protobuf.Type, bytes: Uint8Array): string | undefined {
+  const { elements, problem } = countElements(type, protobuf.Reader.create(bytes), bytes.length);
+  return problem ?? densityProblem(elements, bytes.length);
 }
 
 let root: protobuf.Root | undefined;
@@ -127,5 +127,5 @@ function walk({ fields, limit }: Shape, reader: protobuf.Reader, end: number, co
     else reader.uint32();
   }
   if (reader.pos !== end) throw new RangeError('a field ends after its message');
-  if (limit !== undefined && listed > limit.most) count.fault ??= limit.fault(listed);
+  if (limit !== undefined && listed > limit.max) count.problem ??= limit.problem(listed);
 }

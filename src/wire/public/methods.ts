@@ -4,7 +4,7 @@
  * in the `.proto` files is not registered and fails with UNIMPLEMENTED.
  */
 import type { Call, GetAnswer } from '../../base/api.js';
-import { elementsFault, requestTypeOf } from './elements.js';
+import { elementsProblem, requestTypeOf } from './elements.js';
 import { decodeRequest, decodeResponse, encodeRequest, encodeResponse, pathOf } from './messages.js';
 import { requestOf } from './request-encode.js';
 import { readResponse } from './response-decode.js';
@@ -83,7 +83,7 @@ function method(type: CallType): PublicMethod {
     requestStream: false,
     responseStream: false,
     requestSerialize: serializeRequest,
-    requestDeserialize: (bytes) => readableRequest(type, bytes),
+    requestDeserialize: (bytes) => tryDecodeRequest(type, bytes),
     responseSerialize: (response) => {
       const { type: of, message } = responseOf(response);
       const bytes = encodeResponse(of, message);
@@ -108,10 +108,10 @@ function readGetResponse(bytes: Buffer): PublicResponse {
   return { ...response, answer: { ...(response.answer as GetAnswer), waiters } };
 }
 
-function readableRequest(type: CallType, bytes: Buffer): WireRequest {
+function tryDecodeRequest(type: CallType, bytes: Buffer): WireRequest {
   try {
-    const fault = elementsFault(requestTypeOf(pathOf(type)), bytes);
-    if (fault !== undefined) return { type, message: undefined, fault };
+    const problem = elementsProblem(requestTypeOf(pathOf(type)), bytes);
+    if (problem !== undefined) return { type, message: undefined, problem };
     return { type, message: decodeRequest(type, bytes) } as WireRequest;
   } catch {
     return { type, message: undefined };

@@ -4,7 +4,7 @@
  */
 import protobuf from 'protobufjs';
 import type { Header } from '../../base/api.js';
-import { countElements, densityFault } from './elements.js';
+import { countElements, densityProblem } from './elements.js';
 import { StrictReader } from './messages.js';
 import {
   endReasonName,
@@ -39,7 +39,7 @@ export interface PipelineOperation {
   /** Undefined if the operation sets no request, several requests, or a kind that this version does not know. */
   readonly request: PipelineRequest | undefined;
   /** Set when the request was not decoded because it has too many elements. */
-  readonly fault?: string;
+  readonly problem?: string;
 }
 
 /** An Acquire, Renew, Release or Withdraw request. */
@@ -64,13 +64,13 @@ const OPERATION_ID = new protobuf.Type('OperationId').add(new protobuf.Field('id
 export function readOperations(bytes: Buffer): readonly PipelineOperation[] {
   try {
     const reader = new StrictReader(bytes);
-    return findOperations(reader).map(({ start, length, fault }) => {
+    return findOperations(reader).map(({ start, length, problem }) => {
       reader.pos = start;
-      const raw = (fault === undefined ? PIPELINE_OPERATION : OPERATION_ID).decode(
+      const raw = (problem === undefined ? PIPELINE_OPERATION : OPERATION_ID).decode(
         reader,
         length,
       ) as unknown as RawOperation;
-      if (fault !== undefined) return { id: raw.id, timeoutMs: 0, request: undefined, fault };
+      if (problem !== undefined) return { id: raw.id, timeoutMs: 0, request: undefined, problem };
       return { id: raw.id, timeoutMs: raw.timeoutMs, request: requestIn(raw) };
     });
   } catch (error) {
@@ -80,14 +80,14 @@ export function readOperations(bytes: Buffer): readonly PipelineOperation[] {
 }
 
 /** The error text for a message with too few or too many operations. */
-export function operationCountFault(count: number): string {
+export function operationCountProblem(count: number): string {
   return `operations has ${count} elements; it must have 1 to ${MAX_MESSAGE_OPERATIONS}`;
 }
 
 interface FoundOperation {
   readonly start: number;
   readonly length: number;
-  readonly fault: string | undefined;
+  readonly problem: string | undefined;
 }
 
 /** Locates the operations and counts their elements before decoding. An operation with too many fails on its own. */
@@ -108,12 +108,12 @@ function findOperations(reader: protobuf.Reader): FoundOperation[] {
       continue;
     }
     const counted = countElements(PIPELINE_OPERATION, reader, start + length);
-    const fault = counted.fault ?? densityFault(counted.elements, length);
-    if (fault === undefined) elements += counted.elements;
-    found.push({ start, length, fault });
+    const problem = counted.problem ?? densityProblem(counted.elements, length);
+    if (problem === undefined) elements += counted.elements;
+    found.push({ start, length, problem });
   }
-  const fault = count > MAX_MESSAGE_OPERATIONS ? operationCountFault(count) : densityFault(elements, reader.len);
-  if (fault !== undefined) throw new UnreadablePipeline(fault);
+  const problem = count > MAX_MESSAGE_OPERATIONS ? operationCountProblem(count) : densityProblem(elements, reader.len);
+  if (problem !== undefined) throw new UnreadablePipeline(problem);
   return found;
 }
 
@@ -133,7 +133,7 @@ export function readResults(bytes: Buffer): { readonly header: Header; readonly 
 }
 
 /** An `int64` as protobufjs decodes it. */
-interface Halves {
+interface LongWords {
   readonly low: number;
   readonly high: number;
   toString(): string;
@@ -141,7 +141,7 @@ interface Halves {
 /** A message as protobufjs decodes it: 64-bit integers are Longs and enums are numbers. */
 type Raw<T> = {
   readonly [K in keyof T]: bigint extends T[K]
-    ? Halves
+    ? LongWords
     : K extends 'reason'
       ? number
       : T[K] extends readonly (infer E)[]
@@ -160,7 +160,7 @@ interface RawError {
   readonly message: string;
   readonly outcomeUnknown: boolean;
   readonly retryDelayMs: number;
-  readonly revision: Halves;
+  readonly revision: LongWords;
 }
 type RawResult = { readonly id: number; readonly error: RawError | null } & {
   readonly [T in PipelineCall['type']]: Raw<ResponseMessages[T]> | null;
@@ -194,8 +194,8 @@ function resultIn(raw: RawResult): PipelineResult {
     const { reason: name, message, outcomeUnknown, retryDelayMs } = error;
     const revision = safe(error.revision);
     const outcome = outcomeUnknown ? 'unknown' : 'not-done';
-    const said = { name, message, outcome, retryDelayMs, revision: revision > 0 ? revision : undefined } as const;
-    return { id, type: 'failure', ...receivedFailure(said) };
+    const fields = { name, message, outcome, retryDelayMs, revision: revision > 0 ? revision : undefined } as const;
+    return { id, type: 'failure', ...receivedFailure(fields) };
   }
   // The result has the type of the response, which is always a pipeline call's.
   return { id, type: 'answer', answer: readResponse(responseIn(raw)).answer as PipelineAnswer };
@@ -258,12 +258,12 @@ function refOrNull(ref: Raw<WireLeaseRef> | null): WireLeaseRef | null {
 }
 
 /** Converts a Long without rounding, so that validation can report the value that was sent. */
-function int64(value: Halves): WireInt64 {
+function int64(value: LongWords): WireInt64 {
   const number = safe(value);
   return Number.isSafeInteger(number) ? number : BigInt(value.toString());
 }
 
 /** Converts a Long to a number. The high word is signed. The result is exact only if it is a safe integer. */
-function safe({ high, low }: Halves): number {
+function safe({ high, low }: LongWords): number {
   return high * 2 ** 32 + (low >>> 0);
 }

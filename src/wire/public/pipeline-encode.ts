@@ -44,7 +44,7 @@ export function writeCall(to: Writer, call: PipelineCall): void {
 }
 
 /** Writes the fields of a response message, without its header. */
-export function writeAnswer(to: Writer, answer: Extract<Answer, { readonly type: PipelineCall['type'] }>): void {
+export function writeResponse(to: Writer, answer: Extract<Answer, { readonly type: PipelineCall['type'] }>): void {
   switch (answer.type) {
     case 'acquire':
       text(to, 2, answer.requestId);

@@ -5,7 +5,7 @@
 import protobuf from 'protobufjs';
 import type { Header } from '../../base/api.js';
 import type { Failure } from '../../base/errors.js';
-import { begin, uint32, writeAnswer, writeCall, writeFailure, writeHeader } from './pipeline-encode.js';
+import { begin, uint32, writeResponse, writeCall, writeFailure, writeHeader } from './pipeline-encode.js';
 import {
   MAX_MESSAGE_OPERATIONS,
   OPERATION_FIELDS,
@@ -97,7 +97,7 @@ export class ResponseBatch {
     uint32(writer, 1, id);
     if (outcome.type === 'answer') {
       begin(writer, RESULT_FIELDS[outcome.answer.type]);
-      writeAnswer(writer, outcome.answer);
+      writeResponse(writer, outcome.answer);
     } else {
       begin(writer, RESULT_FIELDS.error);
       writeFailure(writer, outcome.failure);

@@ -20,7 +20,7 @@ import type {
   RoleView,
 } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
-import { leasedDomainFault } from '../../base/domain.js';
+import { leasedDomainProblem } from '../../base/domain.js';
 import {
   type DirectoryId,
   type Domain,
@@ -51,7 +51,7 @@ import type {
 import { UnexpectedResponse } from './unexpected-response.js';
 
 /** The fallback for a lease state that this version does not know. */
-const ENDED_SOMEHOW: EndedView = {
+const UNSPECIFIED_END: EndedView = {
   lease: undefined,
   reason: 'unspecified',
   by: '',
@@ -60,7 +60,7 @@ const ENDED_SOMEHOW: EndedView = {
 };
 
 /** The fallback for an Acquire outcome that this version does not know. */
-const NOTHING_SAID = { reason: 0, current: null, queueLength: 0, coolDownLeftMs: 0 };
+const UNKNOWN_OUTCOME = { reason: 0, current: null, queueLength: 0, coolDownLeftMs: 0 };
 
 /** Validates a response message and converts it. Throws {@link UnexpectedResponse}. */
 export function readResponse(response: WireResponse): PublicResponse {
@@ -128,7 +128,7 @@ function readAcquire(message: WireAcquireResponse): AcquireAnswer {
       const { position, current } = message.queued;
       return { type: 'queued', position, current: current === null ? undefined : readLease(current) };
     }
-    const { reason, current, queueLength, coolDownLeftMs } = message.notGranted ?? NOTHING_SAID;
+    const { reason, current, queueLength, coolDownLeftMs } = message.notGranted ?? UNKNOWN_OUTCOME;
     return {
       type: 'notGranted',
       reason: known<NotGrantedReason>(NOT_GRANTED_REASONS, reason) ?? 'held',
@@ -142,7 +142,7 @@ function readAcquire(message: WireAcquireResponse): AcquireAnswer {
 
 function readState(live: WireLive | undefined, ended: WireEnded | undefined): LeaseState {
   if (live !== undefined) return { type: 'live', ttlMs: live.ttlMs };
-  return { type: 'ended', ended: ended === undefined ? ENDED_SOMEHOW : readEnded(ended) };
+  return { type: 'ended', ended: ended === undefined ? UNSPECIFIED_END : readEnded(ended) };
 }
 
 /** Converts an Ended message. Throws {@link UnexpectedResponse}. */
@@ -281,8 +281,8 @@ function incarnation(value: string): Incarnation | '' {
 
 /** A domain or a slot. Throws {@link UnexpectedResponse}. */
 export function domain(field: string, value: string): Domain {
-  const fault = leasedDomainFault(value);
-  if (fault !== undefined) throw new UnexpectedResponse(field, fault);
+  const problem = leasedDomainProblem(value);
+  if (problem !== undefined) throw new UnexpectedResponse(field, problem);
   return value as Domain;
 }
 

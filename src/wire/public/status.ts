@@ -47,8 +47,8 @@ export interface ReceivedFailure {
 }
 
 /** Builds the status with which a server fails a call. */
-export function failureToStatus(whole: Failure): CallStatus {
-  const failure = { ...whole, message: shortened(whole.message) };
+export function failureToStatus(original: Failure): CallStatus {
+  const failure = { ...original, message: shortened(original.message) };
   const { code, retryDelayMs } = ERRORS[failure.reason];
   const trailers: [string, string | Uint8Array][] = [
     [TRAILER_REASON, failure.reason],
@@ -87,14 +87,14 @@ export function failureFromTrailers(message: string, trailers: Trailers): Receiv
 }
 
 /** Like {@link failureFromTrailers}, for a failure whose fields are already decoded. */
-export function receivedFailure(said: {
+export function receivedFailure(fields: {
   readonly name: string;
   readonly message: string;
   readonly outcome: Outcome;
   readonly retryDelayMs: number;
   readonly revision: number | undefined;
 }): ReceivedFailure {
-  const { name, message, outcome, retryDelayMs, revision } = said;
+  const { name, message, outcome, retryDelayMs, revision } = fields;
   const known = isReason(name);
   const failure: Failure = {
     reason: known ? name : retryDelayMs > 0 ? 'LEADER_CHANGED' : 'INTERNAL',

@@ -91,17 +91,17 @@ export interface WireMemberName {
   readonly nodeId: string;
 }
 /** AddMember, ReplaceMember and SetMemberAddress. */
-export interface WireMemberPlace {
+export interface WireMemberAddress {
   readonly nodeId: string;
   readonly peerAddress: string;
 }
 /** ChangeMembersRequest. */
 export interface WireChangeMembersRequest {
-  readonly add?: WireMemberPlace;
+  readonly add?: WireMemberAddress;
   readonly promote?: WireMemberName;
   readonly remove?: WireMemberName;
-  readonly replace?: WireMemberPlace;
-  readonly setAddress?: WireMemberPlace;
+  readonly replace?: WireMemberAddress;
+  readonly setAddress?: WireMemberAddress;
   readonly force: boolean;
 }
 /** GetStatusRequest, GetStateHashRequest and WatchProgress. */
@@ -130,7 +130,7 @@ export type WireRequest = {
     readonly type: T;
     readonly message: RequestMessages[T] | undefined;
     /** Set when the message was not decoded because it has too many elements. */
-    readonly fault?: string;
+    readonly problem?: string;
   };
 }[CallType];
 

@@ -3,7 +3,7 @@ export class UnexpectedResponse extends Error {
   override readonly name = 'UnexpectedResponse';
 
   /** `field` is the field's TypeScript name, and `problem` completes the sentence. */
-  constructor(field: string, fault: string, options?: ErrorOptions) {
-    super(`${field} ${fault}`, options);
+  constructor(field: string, problem: string, options?: ErrorOptions) {
+    super(`${field} ${problem}`, options);
   }
 }

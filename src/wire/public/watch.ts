@@ -4,9 +4,9 @@ import { unreachable } from '../../base/assert.js';
 import { MAX_DOMAIN_BYTES } from '../../base/domain.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { utf8Length } from '../../base/utf8.js';
-import type { ChangeView, WatchCall, WatchNews } from '../../base/watch.js';
+import type { ChangeView, WatchCall, WatchUpdate } from '../../base/watch.js';
 import { streamMessages } from './messages.js';
-import { isText } from './request-parse.js';
+import { isCleanString } from './request-parse.js';
 import { domain, readEnded, readHeader, readLease, revision } from './response-decode.js';
 import { wireEnded, wireHeader, wireLease } from './response-encode.js';
 import type { WireEvent, WireWatchRequest, WireWatchResponse } from './types.js';
@@ -15,13 +15,13 @@ import { UnexpectedResponse } from './unexpected-response.js';
 /** One message of a watch. */
 export interface WatchMessage {
   readonly header: Header;
-  readonly news: WatchNews;
+  readonly update: WatchUpdate;
 }
 
 /** A message as a client decodes it. Its payload is undefined if this version does not know the kind. */
-export interface ReadWatchMessage {
+export interface DecodedWatchMessage {
   readonly header: Header;
-  readonly news: WatchNews | undefined;
+  readonly update: WatchUpdate | undefined;
 }
 
 /** The method definition for grpc-js servers and clients. */
@@ -31,14 +31,14 @@ export interface WatchMethod {
   readonly responseStream: true;
   readonly requestSerialize: (call: WatchCall) => Buffer;
   /** Never throws. A malformed request has no `message`, which {@link parseWatch} reports. */
-  readonly requestDeserialize: (bytes: Buffer) => UnreadWatch;
+  readonly requestDeserialize: (bytes: Buffer) => UnvalidatedWatchRequest;
   readonly responseSerialize: (message: WatchMessage) => Buffer;
   /** Throws `UnexpectedResponse`. */
-  readonly responseDeserialize: (bytes: Buffer) => ReadWatchMessage;
+  readonly responseDeserialize: (bytes: Buffer) => DecodedWatchMessage;
 }
 
 /** A request that is not yet validated. */
-export interface UnreadWatch {
+export interface UnvalidatedWatchRequest {
   /** Undefined if the bytes were malformed. */
   readonly message: WireWatchRequest | undefined;
 }
@@ -59,7 +59,8 @@ export const WATCH_METHOD: WatchMethod = {
       return { message: undefined };
     }
   },
-  responseSerialize: ({ header, news }) => messages.encodeResponse({ header: wireHeader(header), ...wireNews(news) }),
+  responseSerialize: ({ header, update }) =>
+    messages.encodeResponse({ header: wireHeader(header), ...wirePayload(update) }),
   responseDeserialize: (bytes) => {
     try {
       return readMessage(messages.decodeResponse(bytes));
@@ -73,31 +74,31 @@ export const WATCH_METHOD: WatchMethod = {
 /** Validates a request. Returns the call, or all of its validation errors. */
 export function parseWatch({
   message,
-}: UnreadWatch): { readonly ok: WatchCall } | { readonly faults: readonly string[] } {
-  if (message === undefined) return { faults: ['the bytes are not a valid watch request'] };
+}: UnvalidatedWatchRequest): { readonly ok: WatchCall } | { readonly problems: readonly string[] } {
+  if (message === undefined) return { problems: ['the bytes are not a valid watch request'] };
   const { prefix, startRevision } = message;
-  const faults: string[] = [];
+  const problems: string[] = [];
   // A longer prefix matches no domain, and would stay in memory for the life of the watch.
   if (utf8Length(prefix) > MAX_DOMAIN_BYTES) {
-    faults.push(`prefix has ${utf8Length(prefix)} bytes; at most ${MAX_DOMAIN_BYTES} are allowed`);
+    problems.push(`prefix has ${utf8Length(prefix)} bytes; at most ${MAX_DOMAIN_BYTES} are allowed`);
   }
-  if (!isText(prefix)) faults.push('prefix is not well-formed UTF-8, or contains U+FFFD');
+  if (!isCleanString(prefix)) problems.push('prefix is not well-formed UTF-8, or contains U+FFFD');
   if (startRevision < 0n || startRevision > Number.MAX_SAFE_INTEGER) {
-    faults.push(`start_revision is ${startRevision.toString()}; it must be from 0 to 2^53 - 1`);
+    problems.push(`start_revision is ${startRevision.toString()}; it must be from 0 to 2^53 - 1`);
   }
-  return faults.length > 0 ? { faults } : { ok: { prefix, startRevision: Number(startRevision) as Revision } };
+  return problems.length > 0 ? { problems } : { ok: { prefix, startRevision: Number(startRevision) as Revision } };
 }
 
-function wireNews(news: WatchNews): Omit<WireWatchResponse, 'header'> {
-  switch (news.type) {
+function wirePayload(update: WatchUpdate): Omit<WireWatchResponse, 'header'> {
+  switch (update.type) {
     case 'events':
-      return { events: { events: news.events.map(wireEvent) } };
+      return { events: { events: update.events.map(wireEvent) } };
     case 'progress':
       return { progress: {} };
     case 'compacted':
-      return { compacted: { oldestRevision: BigInt(news.oldest) } };
+      return { compacted: { oldestRevision: BigInt(update.oldest) } };
   }
-  return unreachable(news);
+  return unreachable(update);
 }
 
 function wireEvent(change: ChangeView): WireEvent {
@@ -115,15 +116,15 @@ function wireEvent(change: ChangeView): WireEvent {
   return unreachable(change);
 }
 
-function readMessage({ header, events, progress, compacted }: WireWatchResponse): ReadWatchMessage {
+function readMessage({ header, events, progress, compacted }: WireWatchResponse): DecodedWatchMessage {
   if (header === null) throw new UnexpectedResponse('header', 'is missing');
-  const readNews = (): WatchNews | undefined => {
+  const readPayload = (): WatchUpdate | undefined => {
     if (events !== undefined) return { type: 'events', events: events.events.flatMap(readEvent) };
     if (progress !== undefined) return { type: 'progress' };
     if (compacted === undefined) return undefined;
     return { type: 'compacted', oldest: positive('oldestRevision', compacted.oldestRevision) };
   };
-  return { header: readHeader(header), news: readNews() };
+  return { header: readHeader(header), update: readPayload() };
 }
 
 /** Skips an event of an unknown kind from a newer server. The known kinds are complete without it. */

@@ -1,6 +1,6 @@
 /** Encodes and decodes state machine commands as log entry payloads (Command in `record.proto`). */
 import { unreachable } from '../../base/assert.js';
-import type { Command, LeaseKey, Passing, Stamped } from '../../lease/commands.js';
+import type { Command, LeaseKey, SkipList, Timestamped } from '../../lease/commands.js';
 import type { EntryCodec } from '../../replica/ports.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import {
@@ -68,7 +68,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
         domain: domain(body, 'domain', what),
         requestId: requestId(body, 'requestId', what),
         owner: text(body, 'owner', what),
-        ...readFreeing(body, what),
+        ...readHandoffFields(body, what),
       };
     case 'release':
       return {
@@ -85,7 +85,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
         ...readKey(body, what),
         note: text(body, 'note', what),
         by: text(body, 'by', what),
-        ...readFreeing(body, what),
+        ...readHandoffFields(body, what),
       };
     case 'limits':
       return { type, change: readLimitsChange(part(body, 'change', what), what), by: text(body, 'by', what) };
@@ -131,7 +131,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
           leftMs: integer(lease, 'leftMs', what),
         })),
       };
-    case 'void':
+    case 'clearCheckpoint':
       return { type, leases: parts(body, 'leases', what).map((lease) => readKey(lease, what)) };
     case 'endHold':
       return { type, term: integer(body, 'term', what) };
@@ -150,14 +150,14 @@ function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release'
         domain: command.domain,
         requestId: command.requestId,
         owner: wellFormed(command.owner, 'owner'),
-        ...freeingOf(command),
+        ...handoffFields(command),
       };
     case 'forceRelease':
       return {
         ...keyOf(command),
         note: wellFormed(command.note, 'note'),
         by: wellFormed(command.by, 'by'),
-        ...freeingOf(command),
+        ...handoffFields(command),
       };
     case 'limits':
       return { change: limitsChangeFields(command.change), by: wellFormed(command.by, 'by') };
@@ -196,7 +196,7 @@ function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release'
           leftMs: uint64(lease.leftMs, 'leftMs'),
         })),
       };
-    case 'void':
+    case 'clearCheckpoint':
       return { leases: command.leases.map(keyOf) };
     case 'endHold':
       return { term: uint64(command.term, 'term') };
@@ -213,10 +213,10 @@ function readKey(fields: Fields, what: string): LeaseKey {
 }
 
 /** Returns the fields shared by the client commands that can free a domain. */
-function freeingOf(command: Passing & Stamped): Fields {
+function handoffFields(command: SkipList & Timestamped): Fields {
   return { detached: command.detached, atUnixMs: uint64(command.atUnixMs, 'atUnixMs') };
 }
 
-function readFreeing(fields: Fields, what: string): Passing & Stamped {
+function readHandoffFields(fields: Fields, what: string): SkipList & Timestamped {
   return { detached: requestIds(fields, 'detached', what), atUnixMs: integer(fields, 'atUnixMs', what) };
 }

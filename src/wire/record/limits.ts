@@ -7,13 +7,13 @@ import type { Fields } from '../codec/schema.js';
 
 /** Returns the fields of a StateLimits message. */
 export function limitsFields(limits: StateLimits): Fields {
-  const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, countingNames, prefixes } = limits;
+  const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores, prefixes } = limits;
   return {
     finishedRequests: uint32(finishedRequests, 'finishedRequests'),
     queue: uint32(queue, 'queue'),
     leasesPerPrincipal: uint32(leasesPerPrincipal, 'leasesPerPrincipal'),
     waitersPerPrincipal: uint32(waitersPerPrincipal, 'waitersPerPrincipal'),
-    countingNames: uint32(countingNames, 'countingNames'),
+    semaphores: uint32(semaphores, 'semaphores'),
     prefixes: prefixes.map(quotaFields),
   };
 }
@@ -25,7 +25,7 @@ export function readLimits(fields: Fields, what: string): StateLimits {
     queue: integer(fields, 'queue', what),
     leasesPerPrincipal: integer(fields, 'leasesPerPrincipal', what),
     waitersPerPrincipal: integer(fields, 'waitersPerPrincipal', what),
-    countingNames: integer(fields, 'countingNames', what),
+    semaphores: integer(fields, 'semaphores', what),
     prefixes: readQuotas(fields, what),
   };
 }

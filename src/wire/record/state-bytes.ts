@@ -1,5 +1,5 @@
 /** Hand-written encoders for the two state records that change most often. `state.ts` encodes the others. */
-import type { Asked, FinishedRequest, Lease } from '../../lease/types.js';
+import type { AcquireTerms, FinishedRequest, Lease } from '../../lease/types.js';
 import { enumNumber, type Names, wellFormed } from '../codec/fields.js';
 import { uint32, uint64 } from '../codec/numbers.js';
 import { FORMAT } from '../codec/schema.js';
@@ -56,7 +56,7 @@ export function finishedBytes(requests: readonly FinishedRequest[]): Uint8Array 
   return writer.take();
 }
 
-function writeAsked(field: number, { ttlMs, holder, coolDownMs, slots }: Asked): void {
+function writeAsked(field: number, { ttlMs, holder, coolDownMs, slots }: AcquireTerms): void {
   const asked = writer.begin(field);
   writer.integer(1, uint32(ttlMs, 'ttlMs'));
   writer.text(2, wellFormed(holder, 'holder'));

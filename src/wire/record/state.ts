@@ -3,11 +3,19 @@
  * revision, so the records of one kind are adjacent and sort bytewise.
  */
 import { assert } from '../../base/assert.js';
-import { domainFault, leasedDomainFault } from '../../base/domain.js';
+import { domainProblem, leasedDomainProblem } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import type { Revision } from '../../base/revision.js';
 import { encodeUtf8 } from '../../base/utf8.js';
-import type { Asked, CoolDown, FinishedRequest, Lease, RecordKey, StateRecord, Waiter } from '../../lease/types.js';
+import type {
+  AcquireTerms,
+  CoolDown,
+  FinishedRequest,
+  Lease,
+  RecordKey,
+  StateRecord,
+  Waiter,
+} from '../../lease/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import {
   checkFormat,
@@ -34,18 +42,18 @@ import { FINISH_REASONS, finishedBytes, leaseBytes } from './state-bytes.js';
 const DOMAIN_RECORD = messageType('DomainRecord');
 const WAITER_RECORD = messageType('WaiterRecord');
 const COOL_DOWN_RECORD = messageType('CoolDownRecord');
-const COUNTING_RECORD = messageType('CountingRecord');
+const SEMAPHORE_RECORD = messageType('SemaphoreRecord');
 const FINISHED_RECORD = messageType('FinishedRecord');
 
 /** First bytes of the keys: 'd', 'w', 'c', 'n' and 'f'. */
-const TAGS = { domain: 0x64, waiter: 0x77, coolDown: 0x63, counting: 0x6e, finished: 0x66 } as const;
+const TAGS = { domain: 0x64, waiter: 0x77, coolDown: 0x63, semaphore: 0x6e, finished: 0x66 } as const;
 
 /** Encodes a record's key. */
 export function recordKey(key: RecordKey): Uint8Array {
   switch (key.type) {
     case 'domain':
     case 'coolDown':
-    case 'counting': {
+    case 'semaphore': {
       const bytes = encodeUtf8(key.domain);
       const out = new Uint8Array(1 + bytes.length);
       out[0] = TAGS[key.type];
@@ -82,13 +90,13 @@ function encodeValue(record: StateRecord): Uint8Array {
       const fields = { format: FORMAT, since: uint64(coolDown.since, 'since'), ms: uint64(coolDown.ms, 'ms') };
       return encodeFields(COOL_DOWN_RECORD, fields);
     }
-    case 'counting': {
-      const { domain: key, counting } = record;
-      assert(key === counting.name, () => `record key ${key} does not match semaphore ${counting.name}`);
-      return encodeFields(COUNTING_RECORD, {
+    case 'semaphore': {
+      const { domain: key, semaphore } = record;
+      assert(key === semaphore.name, () => `record key ${key} does not match semaphore ${semaphore.name}`);
+      return encodeFields(SEMAPHORE_RECORD, {
         format: FORMAT,
-        slots: uint32(counting.slots, 'slots'),
-        principal: wellFormed(counting.principal, 'principal'),
+        slots: uint32(semaphore.slots, 'slots'),
+        principal: wellFormed(semaphore.principal, 'principal'),
       });
     }
     case 'finished': {
@@ -130,14 +138,14 @@ export function decodeStateRecord(key: Uint8Array, value: Uint8Array): StateReco
         coolDown: readCoolDown(decodeFields(COOL_DOWN_RECORD, value, what), named.domain, what),
       };
     }
-    case 'counting': {
+    case 'semaphore': {
       const what = `record of semaphore ${named.domain}`;
-      const fields = decodeFields(COUNTING_RECORD, value, what);
+      const fields = decodeFields(SEMAPHORE_RECORD, value, what);
       checkFormat(fields, what);
       return {
-        type: 'counting',
+        type: 'semaphore',
         domain: named.domain,
-        counting: {
+        semaphore: {
           name: named.domain,
           slots: slotCount(fields, 'slots', what),
           principal: name(fields, 'principal', what),
@@ -169,11 +177,11 @@ const KEY = 'key of a state record';
 function readKey(key: Uint8Array): RecordKey {
   switch (key[0]) {
     case TAGS.domain:
-      return { type: 'domain', domain: domainKey(key, leasedDomainFault) };
+      return { type: 'domain', domain: domainKey(key, leasedDomainProblem) };
     case TAGS.coolDown:
-      return { type: 'coolDown', domain: domainKey(key, leasedDomainFault) };
-    case TAGS.counting:
-      return { type: 'counting', domain: domainKey(key, domainFault) };
+      return { type: 'coolDown', domain: domainKey(key, leasedDomainProblem) };
+    case TAGS.semaphore:
+      return { type: 'semaphore', domain: domainKey(key, domainProblem) };
     case TAGS.waiter:
       return { type: 'waiter', queuedAt: readRevisionKey(key) };
     case TAGS.finished:
@@ -184,10 +192,10 @@ function readKey(key: Uint8Array): RecordKey {
   }
 }
 
-function domainKey(key: Uint8Array, faultOf: (text: string) => string | undefined): Domain {
+function domainKey(key: Uint8Array, problemOf: (text: string) => string | undefined): Domain {
   const text = Buffer.from(key.buffer, key.byteOffset + 1, key.length - 1).toString('latin1');
-  const fault = faultOf(text);
-  if (fault !== undefined) throw new CorruptBytes(KEY, `domain ${fault}`);
+  const problem = problemOf(text);
+  if (problem !== undefined) throw new CorruptBytes(KEY, `domain ${problem}`);
   return text as Domain;
 }
 
@@ -281,7 +289,7 @@ function readFinished(fields: Fields, what: string): FinishedRequest {
   };
 }
 
-function readAsked(fields: Fields, what: string): Asked {
+function readAsked(fields: Fields, what: string): AcquireTerms {
   return {
     ttlMs: positive(fields, 'ttlMs', what),
     holder: name(fields, 'holder', what),

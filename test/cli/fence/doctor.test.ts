@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { connect as connectCommand } from '../../../src/cli/connect.js';
-import { floorsOf, greatestFloor } from '../../../src/cli/fence/floor.js';
+import { floorsOf, maxFloor } from '../../../src/cli/fence/floor.js';
 import { connect } from '../../../src/client/index.js';
 import type { StoredFence } from '../../../src/guard/admin/store.js';
 import { sqliteFence } from '../../../src/guard/sqlite/index.js';
@@ -16,7 +16,7 @@ import { doctor, fence, FOLDER } from './support.js';
 const [driver] = SQLITE;
 
 describe('the floor for a cluster that is formed anew', () => {
-  const LIMIT = greatestFloor(Date.UTC(2026, 11, 1));
+  const LIMIT = maxFloor(Date.UTC(2026, 11, 1));
   const of = (token: bigint, issuer?: string): StoredFence => ({
     domain: 'd',
     token,

@@ -4,13 +4,13 @@ import type { Revision } from '../../../src/base/revision.js';
 import type { FencepostError } from '../../../src/client/errors.js';
 import { notGranted } from '../../support/answers.js';
 import {
-  answered,
+  successReply,
   BASE,
   clientWorld as setUp,
-  generous,
+  grantEverything,
   granted,
   held,
-  refused,
+  errorReply,
   requestId,
   settle,
   SILENT,
@@ -56,7 +56,7 @@ describe('acquire', () => {
 
   test('a shared read of the header: given up by one it goes on for the other, who has his own time for it', async () => {
     const { time, net, client } = setUp({ callTimeoutMs: 2_000 });
-    net.answer = () => SILENT;
+    net.respond = () => SILENT;
     const abort = new AbortController();
     const first = client.acquire('a', { signal: abort.signal });
     const gone = expect(first).rejects.toMatchObject({ code: 'ABORTED', outcome: 'not-done' });
@@ -67,15 +67,15 @@ describe('acquire', () => {
     await gone;
     // The first read is over at 2 000 ms; the second acquire has until 3 500.
     await time.run(1_000);
-    net.answer = generous();
+    net.respond = grantEverything();
     expect((await within(time, 900, second)).isHeld()).toBe(true);
   });
 
   test('held by another: NOT_GRANTED, or undefined, and nothing to withdraw', async () => {
     const { time, net, client } = setUp();
-    const answer = net.answer;
-    net.answer = (arrived) =>
-      arrived.call.type === 'acquire' ? answered(held(arrived.call.requestId)) : answer(arrived);
+    const answer = net.respond;
+    net.respond = (arrived) =>
+      arrived.call.type === 'acquire' ? successReply(held(arrived.call.requestId)) : answer(arrived);
     await expect(within(time, 100, client.acquire('d'))).rejects.toMatchObject({ code: 'NOT_GRANTED', reason: 'held' });
     await expect(within(time, 100, client.acquire('d'))).rejects.toThrow(
       /^d was not granted: it is held by another client/,
@@ -86,10 +86,10 @@ describe('acquire', () => {
 
   test('another number of slots: also tryAcquire throws, because no repetition can help', async () => {
     const { time, net, client } = setUp();
-    const answer = net.answer;
-    net.answer = (arrived) =>
+    const answer = net.respond;
+    net.respond = (arrived) =>
       arrived.call.type === 'acquire'
-        ? answered({ type: 'acquire', requestId: arrived.call.requestId, outcome: notGranted('slots_differ') })
+        ? successReply({ type: 'acquire', requestId: arrived.call.requestId, outcome: notGranted('slots_differ') })
         : answer(arrived);
     await expect(within(time, 100, client.slots('gpu', 3).tryAcquire())).rejects.toMatchObject({
       name: 'NotGrantedError',
@@ -101,14 +101,14 @@ describe('acquire', () => {
   test('an acquire takes at most waitMs and one call, whether nodes are silent at its first call or at its second', async () => {
     for (const silentAt of ['get', 'acquire'] as const) {
       const { time, net, client } = setUp({ callTimeoutMs: 5_000 });
-      const answer = net.answer;
+      const answer = net.respond;
       let header = false;
-      net.answer = (arrived) => {
+      net.respond = (arrived) => {
         if (arrived.call.type === silentAt || arrived.call.type === 'withdraw') return undefined;
         // The header comes late, and its time counts too.
         if (header) return answer(arrived);
         header = true;
-        time.surroundings.timers.set(900, () => {
+        time.runtime.timers.set(900, () => {
           const reply = answer(arrived);
           if (reply !== undefined) arrived.reply(reply);
         });
@@ -146,12 +146,12 @@ describe('acquire', () => {
 async function lateGrant() {
   const { time, net, client } = setUp();
   await within(time, 100, client.acquire('other'));
-  const answer = net.answer;
-  net.answer = (arrived) => (arrived.call.type === 'withdraw' ? answer(arrived) : undefined);
+  const answer = net.respond;
+  net.respond = (arrived) => (arrived.call.type === 'withdraw' ? answer(arrived) : undefined);
   const acquiring = client.acquire('d', { ttlMs: 3_000 });
   await settle();
   time.stall(1_001);
-  net.last('acquire').reply(answered(granted('d' as Domain, requestId(2), BASE + 500, 3_000)));
+  net.last('acquire').reply(successReply(granted('d' as Domain, requestId(2), BASE + 500, 3_000)));
   await time.run(10);
   return { time, net, acquiring };
 }
@@ -159,15 +159,15 @@ async function lateGrant() {
 describe('the deadline counts from the send of the call that got the response', () => {
   test('A: an answer that was lost gives nothing; the repetition has the same id and its own send time', async () => {
     const { time, net, client } = setUp();
-    const answer = net.answer;
+    const answer = net.respond;
     await within(time, 100, client.acquire('other'));
     const startMs = time.reading.monotonicMs;
     let times = 0;
-    net.answer = (arrived) => (arrived.call.type === 'acquire' && ++times === 1 ? undefined : answer(arrived));
+    net.respond = (arrived) => (arrived.call.type === 'acquire' && ++times === 1 ? undefined : answer(arrived));
     const lease = await within(time, 2_000, client.acquire('d', { ttlMs: TTL }));
     const [, first, second] = net.of('acquire');
     expect(second?.call.requestId).toBe(first?.call.requestId);
-    net.answer = () => undefined;
+    net.respond = () => undefined;
     // Held until the second send + 14 550 ms; the first send was a second before.
     time.stall(startMs + 1_000 + 14_549 - time.reading.monotonicMs);
     expect(lease.state).not.toBe('lost');
@@ -178,15 +178,15 @@ describe('the deadline counts from the send of the call that got the response', 
   test('a grant whose answered call took longer than TTL/3 is renewed before it is handed out', async () => {
     const { time, net, client } = setUp();
     await within(time, 100, client.acquire('other'));
-    net.answer = () => undefined;
+    net.respond = () => undefined;
     const acquiring = client.acquire('d', { ttlMs: 3_000 });
     await settle();
     time.stall(1_001);
-    net.last('acquire').reply(answered(granted('d' as Domain, requestId(2), BASE + 500, 3_000)));
+    net.last('acquire').reply(successReply(granted('d' as Domain, requestId(2), BASE + 500, 3_000)));
     await time.run(100);
     expect(net.last('renew').call.leases).toEqual([{ domain: 'd', token: BASE + 500 }]);
     const renewedAtMs = time.reading.monotonicMs - 100;
-    net.last('renew').reply(answered({ type: 'renew', results: [{ type: 'live', ttlMs: 3_000 }] }));
+    net.last('renew').reply(successReply({ type: 'renew', results: [{ type: 'live', ttlMs: 3_000 }] }));
     const lease = await within(time, 10, acquiring);
     time.stall(renewedAtMs + 2_909 - time.reading.monotonicMs);
     expect(lease.state).not.toBe('lost');
@@ -198,7 +198,7 @@ describe('the deadline counts from the send of the call that got the response', 
     const { time, net, acquiring } = await lateGrant();
     // Stopped until the grant's time is over; the answer is read before the timer that would have ended the call.
     time.stall(2_000);
-    net.last('renew').reply(answered({ type: 'renew', results: [{ type: 'live', ttlMs: 3_000 }] }));
+    net.last('renew').reply(successReply({ type: 'renew', results: [{ type: 'live', ttlMs: 3_000 }] }));
     await expect(within(time, 100, acquiring)).rejects.toMatchObject({ code: 'TIMED_OUT' });
     expect(net.of('withdraw')).toHaveLength(1);
   });
@@ -206,7 +206,7 @@ describe('the deadline counts from the send of the call that got the response', 
   test('a late grant that is over by then is withdrawn and never handed out; the next attempt has a new id', async () => {
     const { time, net, acquiring } = await lateGrant();
     net.last('renew').reply(
-      answered({
+      successReply({
         type: 'renew',
         results: [
           {
@@ -216,7 +216,7 @@ describe('the deadline counts from the send of the call that got the response', 
         ],
       }),
     );
-    net.answer = generous();
+    net.respond = grantEverything();
     const lease = await within(time, 500, acquiring);
     expect(lease.isHeld()).toBe(true);
     expect(net.last('acquire').call.requestId).toBe(requestId(3));
@@ -226,12 +226,12 @@ describe('the deadline counts from the send of the call that got the response', 
 
   test('a grant that was over before each hand-out: TIMED_OUT, not done, once the time is over', async () => {
     const { time, net, client } = setUp({ callTimeoutMs: 1_000 });
-    const answer = net.answer;
-    net.answer = (arrived) => {
+    const answer = net.respond;
+    net.respond = (arrived) => {
       const { call } = arrived;
       if (call.type !== 'acquire') return answer(arrived);
       const ended = { lease: undefined, reason: 'expired', by: '', note: '', currentToken: 0 as Revision } as const;
-      return answered({ type: 'acquire', requestId: call.requestId, outcome: { type: 'ended', ended } });
+      return successReply({ type: 'acquire', requestId: call.requestId, outcome: { type: 'ended', ended } });
     };
     await expect(within(time, 1_500, client.tryAcquire('d'))).rejects.toMatchObject({
       name: 'ClusterError',
@@ -242,9 +242,9 @@ describe('the deadline counts from the send of the call that got the response', 
 
   test('B: a repetition that is answered `ended` yields no handle; the next attempt has a new id', async () => {
     const { time, net, client } = setUp();
-    const answer = net.answer;
+    const answer = net.respond;
     let times = 0;
-    net.answer = (arrived) => {
+    net.respond = (arrived) => {
       if (arrived.call.type !== 'acquire' || ++times > 1) return answer(arrived);
       const ended = {
         lease: undefined,
@@ -253,7 +253,7 @@ describe('the deadline counts from the send of the call that got the response', 
         note: '',
         currentToken: 0 as Revision,
       } as const;
-      return answered({ type: 'acquire', requestId: arrived.call.requestId, outcome: { type: 'ended', ended } });
+      return successReply({ type: 'acquire', requestId: arrived.call.requestId, outcome: { type: 'ended', ended } });
     };
     const lease = await within(time, 2_000, client.acquire('d'));
     expect(lease.isHeld()).toBe(true);
@@ -264,12 +264,12 @@ describe('the deadline counts from the send of the call that got the response', 
 describe('a request that is given up', () => {
   test('by an answer that another holds the domain: withdrawn when an earlier copy may still be granted', async () => {
     const { time, net, client } = setUp();
-    const answer = net.answer;
+    const answer = net.respond;
     await within(time, 100, client.acquire('other'));
     let copies = 0;
-    net.answer = (arrived) => {
+    net.respond = (arrived) => {
       if (arrived.call.type !== 'acquire') return answer(arrived);
-      return ++copies === 1 ? undefined : answered(held(arrived.call.requestId));
+      return ++copies === 1 ? undefined : successReply(held(arrived.call.requestId));
     };
     await expect(within(time, 2_000, client.tryAcquire('d'))).resolves.toBeUndefined();
     expect(net.of('withdraw').map(({ call }) => call.requestId)).toEqual([requestId(2)]);
@@ -278,11 +278,12 @@ describe('a request that is given up', () => {
   test('by its deadline: withdrawn, and a grant that comes later yields no handle', async () => {
     const { time, net, client } = setUp({ callTimeoutMs: 2_500 });
     await within(time, 100, client.acquire('other'));
-    const answer = net.answer;
-    net.answer = (arrived) => (arrived.call.type === 'acquire' ? undefined : answer(arrived));
+    const answer = net.respond;
+    net.respond = (arrived) => (arrived.call.type === 'acquire' ? undefined : answer(arrived));
     const acquiring = client.acquire('d');
     await expect(within(time, 3_000, acquiring)).rejects.toMatchObject({ code: 'UNREACHABLE', outcome: 'unknown' });
-    for (const { reply } of net.of('acquire')) reply(answered(granted('d' as Domain, requestId(2), BASE + 500, TTL)));
+    for (const { reply } of net.of('acquire'))
+      reply(successReply(granted('d' as Domain, requestId(2), BASE + 500, TTL)));
     await time.run(20_000);
     expect(net.of('withdraw').map(({ call }) => [call.domain, call.requestId])).toEqual([['d', requestId(2)]]);
     expect(net.of('renew').flatMap(({ call }) => call.leases.map((ref) => ref.domain))).not.toContain('d');
@@ -291,13 +292,13 @@ describe('a request that is given up', () => {
   test('by its signal: the same, at once', async () => {
     const { time, net, client } = setUp();
     await within(time, 100, client.acquire('other'));
-    const answer = net.answer;
-    net.answer = (arrived) => (arrived.call.type === 'acquire' ? undefined : answer(arrived));
+    const answer = net.respond;
+    net.respond = (arrived) => (arrived.call.type === 'acquire' ? undefined : answer(arrived));
     const abort = new AbortController();
     const acquiring = client.acquire('d', { signal: abort.signal });
     await settle();
     abort.abort();
-    net.last('acquire').reply(answered(granted('d' as Domain, requestId(2), BASE + 500, TTL)));
+    net.last('acquire').reply(successReply(granted('d' as Domain, requestId(2), BASE + 500, TTL)));
     await expect(acquiring).rejects.toMatchObject({ code: 'ABORTED' });
     await settle();
     expect(net.last('withdraw').call).toMatchObject({ domain: 'd', requestId: requestId(2) });
@@ -308,14 +309,14 @@ describe('a request that is given up', () => {
     async (turns) => {
       const { time, net, client } = setUp();
       await (await within(time, 100, client.acquire('other'))).release();
-      const { answer } = net;
-      net.answer = (arrived) => (arrived.call.type === 'acquire' ? undefined : answer(arrived));
+      const { respond: answer } = net;
+      net.respond = (arrived) => (arrived.call.type === 'acquire' ? undefined : answer(arrived));
       const acquiring = client.acquire('d').then(
         () => 'granted',
         (error: unknown) => (error as FencepostError).code,
       );
       await settle();
-      net.last('acquire').reply(answered(granted('d' as Domain, requestId(2), BASE + 500, TTL)));
+      net.last('acquire').reply(successReply(granted('d' as Domain, requestId(2), BASE + 500, TTL)));
       for (let turn = 0; turn < turns; turn++) await Promise.resolve();
       await within(time, 100, client.close());
       expect(['granted', 'CLOSED']).toContain(await acquiring);
@@ -327,11 +328,11 @@ describe('a request that is given up', () => {
 
   test('REQUEST_TOO_OLD: a new id, with the revision that the node gives', async () => {
     const { time, net, client } = setUp();
-    const answer = net.answer;
+    const answer = net.respond;
     let times = 0;
-    net.answer = (arrived) =>
+    net.respond = (arrived) =>
       arrived.call.type === 'acquire' && ++times === 1
-        ? refused('REQUEST_TOO_OLD', { revision: BASE + 90 })
+        ? errorReply('REQUEST_TOO_OLD', { revision: BASE + 90 })
         : answer(arrived);
     const lease = await within(time, 2_000, client.acquire('d'));
     expect(lease.isHeld()).toBe(true);

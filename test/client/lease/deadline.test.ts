@@ -6,7 +6,7 @@ import { FakeTime } from '../world.js';
 
 const setUp = () => {
   const time = new FakeTime();
-  return { time, timeline: new Timeline(time.surroundings.clocks) };
+  return { time, timeline: new Timeline(time.runtime.clocks) };
 };
 
 describe('the safe deadline', () => {

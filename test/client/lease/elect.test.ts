@@ -6,7 +6,17 @@ import { ClosedError } from '../../../src/client/errors.js';
 import type { ElectOptions } from '../../../src/client/lease/elect.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
 import { notGranted } from '../../support/answers.js';
-import { answered, type Arrived, BASE, clientWorld, generous, REFUSED, refused, settle, within } from '../world.js';
+import {
+  successReply,
+  type Arrived,
+  BASE,
+  clientWorld,
+  grantEverything,
+  REFUSED,
+  errorReply,
+  settle,
+  within,
+} from '../world.js';
 
 const TTL = 3_000;
 
@@ -43,10 +53,10 @@ function usurp({ net }: ReturnType<typeof clientWorld>): void {
     note: '',
     currentToken: 0 as Revision,
   } as const;
-  net.answer = ({ call }: Arrived) =>
+  net.respond = ({ call }: Arrived) =>
     call.type === 'renew'
-      ? answered({ type: 'renew', results: call.leases.map(() => ({ type: 'ended', ended }) as const) })
-      : generous()({ call });
+      ? successReply({ type: 'renew', results: call.leases.map(() => ({ type: 'ended', ended }) as const) })
+      : grantEverything()({ call });
 }
 
 describe('elect', () => {
@@ -75,8 +85,8 @@ describe('elect', () => {
     expect(net.of('acquire')).toHaveLength(1);
     expect(terms).toHaveLength(1);
     let token = BASE + 500;
-    const grant = generous();
-    net.answer = (arrived) => {
+    const grant = grantEverything();
+    net.respond = (arrived) => {
       const reply = grant(arrived);
       if (reply.type !== 'answer' || reply.answer.type !== 'acquire' || reply.answer.outcome.type !== 'granted')
         return reply;
@@ -102,7 +112,7 @@ describe('elect', () => {
     await time.run(100);
     usurp(world);
     await time.run(TTL);
-    net.answer = generous();
+    net.respond = grantEverything();
     term(0).fail(error(term(0).stop.reason));
     await time.run(500);
     expect(terms).toHaveLength(2);
@@ -129,8 +139,8 @@ describe('a candidate that gives up', () => {
   test('while it waits: undefined, and the request is withdrawn', async () => {
     const quit = new AbortController();
     const { time, net, client, elected } = candidate({ signal: quit.signal });
-    const { answer } = net;
-    net.answer = (arrived) => (arrived.call.type === 'acquire' ? undefined : answer(arrived));
+    const { respond: answer } = net;
+    net.respond = (arrived) => (arrived.call.type === 'acquire' ? undefined : answer(arrived));
     await time.run(100);
     quit.abort();
     expect(await within(time, 100, elected)).toBeUndefined();
@@ -187,11 +197,11 @@ describe('a campaign', () => {
   test('goes on while no node answers; onRetry is told', async () => {
     const errors: string[] = [];
     const { time, net, terms, elected } = candidate({ onRetry: ({ code }) => errors.push(code) });
-    net.answer = () => REFUSED;
+    net.respond = () => REFUSED;
     await time.run(30_000);
     expect(errors.length).toBeGreaterThan(5);
     expect(new Set(errors)).toEqual(new Set(['UNREACHABLE']));
-    net.answer = generous();
+    net.respond = grantEverything();
     await time.run(5_000);
     expect(terms).toHaveLength(1);
     terms[0]?.end('x');
@@ -201,10 +211,10 @@ describe('a campaign', () => {
   test('keeps its request id over a failover, and tells onRetry of it', async () => {
     const errors: string[] = [];
     const { time, net, terms } = candidate({ onRetry: ({ code }) => errors.push(code) });
-    net.answer = ({ call }) => (call.type === 'acquire' ? refused('NO_LEADER') : generous()({ call }));
+    net.respond = ({ call }) => (call.type === 'acquire' ? errorReply('NO_LEADER') : grantEverything()({ call }));
     await time.run(10_000);
     expect(errors).toContain('NO_LEADER');
-    net.answer = generous();
+    net.respond = grantEverything();
     await time.run(1_000);
     expect(new Set(net.of('acquire').map(({ call }) => call.requestId)).size).toBe(1);
     expect(terms).toHaveLength(1);
@@ -213,25 +223,25 @@ describe('a campaign', () => {
   test.each(['queue_full', 'recovering', 'cool_down', 'wait_over'] as const)('goes on after %s', async (reason) => {
     const errors: unknown[] = [];
     const { time, net, terms } = candidate({ onRetry: (error) => errors.push(error) });
-    net.answer = ({ call }) =>
+    net.respond = ({ call }) =>
       call.type === 'acquire'
-        ? answered({ type: 'acquire', requestId: call.requestId, outcome: notGranted(reason) })
-        : generous()({ call });
+        ? successReply({ type: 'acquire', requestId: call.requestId, outcome: notGranted(reason) })
+        : grantEverything()({ call });
     await time.run(5_000);
     expect(errors).toContainEqual(expect.objectContaining({ code: 'NOT_GRANTED', reason }));
     expect(errors.length).toBeGreaterThan(2);
     expect(errors.length).toBeLessThan(12);
-    net.answer = generous();
+    net.respond = grantEverything();
     await time.run(2_000);
     expect(terms).toHaveLength(1);
   });
 
   test.each([
     ['an option is wrong', { ttlMs: -1 }, undefined, 'INVALID_OPTIONS'],
-    ['the cluster refuses it for good', {}, refused('INVALID_REQUEST'), 'INVALID_REQUEST'],
+    ['the cluster refuses it for good', {}, errorReply('INVALID_REQUEST'), 'INVALID_REQUEST'],
   ] as const)('ends when %s', async (_, options, reply, code) => {
     const { time, net, elected } = candidate(options);
-    net.answer = ({ call }) => (call.type === 'acquire' && reply !== undefined ? reply : generous()({ call }));
+    net.respond = ({ call }) => (call.type === 'acquire' && reply !== undefined ? reply : grantEverything()({ call }));
     await expect(within(time, 1_000, elected)).rejects.toMatchObject({ code });
   });
 
@@ -241,8 +251,8 @@ describe('a campaign', () => {
         throw new Error('enough');
       },
     });
-    net.answer = ({ call }) =>
-      call.type === 'acquire' ? refused('LEADER_CHANGED', { outcome: 'unknown' }) : generous()({ call });
+    net.respond = ({ call }) =>
+      call.type === 'acquire' ? errorReply('LEADER_CHANGED', { outcome: 'unknown' }) : grantEverything()({ call });
     await expect(within(time, 10_000, elected)).rejects.toThrow('enough');
     expect(net.of('withdraw')).toHaveLength(1);
     await within(time, 100, client.close());

@@ -3,7 +3,7 @@ import type { LeaseRef, LeaseState } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { Timeline } from '../../../src/client/clock.js';
-import { type Kept, Renewer, type RenewReply } from '../../../src/client/lease/renewer.js';
+import { type TrackedLease, Renewer, type RenewReply } from '../../../src/client/lease/renewer.js';
 import type { LossCause } from '../../../src/client/lease/state.js';
 import { FakeTime } from '../world.js';
 
@@ -20,13 +20,13 @@ const LIVE: LeaseState = { type: 'live', ttlMs: TTL };
 
 function setUp() {
   const time = new FakeTime();
-  const timeline = new Timeline(time.surroundings.clocks);
+  const timeline = new Timeline(time.runtime.clocks);
   const startMs = time.reading.monotonicMs;
   const sent: Sent[] = [];
   const renewer = new Renewer({
     timeline,
-    timers: time.surroundings.timers,
-    random: () => time.chance,
+    timers: time.runtime.timers,
+    random: () => time.randomValue,
     renew(leases, timeoutMs, done) {
       const sentAt = timeline.now();
       sent.push({
@@ -41,8 +41,8 @@ function setUp() {
     },
   });
   const losses: LossCause[] = [];
-  const keep = (n = 1, ttlMs = TTL): Kept =>
-    renewer.keep({ domain: `d/${n}` as Domain, token: n as Revision }, ttlMs, timeline.now(), (cause) =>
+  const keep = (n = 1, ttlMs = TTL): TrackedLease =>
+    renewer.track({ domain: `d/${n}` as Domain, token: n as Revision }, ttlMs, timeline.now(), (cause) =>
       losses.push(cause),
     );
   return { time, timeline, renewer, sent, losses, keep };
@@ -64,12 +64,12 @@ describe('the renewal loop', () => {
     nth(sent, 0).live();
     await time.run(TTL / 3);
     expect(sent).toHaveLength(2);
-    expect(renewer.look(kept).type).toBe('held');
+    expect(renewer.check(kept).type).toBe('held');
   });
 
   test('jitter makes it earlier, never later', async () => {
     const early = setUp();
-    early.time.chance = 0.999;
+    early.time.randomValue = 0.999;
     early.keep();
     await early.time.run(TTL / 3);
     const late = setUp();
@@ -95,7 +95,7 @@ describe('the renewal loop', () => {
 
   test('a failed attempt is repeated at once, further ones with pauses that grow', async () => {
     const { time, sent, keep } = setUp();
-    time.chance = 0.5;
+    time.randomValue = 0.5;
     keep();
     await time.run(TTL / 3);
     const gaps: number[] = [];
@@ -117,7 +117,7 @@ describe('the renewal loop', () => {
     const kept = keep();
     await time.run(14_549);
     expect(losses).toEqual([]);
-    expect(renewer.look(kept).type).toBe('held');
+    expect(renewer.check(kept).type).toBe('held');
     await time.run(1);
     expect(losses).toEqual([{ type: 'deadline' }]);
     await time.run(60_000);
@@ -131,7 +131,7 @@ describe('the renewal loop', () => {
     await time.run(TTL / 3);
     time.stall(9_600);
     nth(sent, 0).live();
-    expect(renewer.look(kept).type).toBe('lost');
+    expect(renewer.check(kept).type).toBe('lost');
     expect(losses).toHaveLength(1);
   });
 
@@ -144,8 +144,8 @@ describe('the renewal loop', () => {
       ended: { lease: a.ref, reason: 'force_released', by: 'op', note: 'x', currentToken: 0 as Revision },
     };
     nth(sent, 0).reply({ type: 'answer', sentAt: timeline.now(), results: [end, LIVE] });
-    expect(renewer.look(a).type).toBe('lost');
-    expect(renewer.look(b).type).toBe('held');
+    expect(renewer.check(a).type).toBe('lost');
+    expect(renewer.check(b).type).toBe('held');
     expect(losses).toEqual([{ type: 'ended', ended: end.ended }]);
   });
 
@@ -157,7 +157,7 @@ describe('the renewal loop', () => {
     expect(renewer.release(kept)).toBe(false);
     nth(sent, 0).live();
     await time.run(60_000);
-    expect(renewer.look(kept).type).toBe('released');
+    expect(renewer.check(kept).type).toBe('released');
     expect(sent).toHaveLength(1);
     expect(losses).toEqual([]);
     expect(time.timers).toBe(0);
@@ -170,11 +170,11 @@ describe('jeopardy', () => {
     const kept = keep();
     time.stall(7_000);
     // Before any timer has run: whoever asks sees it.
-    expect(renewer.look(kept).type).toBe('jeopardy');
+    expect(renewer.check(kept).type).toBe('jeopardy');
     await time.run(0);
     expect(sent).toHaveLength(1);
     nth(sent, 0).live();
-    expect(renewer.look(kept).type).toBe('held');
+    expect(renewer.check(kept).type).toBe('held');
   });
 
   test('a renewal that was under way before the stall does not end it; a second one is sent', async () => {
@@ -183,19 +183,19 @@ describe('jeopardy', () => {
     await time.run(TTL / 3);
     time.stall(7_000);
     await time.run(0);
-    expect(renewer.look(kept).type).toBe('jeopardy');
+    expect(renewer.check(kept).type).toBe('jeopardy');
     expect(sent).toHaveLength(2);
     nth(sent, 0).live();
-    expect(renewer.look(kept).type).toBe('jeopardy');
+    expect(renewer.check(kept).type).toBe('jeopardy');
     nth(sent, 1).live();
-    expect(renewer.look(kept).type).toBe('held');
+    expect(renewer.check(kept).type).toBe('held');
   });
 
   test('a suspend that the uptime shows', async () => {
     const { time, renewer, sent, keep } = setUp();
     const kept = keep();
     time.pause({ uptimeMs: 6_000, wallMs: 6_000 });
-    expect(renewer.look(kept).type).toBe('jeopardy');
+    expect(renewer.check(kept).type).toBe('jeopardy');
     await time.run(1);
     expect(sent).toHaveLength(1);
   });
@@ -204,7 +204,7 @@ describe('jeopardy', () => {
     const { time, renewer, losses, keep } = setUp();
     const kept = keep();
     time.pause({ uptimeMs: 20_000, wallMs: 20_000 });
-    expect(renewer.look(kept).type).toBe('lost');
+    expect(renewer.check(kept).type).toBe('lost');
     expect(losses).toEqual([{ type: 'deadline' }]);
   });
 });

@@ -2,15 +2,15 @@
 import { expect, test } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
 import { NotGrantedError } from '../../../src/client/errors.js';
-import { answered, BASE, clientWorld, generous, granted, held, within } from '../world.js';
+import { successReply, BASE, clientWorld, grantEverything, granted, held, within } from '../world.js';
 
 /** A cluster that grants slot 1 of every name. */
 function slotWorld() {
   const world = clientWorld();
-  const answer = generous();
-  world.net.answer = ({ call }) =>
+  const answer = grantEverything();
+  world.net.respond = ({ call }) =>
     call.type === 'acquire' && call.slots > 1
-      ? answered(granted(`${call.domain}#1` as Domain, call.requestId, BASE + 500, call.ttlMs))
+      ? successReply(granted(`${call.domain}#1` as Domain, call.requestId, BASE + 500, call.ttlMs))
       : answer({ call });
   return world;
 }
@@ -38,7 +38,8 @@ test('acquires any one of n slots, in each of the three ways', async () => {
 
 test('all slots held', async () => {
   const { time, net, client } = slotWorld();
-  net.answer = ({ call }) => (call.type === 'acquire' ? answered(held(call.requestId)) : generous()({ call }));
+  net.respond = ({ call }) =>
+    call.type === 'acquire' ? successReply(held(call.requestId)) : grantEverything()({ call });
   const gpus = client.slots('gpu', 4);
   expect(await within(time, 100, gpus.tryAcquire())).toBeUndefined();
   await expect(within(time, 100, gpus.acquire())).rejects.toBeInstanceOf(NotGrantedError);

@@ -17,7 +17,7 @@ const ended: EndedView = {
 
 const setUp = () => {
   const time = new FakeTime();
-  const timeline = new Timeline(time.surroundings.clocks);
+  const timeline = new Timeline(time.runtime.clocks);
   const state: HandleState = { type: 'held', sentAt: timeline.now() };
   return { time, timeline, state };
 };
@@ -26,13 +26,13 @@ describe('held', () => {
   test('stays held, the very same state, until the deadline', () => {
     const { time, timeline, state } = setUp();
     time.stall(14_500);
-    expect(nextState(state, TTL, { type: 'looked', now: timeline.now(), lateMs: 0 })).toBe(state);
+    expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 })).toBe(state);
   });
 
   test('is lost at the deadline', () => {
     const { time, timeline, state } = setUp();
     time.stall(14_550);
-    expect(nextState(state, TTL, { type: 'looked', now: timeline.now(), lateMs: 0 })).toEqual({
+    expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 })).toEqual({
       type: 'lost',
       cause: { type: 'deadline' },
     });
@@ -41,7 +41,7 @@ describe('held', () => {
   test.each(['uptimeMs', 'wallMs'] as const)('is lost when %s alone is past the deadline', (clock) => {
     const { time, timeline, state } = setUp();
     time.pause({ [clock]: 14_600 });
-    expect(nextState(state, TTL, { type: 'looked', now: timeline.now(), lateMs: 0 }).type).toBe('lost');
+    expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 }).type).toBe('lost');
   });
 
   test('a renewal counts from its send, not from its answer', () => {
@@ -51,9 +51,9 @@ describe('held', () => {
     time.stall(4_000);
     const renewed = nextState(state, TTL, { type: 'renewed', sentAt, now: timeline.now() });
     time.stall(10_549);
-    expect(nextState(renewed, TTL, { type: 'looked', now: timeline.now(), lateMs: 0 }).type).toBe('held');
+    expect(nextState(renewed, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 }).type).toBe('held');
     time.stall(1);
-    expect(nextState(renewed, TTL, { type: 'looked', now: timeline.now(), lateMs: 0 }).type).toBe('lost');
+    expect(nextState(renewed, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 }).type).toBe('lost');
   });
 
   test('an answer that comes after the deadline does not count', () => {
@@ -91,13 +91,13 @@ describe('jeopardy', () => {
   ])('%s of more than TTL/3, short of the deadline', (_name, by) => {
     const { time, timeline, state } = setUp();
     time.pause(by);
-    expect(nextState(state, TTL, { type: 'looked', now: timeline.now(), lateMs: 0 }).type).toBe('jeopardy');
+    expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 }).type).toBe('jeopardy');
   });
 
   test('not below TTL/3', () => {
     const { time, timeline, state } = setUp();
     time.pause({ monotonicMs: 10, uptimeMs: 10, wallMs: 4_900 });
-    expect(nextState(state, TTL, { type: 'looked', now: timeline.now(), lateMs: 4_900 }).type).toBe('held');
+    expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 4_900 }).type).toBe('held');
   });
 
   test('a stall before the confirming call was sent is none of this lease', () => {
@@ -105,14 +105,14 @@ describe('jeopardy', () => {
     time.stall(60_000);
     const state: HandleState = { type: 'held', sentAt: timeline.now() };
     time.stall(10);
-    expect(nextState(state, TTL, { type: 'looked', now: timeline.now(), lateMs: 60_000 })).toBe(state);
+    expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 60_000 })).toBe(state);
   });
 
   test('a stall of more than TTL/3; ends with a renewal sent after it, not with one sent before', () => {
     const { time, timeline, state } = setUp();
     const before = timeline.now();
     time.stall(6_000);
-    const jeopardy = nextState(state, TTL, { type: 'looked', now: timeline.now(), lateMs: 5_500 });
+    const jeopardy = nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 5_500 });
     expect(jeopardy.type).toBe('jeopardy');
     const still = nextState(jeopardy, TTL, { type: 'renewed', sentAt: before, now: timeline.now() });
     expect(still.type).toBe('jeopardy');
@@ -124,9 +124,9 @@ describe('jeopardy', () => {
   test('ends at the deadline like every lease', () => {
     const { time, timeline, state } = setUp();
     time.stall(6_000);
-    const jeopardy = nextState(state, TTL, { type: 'looked', now: timeline.now(), lateMs: 5_500 });
+    const jeopardy = nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 5_500 });
     time.stall(8_600);
-    expect(nextState(jeopardy, TTL, { type: 'looked', now: timeline.now(), lateMs: 0 }).type).toBe('lost');
+    expect(nextState(jeopardy, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 }).type).toBe('lost');
   });
 });
 
@@ -135,7 +135,7 @@ describe('lost and released are final', () => {
     const { timeline } = setUp();
     const now = timeline.now();
     expect(nextState(state, TTL, { type: 'renewed', sentAt: now, now })).toBe(state);
-    expect(nextState(state, TTL, { type: 'looked', now, lateMs: 0 })).toBe(state);
+    expect(nextState(state, TTL, { type: 'checked', now, lateMs: 0 })).toBe(state);
     expect(nextState(state, TTL, { type: 'ended', ended })).toBe(state);
     expect(nextState(state, TTL, { type: 'released' })).toBe(state);
   });

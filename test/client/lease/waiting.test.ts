@@ -7,13 +7,13 @@ import { NotGrantedError } from '../../../src/client/errors.js';
 import type { Reply } from '../../../src/client/rpc/channel.js';
 import { notGranted } from '../../support/answers.js';
 import {
-  answered,
+  successReply,
   type Arrived,
   BASE,
   clientWorld as setUp,
   type FakeNet,
   granted,
-  refused,
+  errorReply,
   requestId,
   SILENT,
   within,
@@ -47,12 +47,12 @@ function script(
   heldMs: number,
   ...replies: ((id: RequestId) => Reply | undefined)[]
 ): void {
-  const { answer } = net;
-  net.answer = (arrived: Arrived) => {
+  const { respond: answer } = net;
+  net.respond = (arrived: Arrived) => {
     const { call } = arrived;
     const next = call.type === 'acquire' ? replies.shift() : undefined;
     if (next === undefined || call.type !== 'acquire') return answer(arrived);
-    time.surroundings.timers.set(heldMs, () => {
+    time.runtime.timers.set(heldMs, () => {
       const reply = next(call.requestId);
       if (reply !== undefined) arrived.reply(reply);
     });
@@ -66,7 +66,7 @@ describe('an acquire that waits', () => {
   test('calls again with the same words after each `queued`, at once, until it is granted', async () => {
     const world = setUp();
     const { time, net, client } = world;
-    script(world, 650, ...Array.from({ length: 9 }, () => (id: RequestId) => answered(queued(id))));
+    script(world, 650, ...Array.from({ length: 9 }, () => (id: RequestId) => successReply(queued(id))));
     const lease = await within(time, 8_000, client.acquire('d', { waitMs: 60_000, coolDownMs: 700, ttlMs: 9_000 }));
     expect(lease.isHeld()).toBe(true);
     const calls = net.of('acquire').map(({ call }) => call);
@@ -81,9 +81,9 @@ describe('an acquire that waits', () => {
   test('counts the deadline of a grant from its own call, not from the first', async () => {
     const world = setUp();
     const { time, net, client } = world;
-    script(world, 900, ...Array.from({ length: 20 }, () => (id: RequestId) => answered(queued(id))));
+    script(world, 900, ...Array.from({ length: 20 }, () => (id: RequestId) => successReply(queued(id))));
     const lease = await within(time, 20_000, client.acquire('d', { waitMs: 60_000, ttlMs: 15_000 }));
-    net.answer = () => undefined;
+    net.respond = () => undefined;
     time.stall(14_400);
     expect(lease.state).not.toBe('lost');
     time.stall(400);
@@ -91,8 +91,8 @@ describe('an acquire that waits', () => {
   });
 
   test.each([
-    ['a failover', () => refused('LEADER_CHANGED', { outcome: 'unknown' })],
-    ['no leader', () => refused('NO_LEADER', { outcome: 'not-done' })],
+    ['a failover', () => errorReply('LEADER_CHANGED', { outcome: 'unknown' })],
+    ['no leader', () => errorReply('NO_LEADER', { outcome: 'not-done' })],
     ['silence', () => SILENT],
   ] as const)('keeps its request id over %s, for as long as the wait lasts', async (_, failed) => {
     const world = setUp({ callTimeoutMs: 1_000 });
@@ -101,9 +101,9 @@ describe('an acquire that waits', () => {
     script(
       world,
       100,
-      (id) => answered(queued(id)),
+      (id) => successReply(queued(id)),
       ...failing,
-      (id) => answered(queued(id)),
+      (id) => successReply(queued(id)),
     );
     const lease = await within(time, 60_000, client.acquire('d', { waitMs: 60_000 }));
     expect(lease.isHeld()).toBe(true);
@@ -115,9 +115,9 @@ describe('an acquire that waits', () => {
   test('is over when nobody answers any more for the rest of the wait; the request is withdrawn', async () => {
     const world = setUp({ callTimeoutMs: 1_000 });
     const { time, net, client } = world;
-    const { answer } = net;
+    const { respond: answer } = net;
     const startMs = time.reading.monotonicMs;
-    net.answer = (arrived) => (arrived.call.type === 'acquire' ? SILENT : answer(arrived));
+    net.respond = (arrived) => (arrived.call.type === 'acquire' ? SILENT : answer(arrived));
     await expect(within(time, 8_000, client.acquire('d', { waitMs: 5_000 }))).rejects.toMatchObject({
       code: 'UNREACHABLE',
       outcome: 'unknown',
@@ -135,9 +135,9 @@ describe('an acquire that waits', () => {
     script(
       world,
       500,
-      (id) => answered(queued(id)),
-      (id) => answered(ended(id, 'left_queue')),
-      (id) => answered(queued(id)),
+      (id) => successReply(queued(id)),
+      (id) => successReply(ended(id, 'left_queue')),
+      (id) => successReply(queued(id)),
     );
     const lease = await within(time, 5_000, client.acquire('d', { waitMs: 30_000 }));
     expect(lease.isHeld()).toBe(true);
@@ -154,8 +154,8 @@ describe('an acquire that waits', () => {
     script(
       world,
       500,
-      (id) => answered(queued(id)),
-      (id) => answered(refusal(id, over)),
+      (id) => successReply(queued(id)),
+      (id) => successReply(refusal(id, over)),
     );
     const failed = client.acquire('d', { waitMs: 1_000 });
     await expect(within(time, 5_000, failed)).rejects.toMatchObject({
@@ -176,9 +176,9 @@ describe('an acquire that waits', () => {
       script(
         world,
         600,
-        (id) => answered(queued(id)),
-        (id) => answered(ended(id, 'left_queue')),
-        (id) => answered(refusal(id, notGranted(reason, IN_THE_WAY))),
+        (id) => successReply(queued(id)),
+        (id) => successReply(ended(id, 'left_queue')),
+        (id) => successReply(refusal(id, notGranted(reason, IN_THE_WAY))),
       );
       const failed = client.acquire('d', { waitMs: 1_000 });
       await expect(within(time, 5_000, failed)).rejects.toMatchObject({
@@ -193,7 +193,7 @@ describe('an acquire that waits', () => {
   test('ends by itself, and withdraws, when the cluster still says `queued` after its time', async () => {
     const world = setUp();
     const { time, net, client } = world;
-    script(world, 800, ...Array.from({ length: 90 }, () => (id: RequestId) => answered(queued(id, 4))));
+    script(world, 800, ...Array.from({ length: 90 }, () => (id: RequestId) => successReply(queued(id, 4))));
     const startMs = time.reading.monotonicMs;
     const failed = client.acquire('d', { waitMs: 5_000 });
     await expect(within(time, 40_000, failed)).rejects.toMatchObject({ code: 'NOT_GRANTED', reason: 'wait_over' });
@@ -209,7 +209,7 @@ describe('an acquire that waits', () => {
     script(
       world,
       500,
-      (id) => answered(queued(id)),
+      (id) => successReply(queued(id)),
       () => undefined,
     );
     const abort = new AbortController();
@@ -217,7 +217,7 @@ describe('an acquire that waits', () => {
     await time.run(800);
     expect(net.of('acquire')).toHaveLength(2);
     abort.abort();
-    net.last('acquire').reply(answered(granted('d' as Domain, requestId(1), BASE + 500, 15_000)));
+    net.last('acquire').reply(successReply(granted('d' as Domain, requestId(1), BASE + 500, 15_000)));
     await expect(acquiring).rejects.toMatchObject({ code: 'ABORTED' });
     await time.run(1_000);
     expect(net.of('withdraw').map(({ call }) => call.requestId)).toEqual([requestId(1)]);
@@ -228,8 +228,8 @@ describe('an acquire that waits', () => {
   test('is withdrawn when it is given up between two calls', async () => {
     const world = setUp({ callTimeoutMs: 1_000 });
     const { time, net, client } = world;
-    const { answer } = net;
-    net.answer = (arrived) => (arrived.call.type === 'acquire' ? refused('NO_LEADER') : answer(arrived));
+    const { respond: answer } = net;
+    net.respond = (arrived) => (arrived.call.type === 'acquire' ? errorReply('NO_LEADER') : answer(arrived));
     const abort = new AbortController();
     const acquiring = client.acquire('d', { signal: abort.signal, waitMs: 60_000 });
     acquiring.catch(() => undefined);
@@ -251,10 +251,10 @@ describe('one call of an acquire that waits', () => {
     script(
       world,
       600,
-      (id) => answered(queued(id)),
-      (id) => answered(queued(id)),
-      () => refused('LEADER_CHANGED', { outcome: 'unknown' }),
-      (id) => answered(queued(id)),
+      (id) => successReply(queued(id)),
+      (id) => successReply(queued(id)),
+      () => errorReply('LEADER_CHANGED', { outcome: 'unknown' }),
+      (id) => successReply(queued(id)),
     );
     await within(time, 10_000, client.acquire('d', { waitMs: 60_000 }));
     expect(net.of('acquire').map(({ timeoutMs }) => timeoutMs)).toEqual([1_000, 4_000, 4_000, 1_000, 4_000]);
@@ -271,9 +271,9 @@ describe('one call of an acquire that waits', () => {
     script(
       world,
       0,
-      note((id) => answered(queued(id))),
+      note((id) => successReply(queued(id))),
       note(() => undefined),
-      note((id) => answered(queued(id))),
+      note((id) => successReply(queued(id))),
     );
     await within(time, 20_000, client.acquire('d', { waitMs: 60_000 }));
     const [queuedAt = 0, , againAt = Infinity] = sentAt;
@@ -290,7 +290,7 @@ describe('slots', () => {
   test('the lease is of one of them, and is renewed and released as that', async () => {
     const world = setUp();
     const { time, net, client } = world;
-    script(world, 10, (id) => answered(granted('pool/a#3' as Domain, id, BASE + 70, 3_000)));
+    script(world, 10, (id) => successReply(granted('pool/a#3' as Domain, id, BASE + 70, 3_000)));
     const lease = await within(time, 200, client.acquire('pool/a', { slots: 8, ttlMs: 3_000 }));
     expect(lease.domain).toBe('pool/a#3');
     expect(net.last('acquire').call).toMatchObject({ domain: 'pool/a', slots: 8 });
@@ -306,7 +306,7 @@ describe('slots', () => {
   ])('a grant of %s is no answer to an acquire of %i slots of pool/a: given back', async (domain, slots) => {
     const world = setUp();
     const { time, net, client } = world;
-    script(world, 10, (id) => answered(granted(domain as Domain, id, BASE + 70, 3_000)));
+    script(world, 10, (id) => successReply(granted(domain as Domain, id, BASE + 70, 3_000)));
     await expect(within(time, 200, client.acquire('pool/a', { slots, ttlMs: 3_000 }))).rejects.toMatchObject({
       code: 'UNEXPECTED_ANSWER',
     });
@@ -329,7 +329,7 @@ test.each<[NotGrantedReason, RegExp]>([
 ])('a refusal because of %s says what to do', async (reason, text) => {
   const world = setUp();
   const { time, client } = world;
-  script(world, 10, (id) => answered(refusal(id, notGranted(reason, IN_THE_WAY))));
+  script(world, 10, (id) => successReply(refusal(id, notGranted(reason, IN_THE_WAY))));
   const error = await within(time, 200, client.acquire('d')).catch((caught: unknown) => caught);
   expect(error).toBeInstanceOf(NotGrantedError);
   expect(error).toMatchObject({ code: 'NOT_GRANTED', reason, outcome: 'not-done' });

@@ -11,12 +11,12 @@ import {
   ACQUIRE,
   cleanUp,
   endAll,
-  generously,
-  nobody,
+  grantingHandler,
+  unusedAddress,
   open as openWith,
   send,
   serve,
-  standStill,
+  blockEventLoop,
 } from '../stub-server.js';
 import { granted, header, requestId, settle } from '../world.js';
 
@@ -61,7 +61,7 @@ describe('messages', () => {
   });
 
   test('big calls share as much as fits; what takes a stream of its own kind goes beside it', async () => {
-    const server = await serve(generously());
+    const server = await serve(grantingHandler());
     const channel = open(server.address);
     const leases = Array.from({ length: 1_000 }, (_, n) => ({
       domain: `${n}/${'d'.repeat(250)}` as Domain,
@@ -74,7 +74,7 @@ describe('messages', () => {
   });
 
   test('a call that was given up in its turn does not leave', async () => {
-    const server = await serve(generously());
+    const server = await serve(grantingHandler());
     const channel = open(server.address);
     expect(channel.send(acquireOf('given-up'), 20_000, () => undefined)()).toBe(false);
     expect((await send(channel, acquireOf('kept'), 20_000)).type).toBe('answer');
@@ -109,7 +109,7 @@ describe('messages', () => {
     };
     const replies = await Promise.all([wait('third', 300), wait('first', 100), wait('second', 200)]);
     expect(ended).toEqual(['first', 'second', 'third']);
-    expect(replies[0]).toEqual({ type: 'silent', reached: true, why: 'no response within 300 ms' });
+    expect(replies[0]).toEqual({ type: 'noResponse', reached: true, why: 'no response within 300 ms' });
   });
 
   test('an answer that arrived while the process stood still past the deadline counts', async () => {
@@ -121,7 +121,7 @@ describe('messages', () => {
     server.answer(1, { type: 'failure', failure: failure('OVERLOADED', 'in time') });
     // It has been written by then, and not been read.
     await settle();
-    standStill(LIMIT_MS);
+    blockEventLoop(LIMIT_MS);
     expect(await reply).toMatchObject({ failure: { message: 'in time' } });
   });
 });
@@ -135,7 +135,7 @@ describe('order for one name', () => {
 
   /** A server that leaves releases open, and a channel on which one release of `domain` has arrived there. */
   async function releasing(domain: string) {
-    const server = await serve((request) => (request.type === 'release' ? undefined : generously()(request)));
+    const server = await serve((request) => (request.type === 'release' ? undefined : grantingHandler()(request)));
     const channel = open(server.address);
     const giveUp = channel.send(releaseOf(domain), 60_000, () => undefined);
     await until('the release', () => server.calls.length === 1);
@@ -180,7 +180,7 @@ describe('order for one name', () => {
   test('a waiting acquire that times out or is cancelled is never sent', async () => {
     const { channel, giveUp, arrived } = await releasing('d');
     expect(channel.send(acquireOf('d'), 20_000, () => undefined)()).toBe(false);
-    expect(await send(channel, acquireOf('d'), 20)).toMatchObject({ type: 'silent', reached: false });
+    expect(await send(channel, acquireOf('d'), 20)).toMatchObject({ type: 'noResponse', reached: false });
     giveUp();
     expect(await arrived()).toEqual(['release']);
   });
@@ -189,7 +189,7 @@ describe('order for one name', () => {
     const { channel } = await releasing('d');
     const reply = send(channel, acquireOf('d'), 60_000);
     channel.close();
-    expect(await reply).toEqual({ type: 'silent', reached: false, why: 'the connection was closed' });
+    expect(await reply).toEqual({ type: 'noResponse', reached: false, why: 'the connection was closed' });
   });
 });
 
@@ -198,13 +198,13 @@ describe('a stream', () => {
     const server = await serve(({ message }) =>
       (message as { readonly domain: string }).domain === 'lost'
         ? undefined
-        : generously()({ type: 'acquire', message } as never),
+        : grantingHandler()({ type: 'acquire', message } as never),
     );
     const channel = open(server.address);
     const lost = send(channel, acquireOf('lost'), 20_000);
     await until('the call', () => server.calls.length === 1);
     server.streams[0]?.emit('error', { name: '', message: '', code: 14, details: 'gone' });
-    expect(await lost).toMatchObject({ type: 'silent', reached: true });
+    expect(await lost).toMatchObject({ type: 'noResponse', reached: true });
     expect((await send(channel, acquireOf('next'), 20_000)).type).toBe('answer');
     expect(server.streams).toHaveLength(2);
   });
@@ -215,7 +215,7 @@ describe('a stream', () => {
     const lost = send(channel, acquireOf('lost'), 20_000);
     await until('the call', () => server.calls.length === 1);
     server.streams[0]?.end();
-    expect(await lost).toMatchObject({ type: 'silent', reached: true });
+    expect(await lost).toMatchObject({ type: 'noResponse', reached: true });
   });
 
   test('with an answer that no node gives is ended, and all its calls with it', async () => {
@@ -226,14 +226,14 @@ describe('a stream', () => {
     server.streams[0]?.write(Buffer.from([0xff]));
     for (const reply of await Promise.all(replies)) {
       expect(reply).toEqual({
-        type: 'foreign',
+        type: 'unexpected',
         why: 'the response cannot be decoded: the response is not a valid PipelineResponse',
       });
     }
   });
 
   test('without calls ends by itself after a moment, and calls soon after each other share one', async () => {
-    const server = await serve(generously());
+    const server = await serve(grantingHandler());
     const channel = open(server.address);
     for (let n = 0; n < 3; n++) await send(channel, acquireOf('a'), 20_000);
     let ended = false;
@@ -247,7 +247,7 @@ describe('a stream', () => {
   });
 
   test('of a node without pipelines: the calls go one by one, and the next ones at once', async () => {
-    const server = await serve(generously(), { pipeline: false });
+    const server = await serve(grantingHandler(), { pipeline: false });
     const channel = open(server.address);
     const both = await Promise.all([send(channel, acquireOf('a'), 20_000), send(channel, acquireOf('b'), 20_000)]);
     expect(both.map(({ type }) => type)).toEqual(['answer', 'answer']);
@@ -273,7 +273,7 @@ describe('a stream', () => {
     const lost = send(channel, acquireOf('a'), 20_000);
     await until('the call', () => server.calls.length === 1);
     channel.close();
-    expect(await lost).toEqual({ type: 'silent', reached: true, why: 'the connection was closed' });
+    expect(await lost).toEqual({ type: 'noResponse', reached: true, why: 'the connection was closed' });
     expect(() => channel.send(acquireOf('a'), 1_000, () => undefined)).toThrow('is closed');
   });
 });
@@ -283,8 +283,8 @@ describe('connect', () => {
     ['pipelined by default', {}, true],
     ['as asked', { transport: 'unary' } as const, false],
   ])('travels %s, the same otherwise', async (_, options, pipelined) => {
-    const server = await serve(generously());
-    const client = connect({ endpoints: [await nobody(), server.address], ...options });
+    const server = await serve(grantingHandler());
+    const client = connect({ endpoints: [await unusedAddress(), server.address], ...options });
     cleanUp.push(() => client.close());
     const leases = await Promise.all(['a', 'b', 'c'].map((domain) => client.acquire(domain)));
     for (const lease of leases) expect(lease.isHeld()).toBe(true);

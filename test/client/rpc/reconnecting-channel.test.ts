@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Reply } from '../../../src/client/rpc/channel.js';
 import { ReconnectingChannel } from '../../../src/client/rpc/reconnecting-channel.js';
 
-const HEARD: Reply = { type: 'foreign', why: 'any response shows that the connection lives' };
+const HEARD: Reply = { type: 'unexpected', why: 'any response shows that the connection lives' };
 
 /** A channel over fake connections, on a clock that the test moves. */
 function setUp() {
@@ -41,7 +41,7 @@ it('counts a timeout that the connection reports itself', () => {
   const { state, send, closed } = setUp();
   send(1_000);
   state.nowMs += 1_000;
-  state.respond({ type: 'silent', reached: true, why: 'no response' });
+  state.respond({ type: 'noResponse', reached: true, why: 'no response' });
   expect(closed()).toEqual([true, false]);
 });
 

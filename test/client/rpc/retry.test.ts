@@ -7,7 +7,17 @@ import { AbortedError, type FencepostError } from '../../../src/client/errors.js
 import { type CallOutcome, type OpenCall, Transport } from '../../../src/client/rpc/retry.js';
 import type { Timers } from '../../../src/client/runtime.js';
 import { domainAnswer } from '../../support/answers.js';
-import { BASE, FakeNet, FakeTime, OTHER_INCARNATION, REFUSED, SILENT, answered, refused, requestId } from '../world.js';
+import {
+  BASE,
+  FakeNet,
+  FakeTime,
+  OTHER_INCARNATION,
+  REFUSED,
+  SILENT,
+  successReply,
+  errorReply,
+  requestId,
+} from '../world.js';
 
 const ENDPOINTS = ['a:1', 'b:1', 'c:1'];
 const GET: GetCall = { type: 'get', domain: 'd' as Domain, freshness: 'linearizable' };
@@ -17,9 +27,9 @@ const n = (name: string) => name as NodeId;
 function setUp(endpoints = ENDPOINTS, earlyMs = 0) {
   const time = new FakeTime();
   const net = new FakeNet();
-  const timeline = new Timeline(time.surroundings.clocks);
-  const timers: Timers = { set: (delayMs, fire) => time.surroundings.timers.set(delayMs - earlyMs, fire) };
-  const transport = new Transport(endpoints, { timeline, timers, random: () => time.chance, open: net.open });
+  const timeline = new Timeline(time.runtime.clocks);
+  const timers: Timers = { set: (delayMs, fire) => time.runtime.timers.set(delayMs - earlyMs, fire) };
+  const transport = new Transport(endpoints, { timeline, timers, random: () => time.randomValue, open: net.open });
   const tried = (): string[] => net.arrived.map((arrived) => arrived.endpoint);
   return { time, net, transport, tried };
 }
@@ -43,7 +53,7 @@ function errorOf(outcome: CallOutcome<Call>): FencepostError {
 describe('choice of the endpoint', () => {
   test('a refused connection: the next endpoint at once', async () => {
     const { time, net, transport, tried } = setUp();
-    net.answer = ({ endpoint }) => (endpoint === 'a:1' ? SILENT : answered(GOT));
+    net.respond = ({ endpoint }) => (endpoint === 'a:1' ? SILENT : successReply(GOT));
     const outcome = await finished(time, transport.call(GET, 30_000), 100);
     expect(outcome.type).toBe('answer');
     expect(tried()).toEqual(['a:1', 'b:1']);
@@ -51,7 +61,7 @@ describe('choice of the endpoint', () => {
 
   test('a silent endpoint costs a second, not the deadline, and the answer counts from the second send', async () => {
     const { time, net, transport, tried } = setUp();
-    net.answer = ({ endpoint }) => (endpoint === 'a:1' ? undefined : answered(GOT));
+    net.respond = ({ endpoint }) => (endpoint === 'a:1' ? undefined : successReply(GOT));
     const startMs = time.reading.monotonicMs;
     const outcome = await finished(time, transport.call(GET, 30_000), 1_500);
     expect(outcome.type === 'answer' && outcome.sentAt.monotonicMs - startMs).toBeGreaterThanOrEqual(1_000);
@@ -60,11 +70,13 @@ describe('choice of the endpoint', () => {
 
   test('a silent endpoint is left alone by the calls that follow, and asked again later', async () => {
     const { time, net, transport, tried } = setUp(['a:1', 'b:1']);
-    net.answer = ({ endpoint }) => (endpoint === 'a:1' ? SILENT : answered(GOT, { node: n('n2'), leader: undefined }));
+    net.respond = ({ endpoint }) =>
+      endpoint === 'a:1' ? SILENT : successReply(GOT, { node: n('n2'), leader: undefined });
     await finished(time, transport.call(GET, 30_000), 100);
     await finished(time, transport.call(GET, 30_000), 100);
     expect(tried()).toEqual(['a:1', 'b:1', 'b:1']);
-    net.answer = ({ endpoint }) => (endpoint === 'b:1' ? SILENT : answered(GOT, { node: n('n1'), leader: undefined }));
+    net.respond = ({ endpoint }) =>
+      endpoint === 'b:1' ? SILENT : successReply(GOT, { node: n('n1'), leader: undefined });
     await time.run(600);
     const outcome = await finished(time, transport.call(GET, 30_000), 100);
     expect(outcome.type).toBe('answer');
@@ -73,7 +85,7 @@ describe('choice of the endpoint', () => {
 
   test('goes direct to the leader once an endpoint is known to be it', async () => {
     const { time, net, transport, tried } = setUp();
-    net.answer = ({ endpoint }) => answered(GOT, { node: n(endpoint), leader: n('c:1') });
+    net.respond = ({ endpoint }) => successReply(GOT, { node: n(endpoint), leader: n('c:1') });
     for (let n = 0; n < 5; n++) await finished(time, transport.call(GET, 30_000), 100);
     // Each endpoint is asked for its name once, until the leader is found.
     expect(tried()).toEqual(['a:1', 'b:1', 'c:1', 'c:1', 'c:1']);
@@ -81,10 +93,10 @@ describe('choice of the endpoint', () => {
 
   test('goes past a leader that is silent', async () => {
     const { time, net, transport, tried } = setUp();
-    net.answer = ({ endpoint }) => answered(GOT, { node: n(endpoint), leader: n('a:1') });
+    net.respond = ({ endpoint }) => successReply(GOT, { node: n(endpoint), leader: n('a:1') });
     await finished(time, transport.call(GET, 30_000), 100);
-    net.answer = ({ endpoint }) =>
-      endpoint === 'a:1' ? undefined : answered(GOT, { node: n(endpoint), leader: n(endpoint) });
+    net.respond = ({ endpoint }) =>
+      endpoint === 'a:1' ? undefined : successReply(GOT, { node: n(endpoint), leader: n(endpoint) });
     await finished(time, transport.call(GET, 30_000), 1_500);
     await finished(time, transport.call(GET, 30_000), 100);
     expect(tried()).toEqual(['a:1', 'a:1', 'b:1', 'b:1']);
@@ -96,8 +108,8 @@ describe('the error table', () => {
     '%s: the same call, with the same request id, on another node',
     async (reason) => {
       const { time, net, transport, tried } = setUp();
-      net.answer = ({ endpoint }) =>
-        endpoint === 'a:1' ? refused(reason, { retryDelayMs: 50 }) : answered({ type: 'withdraw' });
+      net.respond = ({ endpoint }) =>
+        endpoint === 'a:1' ? errorReply(reason, { retryDelayMs: 50 }) : successReply({ type: 'withdraw' });
       const outcome = await finished(
         time,
         transport.call({ type: 'withdraw', domain: GET.domain, requestId: requestId(9) }, 30_000),
@@ -112,7 +124,7 @@ describe('the error table', () => {
   test('OVERLOADED: the same node, after the delay that it asks for', async () => {
     const { time, net, transport, tried } = setUp(['a:1']);
     let times = 0;
-    net.answer = () => (++times === 1 ? refused('OVERLOADED', { retryDelayMs: 400 }) : answered(GOT));
+    net.respond = () => (++times === 1 ? errorReply('OVERLOADED', { retryDelayMs: 400 }) : successReply(GOT));
     const open = transport.call(GET, 30_000);
     await time.run(250);
     expect(tried()).toEqual(['a:1']);
@@ -121,7 +133,7 @@ describe('the error table', () => {
 
   test.each(['INVALID_REQUEST', 'REQUEST_ID_REUSED', 'INTERNAL'] as const)('%s is not repeated', async (reason) => {
     const { time, net, transport, tried } = setUp();
-    net.answer = () => refused(reason);
+    net.respond = () => errorReply(reason);
     const outcome = await finished(time, transport.call(GET, 30_000), 50);
     expect(errorOf(outcome).code).toBe(reason);
     expect(tried()).toHaveLength(1);
@@ -130,20 +142,20 @@ describe('the error table', () => {
   test('an operator’s call is not repeated when it may have happened, and is when it did not', async () => {
     const { time, net, transport, tried } = setUp();
     const call = { type: 'forceRelease', domain: GET.domain, token: 5 as Revision, note: 'x' } as const;
-    net.answer = () => SILENT;
+    net.respond = () => SILENT;
     const first = errorOf(await finished(time, transport.call(call, 30_000), 50));
     expect(first).toMatchObject({ code: 'UNREACHABLE', outcome: 'unknown' });
     expect(tried()).toHaveLength(1);
-    net.answer = ({ endpoint }) =>
+    net.respond = ({ endpoint }) =>
       endpoint === 'c:1'
-        ? answered({ type: 'forceRelease', released: true, currentToken: 0 as Revision })
-        : refused('NO_LEADER', { outcome: 'not-done' });
+        ? successReply({ type: 'forceRelease', released: true, currentToken: 0 as Revision })
+        : errorReply('NO_LEADER', { outcome: 'not-done' });
     expect((await finished(time, transport.call(call, 30_000), 500)).type).toBe('answer');
   });
 
   test('a call that reached nobody was not done, is repeated whatever it is, and the error names each endpoint', async () => {
     const { time, net, transport, tried } = setUp();
-    net.answer = () => REFUSED;
+    net.respond = () => REFUSED;
     const call = { type: 'forceRelease', domain: GET.domain, token: 5 as Revision, note: 'x' } as const;
     const error = errorOf(await finished(time, transport.call(call, 2_000), 2_100));
     expect(error).toMatchObject({
@@ -161,7 +173,7 @@ describe('the error table', () => {
   test('one unknown attempt makes the whole call unknown, whatever the last one says', async () => {
     const { time, net, transport } = setUp();
     let times = 0;
-    net.answer = () => (++times === 1 ? SILENT : refused('INVALID_REQUEST'));
+    net.respond = () => (++times === 1 ? SILENT : errorReply('INVALID_REQUEST'));
     const error = errorOf(await finished(time, transport.call(GET, 30_000), 200));
     expect(error).toMatchObject({ code: 'INVALID_REQUEST', outcome: 'unknown' });
   });
@@ -183,11 +195,11 @@ describe('deadlines', () => {
     async (timeoutMs) => {
       // As `setTimeout` may, timers fire a little early.
       const { time, net, transport } = setUp(ENDPOINTS, 0.6);
-      net.answer = (arrived) => {
+      net.respond = (arrived) => {
         const { timeoutMs: limitMs } = arrived;
         if (limitMs < 20) return undefined;
-        time.surroundings.timers.set(limitMs - Math.min(50, limitMs / 4), () => {
-          arrived.reply(refused('NO_LEADER', { outcome: 'not-done', retryDelayMs: 200 }));
+        time.runtime.timers.set(limitMs - Math.min(50, limitMs / 4), () => {
+          arrived.reply(errorReply('NO_LEADER', { outcome: 'not-done', retryDelayMs: 200 }));
         });
         return undefined;
       };
@@ -202,7 +214,7 @@ describe('deadlines', () => {
   test('a silence that the deadline cut does not hide what the node said before', async () => {
     const { time, net, transport } = setUp(['a:1']);
     let times = 0;
-    net.answer = () => (++times === 1 ? refused('NO_LEADER', { outcome: 'not-done' }) : undefined);
+    net.respond = () => (++times === 1 ? errorReply('NO_LEADER', { outcome: 'not-done' }) : undefined);
     const error = errorOf(await finished(time, transport.call(GET, 500), 600));
     expect(error.code).toBe('NO_LEADER');
     expect(error.message).toContain('said NO_LEADER');
@@ -212,10 +224,10 @@ describe('deadlines', () => {
   test('what one node said is forgotten when all have been silent since', async () => {
     const { time, net, transport } = setUp();
     let times = 0;
-    net.answer = () => (++times === 1 ? refused('NO_LEADER') : SILENT);
+    net.respond = () => (++times === 1 ? errorReply('NO_LEADER') : SILENT);
     expect(errorOf(await finished(time, transport.call(GET, 5_000), 6_000)).code).toBe('UNREACHABLE');
     times = 0;
-    net.answer = ({ endpoint }) => (endpoint === 'a:1' ? refused('NO_LEADER') : SILENT);
+    net.respond = ({ endpoint }) => (endpoint === 'a:1' ? errorReply('NO_LEADER') : SILENT);
     expect(errorOf(await finished(time, transport.call(GET, 5_000), 6_000)).code).toBe('NO_LEADER');
   });
 
@@ -236,7 +248,7 @@ describe('deadlines', () => {
 
   test('refused connections do not spin', async () => {
     const { time, net, transport, tried } = setUp();
-    net.answer = () => SILENT;
+    net.respond = () => SILENT;
     const open = transport.call(GET, 10_000);
     await time.run(10_100);
     await open.result;
@@ -249,7 +261,7 @@ describe('deadlines', () => {
     const open = transport.call(GET, 30_000);
     await time.run(10);
     open.cancel(new AbortedError('enough'));
-    net.last('get').reply(answered(GOT));
+    net.last('get').reply(successReply(GOT));
     expect(errorOf(await open.result).code).toBe('ABORTED');
     expect(time.timers).toBe(0);
   });
@@ -269,12 +281,12 @@ describe('deadlines', () => {
 describe('OLD_CLUSTER', () => {
   test('an answer of another incarnation with a lower revision is not used; another endpoint is asked', async () => {
     const { time, net, transport, tried } = setUp();
-    net.answer = () => answered(GOT);
+    net.respond = () => successReply(GOT);
     await finished(time, transport.call(GET, 30_000), 50);
-    net.answer = ({ endpoint }) =>
+    net.respond = ({ endpoint }) =>
       endpoint === 'a:1'
-        ? answered(GOT, { incarnation: OTHER_INCARNATION, revision: BASE as Revision })
-        : answered(GOT, { node: n('n2'), revision: (BASE + 20) as Revision });
+        ? successReply(GOT, { incarnation: OTHER_INCARNATION, revision: BASE as Revision })
+        : successReply(GOT, { node: n('n2'), revision: (BASE + 20) as Revision });
     const outcome = await finished(time, transport.call(GET, 30_000), 200);
     expect(outcome.type === 'answer' && outcome.header?.node).toBe('n2');
     expect(tried()).toEqual(['a:1', 'a:1', 'b:1']);
@@ -283,9 +295,9 @@ describe('OLD_CLUSTER', () => {
 
   test('is reported when every endpoint is of it', async () => {
     const { time, net, transport } = setUp();
-    net.answer = () => answered(GOT);
+    net.respond = () => successReply(GOT);
     await finished(time, transport.call(GET, 30_000), 50);
-    net.answer = () => answered(GOT, { incarnation: OTHER_INCARNATION, revision: BASE as Revision });
+    net.respond = () => successReply(GOT, { incarnation: OTHER_INCARNATION, revision: BASE as Revision });
     const error = errorOf(await finished(time, transport.call(GET, 30_000), 2_000));
     expect(error.code).toBe('OLD_CLUSTER');
     expect(error.message).toContain(OTHER_INCARNATION);
@@ -293,11 +305,11 @@ describe('OLD_CLUSTER', () => {
 
   test('another incarnation with a greater revision is the cluster restored, and then the old one is old', async () => {
     const { time, net, transport } = setUp(['a:1']);
-    net.answer = () => answered(GOT);
+    net.respond = () => successReply(GOT);
     await finished(time, transport.call(GET, 30_000), 50);
-    net.answer = () => answered(GOT, { incarnation: OTHER_INCARNATION, revision: (BASE + 1_000) as Revision });
+    net.respond = () => successReply(GOT, { incarnation: OTHER_INCARNATION, revision: (BASE + 1_000) as Revision });
     expect((await finished(time, transport.call(GET, 30_000), 50)).type).toBe('answer');
-    net.answer = () => answered(GOT, { revision: (BASE + 999) as Revision });
+    net.respond = () => successReply(GOT, { revision: (BASE + 999) as Revision });
     expect(errorOf(await finished(time, transport.call(GET, 30_000), 50)).code).toBe('OLD_CLUSTER');
   });
 });

@@ -9,7 +9,17 @@ import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js
 import { ReconnectingChannel } from '../../../src/client/rpc/reconnecting-channel.js';
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { ACQUIRE, cleanUp, endAll, generously, nobody, open, send, serve, silentPeer } from '../stub-server.js';
+import {
+  ACQUIRE,
+  cleanUp,
+  endAll,
+  grantingHandler,
+  unusedAddress,
+  open,
+  send,
+  serve,
+  silentPeer,
+} from '../stub-server.js';
 
 afterEach(async () => {
   vi.restoreAllMocks();
@@ -24,10 +34,10 @@ function resolveWith(lookup: () => Promise<unknown>): void {
 }
 
 it('concurrent pipelined calls that time out before the connection is ready are never sent', async () => {
-  const server = await serve(generously());
+  const server = await serve(grantingHandler());
   const proxy = await TcpProxy.start(portOf(server.address));
   cleanUp.push(() => proxy.close());
-  proxy.cut();
+  proxy.partition();
   const channel = open(proxy.address, openPipelineChannel);
   const last = send(channel, ACQUIRE, 20_000);
   const early = await Promise.all([50, 60].map((ms) => send(channel, { ...ACQUIRE, holder: 'early' }, ms)));
@@ -40,7 +50,7 @@ it('concurrent pipelined calls that time out before the connection is ready are 
 });
 
 it('concurrent calls get through when each connection takes two seconds', async () => {
-  const server = await serve(generously());
+  const server = await serve(grantingHandler());
   resolveWith(() => sleep(2_000, LOOPBACK));
   let opened = 0;
   const channel = open(
@@ -63,7 +73,7 @@ describe.each([
   ['pipelined', openPipelineChannel],
 ] as const)('a %s call', (transport, opener) => {
   it('has not reached a node while a connection that once worked is being made again', async () => {
-    const server = await serve(generously());
+    const server = await serve(grantingHandler());
     const proxy = await TcpProxy.start(portOf(server.address));
     cleanUp.push(() => proxy.close());
     const channel = open(proxy.address, opener);
@@ -80,7 +90,7 @@ describe.each([
       { timeout: 60_000 },
     );
     await reconnecting;
-    expect(await send(channel, ACQUIRE, 50)).toMatchObject({ type: 'silent', reached: false });
+    expect(await send(channel, ACQUIRE, 50)).toMatchObject({ type: 'noResponse', reached: false });
   });
 
   it('that times out in less than a second does not leave its hung connection to the next call', async () => {
@@ -127,7 +137,7 @@ describe.each([
       cleanUp.push(() => void rude.close());
       const address = `127.0.0.1:${(rude.address() as AddressInfo).port}`;
       expect(await failureAt('unknown.test:1')).toMatch('DNS');
-      expect(await failureAt(await nobody())).toMatch('TCP');
+      expect(await failureAt(await unusedAddress())).toMatch('TCP');
       expect(await failureAt(address, { tls: {} })).toMatch('TLS handshake');
       expect(await failureAt(address)).toMatch('HTTP/2 handshake');
     });

@@ -11,8 +11,8 @@ import {
   ACQUIRE,
   cleanUp,
   endAll,
-  generously,
-  nobody,
+  grantingHandler,
+  unusedAddress,
   open as openWith,
   send,
   serve,
@@ -79,16 +79,16 @@ describe.each([
 
   test('a method that the server does not have', async () => {
     const server = await serve(() => undefined);
-    expect(await send(open(server.address), { type: 'getStatus' }, 5_000)).toMatchObject({ type: 'foreign' });
+    expect(await send(open(server.address), { type: 'getStatus' }, 5_000)).toMatchObject({ type: 'unexpected' });
   });
 
   test('nobody listens: not reached, at once, in plain words', async () => {
-    expect(await send(open(await nobody()), ACQUIRE, 20_000)).toEqual({
-      type: 'silent',
+    expect(await send(open(await unusedAddress()), ACQUIRE, 20_000)).toEqual({
+      type: 'noResponse',
       reached: false,
       why: 'connection refused (during the TCP connect)',
     });
-    expect(await send(open('nobody.invalid:7'), ACQUIRE, 20_000)).toMatchObject({ type: 'silent', reached: false });
+    expect(await send(open('nobody.invalid:7'), ACQUIRE, 20_000)).toMatchObject({ type: 'noResponse', reached: false });
   });
 
   test('a peer that accepts and stays silent: silent after a second, and the next call connects anew', async () => {
@@ -96,7 +96,7 @@ describe.each([
     const channel = open(peer.address);
     const reply = await send(channel, ACQUIRE, 20_000);
     expect(reply).toEqual({
-      type: 'silent',
+      type: 'noResponse',
       reached: false,
       why: 'no connection within 1000 ms (waiting for the HTTP/2 handshake)',
     });
@@ -107,7 +107,7 @@ describe.each([
   test('a server that never answers: silent at the deadline', async () => {
     const server = await serve(() => undefined);
     expect(await send(open(server.address), ACQUIRE, 300)).toEqual({
-      type: 'silent',
+      type: 'noResponse',
       reached: true,
       why: 'no response within 300 ms',
     });
@@ -126,9 +126,9 @@ describe.each([
     const reply = send(channel, ACQUIRE, 5_000);
     await arrived;
     server.stop();
-    expect(await reply).toEqual({ type: 'silent', reached: true, why: 'the connection broke' });
+    expect(await reply).toEqual({ type: 'noResponse', reached: true, why: 'the connection broke' });
     expect(await send(channel, ACQUIRE, 5_000)).toEqual({
-      type: 'silent',
+      type: 'noResponse',
       reached: false,
       why: 'connection refused (during the TCP connect)',
     });
@@ -151,20 +151,20 @@ describe.each([
   });
 
   test('a server that stops: silent, and it is found again when it is back at its port', async () => {
-    const server = await serve(generously());
+    const server = await serve(grantingHandler());
     const channel = open(server.address);
     expect((await send(channel, ACQUIRE, 5_000)).type).toBe('answer');
     server.stop();
-    expect((await send(channel, ACQUIRE, 5_000)).type).toBe('silent');
+    expect((await send(channel, ACQUIRE, 5_000)).type).toBe('noResponse');
   });
 });
 
 describe('connect', () => {
   test('goes past a silent and a refusing endpoint, and direct to the leader', async () => {
-    const follower = await serve(generously('n1', 'n2'));
-    const leader = await serve(generously('n2', 'n2'));
+    const follower = await serve(grantingHandler('n1', 'n2'));
+    const leader = await serve(grantingHandler('n2', 'n2'));
     const silent = await silentPeer();
-    const client = connect({ endpoints: [silent.address, await nobody(), follower.address, leader.address] });
+    const client = connect({ endpoints: [silent.address, await unusedAddress(), follower.address, leader.address] });
     cleanUp.push(() => client.close());
     const lease = await client.acquire('orders/eu', { ttlMs: 15_000 });
     expect(lease.isHeld()).toBe(true);

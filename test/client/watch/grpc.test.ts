@@ -13,8 +13,8 @@ import { grpcWatches } from '../../../src/client/watch/grpc.js';
 import { failureToStatus } from '../../../src/wire/public/status.js';
 import {
   parseWatch,
-  type ReadWatchMessage,
-  type UnreadWatch,
+  type DecodedWatchMessage,
+  type UnvalidatedWatchRequest,
   WATCH_METHOD,
   type WatchMessage,
 } from '../../../src/wire/public/watch.js';
@@ -27,7 +27,7 @@ afterEach(async () => {
   for (const end of cleanUp.splice(0).reverse()) await end();
 });
 
-type Stream = ServerWritableStream<UnreadWatch, WatchMessage>;
+type Stream = ServerWritableStream<UnvalidatedWatchRequest, WatchMessage>;
 
 async function serve(handler: (stream: Stream) => void): Promise<number> {
   const server = new Server();
@@ -44,13 +44,13 @@ async function serve(handler: (stream: Stream) => void): Promise<number> {
 }
 
 interface Heard {
-  readonly messages: ReadWatchMessage[];
+  readonly messages: DecodedWatchMessage[];
   end: WatchEnd | undefined;
   readonly watch: OpenedWatch;
 }
 
 function watch(endpoint: string, startRevision = 7): Heard {
-  const messages: ReadWatchMessage[] = [];
+  const messages: DecodedWatchMessage[] = [];
   const heard: Heard = {
     messages,
     end: undefined,
@@ -87,16 +87,16 @@ describe('a watch over gRPC', () => {
     const asked: unknown[] = [];
     const port = await serve((stream) => {
       asked.push(parseWatch(stream.request));
-      stream.write({ header: at(7), news: { type: 'progress' } });
-      stream.write({ header: at(9), news: { type: 'events', events: [queueChanged(8), queueChanged(9)] } });
-      stream.write({ header: at(9), news: { type: 'compacted', oldest: 20 as Revision } });
+      stream.write({ header: at(7), update: { type: 'progress' } });
+      stream.write({ header: at(9), update: { type: 'events', events: [queueChanged(8), queueChanged(9)] } });
+      stream.write({ header: at(9), update: { type: 'compacted', oldest: 20 as Revision } });
       stream.end();
     });
     const heard = watch(`127.0.0.1:${port}`);
     await until('the end', () => heard.end !== undefined);
     expect(heard.end).toEqual({ type: 'ended' });
     expect(asked).toEqual([{ ok: { prefix: 'orders/', startRevision: 7 } }]);
-    expect(heard.messages.map(({ header: { revision }, news }) => [revision, news?.type])).toEqual([
+    expect(heard.messages.map(({ header: { revision }, update }) => [revision, update?.type])).toEqual([
       [7, 'progress'],
       [9, 'events'],
       [9, 'compacted'],
@@ -122,7 +122,7 @@ describe('a watch over gRPC', () => {
     await new Promise((resolve) => gone.close(resolve));
     const refused = watch(`127.0.0.1:${nobody}`);
     await until('the refusal', () => refused.end !== undefined);
-    expect(refused.end).toMatchObject({ type: 'silent', why: 'connection refused (during the TCP connect)' });
+    expect(refused.end).toMatchObject({ type: 'noResponse', why: 'connection refused (during the TCP connect)' });
 
     const sockets: Socket[] = [];
     const mute = createServer((socket) => {
@@ -136,7 +136,7 @@ describe('a watch over gRPC', () => {
     });
     const silent = watch(`127.0.0.1:${(mute.address() as AddressInfo).port}`);
     await until('the end', () => silent.end !== undefined);
-    expect(silent.end).toMatchObject({ type: 'silent', reached: false });
+    expect(silent.end).toMatchObject({ type: 'noResponse', reached: false });
 
     const other = new Server();
     cleanUp.push(() => {
@@ -150,10 +150,10 @@ describe('a watch over gRPC', () => {
     });
     const elsewhere = watch(`127.0.0.1:${foreign}`);
     await until('the end', () => elsewhere.end !== undefined);
-    expect(elsewhere.end).toMatchObject({ type: 'foreign' });
+    expect(elsewhere.end).toMatchObject({ type: 'unexpected' });
 
     const port = await serve((stream) => {
-      stream.write({ header: at(7), news: { type: 'progress' } });
+      stream.write({ header: at(7), update: { type: 'progress' } });
     });
     const proxy = await TcpProxy.start(port);
     cleanUp.push(() => proxy.close());
@@ -161,20 +161,20 @@ describe('a watch over gRPC', () => {
     await until('the first mark', () => broken.messages.length === 1);
     proxy.reset();
     await until('the end', () => broken.end !== undefined);
-    expect(broken.end).toMatchObject({ type: 'silent', reached: true });
+    expect(broken.end).toMatchObject({ type: 'noResponse', reached: true });
   });
 
   it('ends when its connection dies without a word', async () => {
     const port = await serve((stream) => {
-      stream.write({ header: at(7), news: { type: 'progress' } });
+      stream.write({ header: at(7), update: { type: 'progress' } });
     });
     const proxy = await TcpProxy.start(port);
     cleanUp.push(() => proxy.close());
     const heard = watch(proxy.address);
     await until('the first message', () => heard.messages.length === 1);
-    proxy.cut();
+    proxy.partition();
     await until('the end', () => heard.end !== undefined);
-    expect(heard.end).toMatchObject({ type: 'silent' });
+    expect(heard.end).toMatchObject({ type: 'noResponse' });
   });
 
   it('that is paused leaves what it does not read at the server; closed it hears nothing more', async () => {
@@ -187,7 +187,7 @@ describe('a watch over gRPC', () => {
       });
       const send = (): void => {
         if (over) return;
-        stream.write({ header: at(9), news: { type: 'events', events } }, () => {
+        stream.write({ header: at(9), update: { type: 'events', events } }, () => {
           taken++;
           setImmediate(send);
         });
@@ -216,7 +216,7 @@ describe('a watch over gRPC', () => {
 describe('observe over gRPC', () => {
   it('connects although each DNS lookup takes longer than a watch waits for it', async () => {
     const port = await serve((stream) => {
-      stream.write({ header: at(7), news: { type: 'progress' } });
+      stream.write({ header: at(7), update: { type: 'progress' } });
     });
     const slowly = (): Promise<unknown> => sleep(1_500, [{ address: '127.0.0.1', family: 4 }]);
     const lookup = vi.spyOn(dns.promises, 'lookup').mockImplementation(slowly as never);
@@ -231,7 +231,7 @@ describe('observe over gRPC', () => {
 
   it('goes past a refusing and a silent endpoint', async () => {
     const port = await serve((stream) => {
-      stream.write({ header: at(7), news: { type: 'progress' } });
+      stream.write({ header: at(7), update: { type: 'progress' } });
     });
     const mute = await TcpProxy.start(port);
     mute.silence();

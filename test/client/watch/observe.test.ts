@@ -60,7 +60,7 @@ describe('observe', () => {
     const domain = 'orders/eu' as Domain;
     const lease = { domain, token: 102 as Revision, holder: 'w', metadata: [['a', 'b']] as const, ttlMs: 9_000 };
     const by = { by: 'addr:1', note: 'stuck' };
-    watches.last.say(105, {
+    watches.last.deliver(105, {
       type: 'events',
       events: [
         { revision: 102 as Revision, type: 'granted', lease: { ...lease, grantedAtUnixMs: 5 } },
@@ -112,7 +112,9 @@ describe('observe', () => {
       seen.add(last.endpoint);
       expect(last.call.startRevision).toBe(50 + round * 10);
       last.changes([50 + round * 10, 53 + round * 10], 59 + round * 10);
-      last.end(round % 2 === 0 ? { type: 'silent', reached: true, why: 'the connection broke' } : refusal('NO_LEADER'));
+      last.end(
+        round % 2 === 0 ? { type: 'noResponse', reached: true, why: 'the connection broke' } : refusal('NO_LEADER'),
+      );
       await untilArrived(time, watches, round + 2);
       expect(last.closed).toBe(true);
     }
@@ -129,7 +131,7 @@ describe('observe', () => {
     await settle();
     expect(revisionsOf(observer)).toEqual([10]);
     watches.last.changes([12, 12], 11);
-    watches.last.end({ type: 'silent', reached: true, why: 'the connection broke' });
+    watches.last.end({ type: 'noResponse', reached: true, why: 'the connection broke' });
     await untilArrived(time, watches, 2);
     expect(watches.last.call.startRevision).toBe(12);
     watches.last.changes([12, 12, 12], 11);
@@ -187,9 +189,9 @@ describe('observe', () => {
 describe('what is compacted', () => {
   it('at one node is asked for at the others; one that has it goes on', async () => {
     const { time, watches, client } = clientWorld();
-    watches.answer = (watch) => {
+    watches.respond = (watch) => {
       if (watch.endpoint === 'c:1') watch.changes([20, 21]);
-      else watch.say(90, { type: 'compacted', oldest: 80 as Revision });
+      else watch.deliver(90, { type: 'compacted', oldest: 80 as Revision });
     };
     const observer = follow(client.observe('', { from: 20n }));
     for (let passed = 0; passed < 5_000 && observer.told.length === 0; passed += 10) await time.run(10);
@@ -200,8 +202,8 @@ describe('what is compacted', () => {
   it('everywhere is an error that names the oldest revision there is', async () => {
     const { time, watches, client } = clientWorld();
     const oldest: Readonly<Record<string, number>> = { 'a:1': 80, 'b:1': 70, 'c:1': 75 };
-    watches.answer = (watch) => {
-      watch.say(90, { type: 'compacted', oldest: oldest[watch.endpoint] as Revision });
+    watches.respond = (watch) => {
+      watch.deliver(90, { type: 'compacted', oldest: oldest[watch.endpoint] as Revision });
     };
     const observer = follow(client.observe('', { from: 20n }));
     const error = await untilOver(time, observer);
@@ -214,9 +216,9 @@ describe('what is compacted', () => {
 
   it('at one node while no other one answers is an error after one round', async () => {
     const { time, watches, client } = clientWorld();
-    watches.answer = (watch) => {
-      if (watch.endpoint === 'b:1') watch.say(90, { type: 'compacted', oldest: 80 as Revision });
-      else watch.end({ type: 'silent', reached: false, why: 'connection refused' });
+    watches.respond = (watch) => {
+      if (watch.endpoint === 'b:1') watch.deliver(90, { type: 'compacted', oldest: 80 as Revision });
+      else watch.end({ type: 'noResponse', reached: false, why: 'connection refused' });
     };
     const error = await untilOver(time, follow(client.observe('', { from: 20n })));
     expect(error).toMatchObject({ code: 'COMPACTED', oldestRevision: 80n });
@@ -229,7 +231,7 @@ describe('what is compacted', () => {
     const observer = follow(client.observe());
     await settle();
     watches.last.changes([20, 21]);
-    watches.last.say(90, { type: 'compacted', oldest: 80 as Revision });
+    watches.last.deliver(90, { type: 'compacted', oldest: 80 as Revision });
     expect(await untilOver(time, observer)).toMatchObject({ code: 'COMPACTED' });
     expect(revisionsOf(observer)).toEqual([20, 21]);
     await client.close();
@@ -240,7 +242,7 @@ describe('what is compacted', () => {
     const observer = follow(client.observe());
     await settle();
     watches.last.progress(20);
-    watches.last.end({ type: 'silent', reached: true, why: 'the connection broke' });
+    watches.last.end({ type: 'noResponse', reached: true, why: 'the connection broke' });
     await untilArrived(time, watches, 2);
     watches.last.progress(500, { incarnation: 'b'.repeat(32) as Incarnation });
     expect(await untilOver(time, observer)).toMatchObject({ code: 'COMPACTED', oldestRevision: 501n });
@@ -272,8 +274,8 @@ describe('a node that is no help', () => {
 
   it('is an error at once when all are such nodes', async () => {
     const { time, watches, client } = clientWorld();
-    watches.answer = (watch) => {
-      watch.end({ type: 'foreign', why: 'the endpoint is not a Fencepost node' });
+    watches.respond = (watch) => {
+      watch.end({ type: 'unexpected', why: 'the endpoint is not a Fencepost node' });
     };
     expect(await untilOver(time, follow(client.observe()))).toMatchObject({ code: 'UNEXPECTED_ANSWER' });
     expect(watches.arrived).toHaveLength(3);
@@ -284,7 +286,7 @@ describe('a node that is no help', () => {
     'with %s is left for another one, with pauses, until the time is over',
     async (reason) => {
       const { time, watches, client } = clientWorld({ callTimeoutMs: 5_000 });
-      watches.answer = (watch) => {
+      watches.respond = (watch) => {
         watch.end(refusal(reason));
       };
       const observer = follow(client.observe());
@@ -302,7 +304,7 @@ describe('a node that is no help', () => {
 
   it('that refuses for good is an error at once', async () => {
     const { time, watches, client } = clientWorld();
-    watches.answer = (watch) => {
+    watches.respond = (watch) => {
       watch.end(refusal('INVALID_REQUEST'));
     };
     expect(await untilOver(time, follow(client.observe()))).toMatchObject({ code: 'INVALID_REQUEST' });
@@ -314,7 +316,7 @@ describe('a node that is no help', () => {
     const { time, watches, client } = clientWorld({ callTimeoutMs: 5_000 });
     let good = false;
     let revision = 10;
-    watches.answer = (watch) => {
+    watches.respond = (watch) => {
       if (good) watch.progress(revision++);
       watch.end(refusal('NO_LEADER'));
     };
@@ -341,7 +343,7 @@ describe('the end of an observation', () => {
     expect(await untilOver(time, observer)).toBeUndefined();
     expect(watches.last.closed).toBe(true);
     const pausing = new AbortController();
-    watches.answer = (watch) => {
+    watches.respond = (watch) => {
       watch.end(refusal('NO_LEADER'));
     };
     const other = follow(client.observe('', { signal: pausing.signal }));

@@ -2,7 +2,7 @@
 import type { Header } from '../../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { ChangeView, WatchCall, WatchNews } from '../../../src/base/watch.js';
+import type { ChangeView, WatchCall, WatchUpdate } from '../../../src/base/watch.js';
 import type { OpenedWatch, WatchEnd, WatchListener } from '../../../src/client/watch/channel.js';
 
 /** One watch that arrived at an endpoint. */
@@ -20,7 +20,7 @@ export class FakeWatch implements OpenedWatch {
   }
 
   /** Delivers a message whose header has `revision`. */
-  say(revision: number, news: WatchNews | undefined, more: Partial<Header> = {}): void {
+  deliver(revision: number, update: WatchUpdate | undefined, more: Partial<Header> = {}): void {
     if (this.closed) return;
     const header: Header = {
       cluster: 'test',
@@ -30,16 +30,16 @@ export class FakeWatch implements OpenedWatch {
       leader: 'n1' as NodeId,
       ...more,
     };
-    this.#listener.message({ header, news });
+    this.#listener.message({ header, update });
   }
 
   progress(revision: number, more: Partial<Header> = {}): void {
-    this.say(revision, { type: 'progress' }, more);
+    this.deliver(revision, { type: 'progress' }, more);
   }
 
   /** Delivers one change for each of `revisions`, in a message that is complete up to `complete`. */
   changes(revisions: readonly number[], complete = revisions.at(-1) ?? 0): void {
-    this.say(complete, { type: 'events', events: revisions.map((revision) => queueChanged(revision)) });
+    this.deliver(complete, { type: 'events', events: revisions.map((revision) => queueChanged(revision)) });
   }
 
   end(end: WatchEnd): void {
@@ -63,13 +63,13 @@ export class FakeWatch implements OpenedWatch {
 export class FakeWatches {
   readonly arrived: FakeWatch[] = [];
   /** Called in a later turn for each watch that arrives. */
-  answer: (watch: FakeWatch) => void = () => undefined;
+  respond: (watch: FakeWatch) => void = () => undefined;
 
   readonly open = (endpoint: string, call: WatchCall, listener: WatchListener): OpenedWatch => {
     const watch = new FakeWatch(endpoint, call, listener);
     this.arrived.push(watch);
     queueMicrotask(() => {
-      this.answer(watch);
+      this.respond(watch);
     });
     return watch;
   };

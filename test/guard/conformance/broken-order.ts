@@ -14,7 +14,7 @@ export class ComparesWithLess extends Reference {
 }
 
 /** Accepts only the equal token. This works for the current tenure but locks out every successor. */
-export class TakesTheEqualOnly extends Reference {
+export class AcceptsOnlyEqualToken extends Reference {
   protected override admit(fence: Fence | undefined, lease: FencedLease): Verdict {
     if (fence !== undefined && lease.token > fence.token) return { status: 'stale', fence: fence.token };
     return super.admit(fence, lease);
@@ -65,7 +65,7 @@ export class IgnoresIncarnation extends Reference {
 }
 
 /** Rejects every new incarnation, so bootstrapping the cluster again would lock every resource. */
-export class RefusesIncarnation extends Reference {
+export class RejectsNewIncarnation extends Reference {
   protected override admit(fence: Fence | undefined, lease: FencedLease): Verdict {
     const verdict = super.admit(fence, lease);
     if (verdict.status !== 'admitted' || verdict.earlierIncarnation === undefined) return verdict;
@@ -124,7 +124,7 @@ export class ResetsUpwardOnly extends Reference {
 }
 
 /** Resets the fence when the issuer changes, which lets stale holders of the new issuer write. */
-export class ForgetsWithTheIssuer extends Reference {
+export class ResetsFenceOnIssuerChange extends Reference {
   override async allowIssuer(domain: string, cluster: string): Promise<void> {
     await super.allowIssuer(domain, cluster);
     const fence = this.fences.get(domain);

@@ -3,7 +3,7 @@ import type { Between, SubjectTenure } from '../../../src/guard/conformance/inde
 import type { Fence } from '../../../src/guard/core/fence.js';
 import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
-import { NOTHING, Reference } from './reference.js';
+import { NO_PAUSE, Reference } from './reference.js';
 
 type Leases = readonly FencedLease[];
 
@@ -117,7 +117,7 @@ export class GivesUpOnStale extends Reference {
   }
 }
 
-export class SaysStaleAndWrites extends Reference {
+export class WritesDespiteStale extends Reference {
   protected override async mutate(leases: Leases, item: string, value: string | undefined, between: Between) {
     const outcome = await super.mutate(leases, item, value, between);
     if (outcome.status === 'stale') this.change(leases, item, value);
@@ -126,9 +126,9 @@ export class SaysStaleAndWrites extends Reference {
 }
 
 /** Models a retried compare-and-set that mistakes its own first write for a conflict. */
-export class MeetsItself extends Reference {
+export class ConflictsWithOwnRetry extends Reference {
   override async writeLosingResponse(lease: FencedLease, item: string, value: string): Promise<Outcome<undefined>> {
-    await this.write(lease, item, value, NOTHING);
+    await this.write(lease, item, value, NO_PAUSE);
     return { status: 'stale', fence: lease.token };
   }
 }
@@ -148,7 +148,7 @@ export class WritesDomainByDomain extends Reference {
   override async writeAll(leases: Leases, item: string, value: string): Promise<Outcome<undefined>> {
     let last: Outcome<undefined> = { status: 'retry', attempts: 0, cause: undefined };
     for (const lease of leases) {
-      last = await this.write(lease, item, value, NOTHING);
+      last = await this.write(lease, item, value, NO_PAUSE);
       if (last.status !== 'applied') break;
     }
     return last;
@@ -156,14 +156,14 @@ export class WritesDomainByDomain extends Reference {
 }
 
 /** Locks domains in the order given, which can deadlock. */
-export class LocksAsNamed extends Reference {
+export class LocksInGivenOrder extends Reference {
   readonly #locks = new Map<string, Mutex>();
   override writeAll(leases: Leases, item: string, value: string): Promise<Outcome<undefined>> {
     const [first, ...others] = leases;
-    if (first === undefined) return this.mutate([], item, value, NOTHING);
+    if (first === undefined) return this.mutate([], item, value, NO_PAUSE);
     const locked = (left: Leases): Promise<Outcome<undefined>> => {
       const [next, ...more] = left;
-      if (next === undefined) return this.mutate(leases, item, value, NOTHING);
+      if (next === undefined) return this.mutate(leases, item, value, NO_PAUSE);
       const lock = this.#locks.get(next.domain) ?? new Mutex();
       this.#locks.set(next.domain, lock);
       return lock.run(async () => {

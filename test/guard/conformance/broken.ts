@@ -18,7 +18,7 @@ export const BROKEN: readonly Broken[] = [
   },
   {
     what: 'accepts only the equal token',
-    create: () => new order.TakesTheEqualOnly(),
+    create: () => new order.AcceptsOnlyEqualToken(),
     caught: [
       'higher token',
       'stale token',
@@ -196,7 +196,7 @@ export const BROKEN: readonly Broken[] = [
   },
   {
     what: 'rejects every other incarnation',
-    create: () => new order.RefusesIncarnation(),
+    create: () => new order.RejectsNewIncarnation(),
     caught: ['greater token of another incarnation', 'another issuer, allowed'],
   },
   {
@@ -221,12 +221,12 @@ export const BROKEN: readonly Broken[] = [
   },
   {
     what: 'locks several domains in the order given',
-    create: () => new steps.LocksAsNamed(),
+    create: () => new steps.LocksInGivenOrder(),
     caught: ['several domains in one mutation'],
   },
   {
     what: 'returns stale but writes anyway',
-    create: () => new steps.SaysStaleAndWrites(),
+    create: () => new steps.WritesDespiteStale(),
     caught: [
       'stale token',
       'tenure',
@@ -253,12 +253,16 @@ export const BROKEN: readonly Broken[] = [
   },
   { what: 'commits work that failed', create: () => new steps.CommitsFailedWork(), caught: ['failed work'] },
   { what: 'keeps its lock when work fails', create: () => new steps.KeepsItsLock(), caught: ['failed work'] },
-  { what: 'mistakes its own retry for a conflict', create: () => new steps.MeetsItself(), caught: ['lost response'] },
+  {
+    what: 'mistakes its own retry for a conflict',
+    create: () => new steps.ConflictsWithOwnRetry(),
+    caught: ['lost response'],
+  },
   { what: 'has no jump limit', create: () => new order.HasNoCap(), caught: ['poison token, capped'] },
   { what: 'resets upward only', create: () => new order.ResetsUpwardOnly(), caught: ['poison token, reset'] },
   {
     what: 'resets the fence when the issuer changes',
-    create: () => new order.ForgetsWithTheIssuer(),
+    create: () => new order.ResetsFenceOnIssuerChange(),
     caught: ['another issuer, allowed'],
   },
   {

@@ -9,7 +9,7 @@ import {
   type GuardedStore,
 } from '../../../src/guard/conformance/index.js';
 import { CheckThenWrite } from './broken-steps.js';
-import { NOTHING, Reference, subjectOf } from './reference.js';
+import { NO_PAUSE, Reference, subjectOf } from './reference.js';
 
 const FEW: ConformanceOptions = { rounds: 5 };
 
@@ -78,7 +78,7 @@ describe('the cases', () => {
   ] as const)('"%s" does not pass when `between` is never awaited', async (name) => {
     class Hasty extends Reference {
       override write(...[lease, item, value]: Parameters<Reference['write']>) {
-        return super.write(lease, item, value, NOTHING);
+        return super.write(lease, item, value, NO_PAUSE);
       }
     }
     await expect(run(name, () => new Hasty())).rejects.toThrow(/`between`.*skip this case with that reason/);

@@ -4,7 +4,7 @@ import { admit, type Fence, fenceOf, issuerOf, MAX_JUMP } from '../../../src/gua
 import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../../../src/guard/core/types.js';
 
-export const NOTHING: Between = () => Promise.resolve();
+export const NO_PAUSE: Between = () => Promise.resolve();
 const YEAR_MS = 366 * 86_400_000;
 
 /** Simulates one round trip to the database. */
@@ -46,11 +46,11 @@ export class Reference implements GuardedStore {
   }
 
   remove(lease: FencedLease, item: string): Promise<Outcome<undefined>> {
-    return this.mutate([lease], item, undefined, NOTHING);
+    return this.mutate([lease], item, undefined, NO_PAUSE);
   }
 
   writeAll(leases: readonly FencedLease[], item: string, value: string): Promise<Outcome<undefined>> {
-    return this.mutate(leases, item, value, NOTHING);
+    return this.mutate(leases, item, value, NO_PAUSE);
   }
 
   read(domain: string, item: string): Promise<string | undefined> {
@@ -59,15 +59,15 @@ export class Reference implements GuardedStore {
 
   async writeAndCrash(lease: FencedLease, item: string, value: string): Promise<void> {
     this.#commitsLeft = this.crashAfter;
-    await this.write(lease, item, value, NOTHING).catch(() => undefined);
+    await this.write(lease, item, value, NO_PAUSE).catch(() => undefined);
     this.#commitsLeft = Infinity;
     this.sessionToken = undefined;
   }
 
   /** Sends the write twice, like a driver that received no response. */
   async writeLosingResponse(lease: FencedLease, item: string, value: string): Promise<Outcome<undefined>> {
-    await this.write(lease, item, value, NOTHING);
-    return this.write(lease, item, value, NOTHING);
+    await this.write(lease, item, value, NO_PAUSE);
+    return this.write(lease, item, value, NO_PAUSE);
   }
 
   restart(): Promise<void> {

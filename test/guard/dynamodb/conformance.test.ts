@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe } from 'vitest';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import type { DynamoFence, FencedLease, FencedWrites } from '../../../src/guard/dynamodb/index.js';
 import { DYNAMODB, type DynamoDB, DynamoServer, openDynamo, type TransactWriteItem } from '../../servers/dynamodb.js';
-import { builtModule, killedInside } from '../killed.js';
+import { builtModule, killMidOperation } from '../killed.js';
 import { describeConformance } from '../suite.js';
 import { FencedTables } from './tables.js';
 
@@ -63,7 +63,7 @@ async function create(server: DynamoServer): Promise<GuardedStore> {
         });`;
       const text = JSON.stringify({ ...lease, token: lease.token.toString() });
       const write = JSON.stringify(tables.put(lease.domain, item, value));
-      await killedInside(script, server.url, tables.fences, text, write);
+      await killMidOperation(script, server.url, tables.fences, text, write);
     },
     // The fence is raised before, so that the answer that is lost is the one of the write.
     async writeLosingResponse(lease, item, value) {

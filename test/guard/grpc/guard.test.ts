@@ -61,7 +61,7 @@ afterEach(async () => {
 
 describe('a service ends a call', () => {
   it('as INVALID_ARGUMENT without a lease that it needs', async () => {
-    const { error } = await caller.ask('/?domain=a', new Metadata());
+    const { error } = await caller.rawCall('/?domain=a', new Metadata());
     expect(error).toMatchObject({
       code: status.INVALID_ARGUMENT,
       details:
@@ -85,7 +85,7 @@ describe('a service ends a call', () => {
     metadata.add('fencing-domain', 'a');
     metadata.set('fencing-token', '05,9223372036854775808,-1,1e3');
     metadata.set('fencing-cluster', '');
-    const { error } = await caller.ask('/?domain=a', metadata);
+    const { error } = await caller.rawCall('/?domain=a', metadata);
     expect(error?.code).toBe(status.INVALID_ARGUMENT);
     const decimal = 'must be a decimal from 1 to 2^63 - 1, without leading zeros';
     expect(error?.details.split('; ')).toEqual([
@@ -116,7 +116,7 @@ describe('a service ends a call', () => {
     ['retry', { status: 'retry', attempts: 5, cause: new Error('secret') }, status.ABORTED],
   ])('%s as its guard said it, and the client reads it', async (_, said, code) => {
     handle = () => Promise.resolve(said);
-    const { error } = await caller.ask('/?domain=a', fencingMetadata(LEASE));
+    const { error } = await caller.rawCall('/?domain=a', fencingMetadata(LEASE));
     expect(error?.code).toBe(code);
     expect(JSON.stringify(error)).not.toContain('secret');
     expect(await caller.call(LEASE, '/?domain=a')).toEqual(
@@ -135,7 +135,7 @@ describe('a service ends a call', () => {
       earlierIncarnation: 'zé"ro, 1',
     });
     handle = () => Promise.resolve(DONE);
-    const { value, trailers } = await caller.ask('/?domain=a', fencingMetadata(LEASE));
+    const { value, trailers } = await caller.rawCall('/?domain=a', fencingMetadata(LEASE));
     expect([value, trailers.get('fencing-outcome')]).toEqual(['done', ['applied']]);
     expect(trailers.get('fencing-earlier-incarnation-bin')).toEqual([]);
   });
@@ -149,7 +149,7 @@ describe('a service ends a call', () => {
   it('that needs no lease, whatever its metadata say', async () => {
     const metadata = new Metadata();
     metadata.set('fencing-token', 'nonsense');
-    expect(await caller.ask('/', metadata)).toMatchObject({ error: null, value: 'done' });
+    expect(await caller.rawCall('/', metadata)).toMatchObject({ error: null, value: 'done' });
     expect(handled).toEqual([[]]);
   });
 

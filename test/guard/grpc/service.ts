@@ -47,15 +47,15 @@ export async function startGrpc(service: HttpService): Promise<Listening> {
       Do: fencing.unary<Message>(async (call, leases) => {
         const outcome = await service.handle(urlOf(call), leases);
         if (urlOf(call).searchParams.has('lose')) {
-          const cut = new Promise((done) => call.once('cancelled', done));
+          const cancelled = new Promise((done) => call.once('cancelled', done));
           server.drain(url, 0);
-          await cut;
+          await cancelled;
         }
         return outcome.status === 'applied' ? { ...outcome, value: { text: textOf(outcome) } } : outcome;
       }),
     },
   );
-  const url = await listening(server);
+  const url = await listen(server);
   return {
     url,
     [Symbol.asyncDispose]() {
@@ -66,7 +66,7 @@ export async function startGrpc(service: HttpService): Promise<Listening> {
 }
 
 /** Binds the server to a free port and returns its address. */
-export async function listening(server: Server): Promise<string> {
+export async function listen(server: Server): Promise<string> {
   const port = await new Promise<number>((done, fail) => {
     server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) => {
       if (error === null) done(bound);
@@ -103,13 +103,13 @@ export class GrpcCaller {
 
   /** Makes a call without a lease. Throws if the service rejects it. */
   async plainly(text: string): Promise<string> {
-    const { error, value } = await this.ask(text, new Metadata());
+    const { error, value } = await this.rawCall(text, new Metadata());
     if (error !== null) throw error;
     return value ?? '';
   }
 
   /** Makes a call with exactly this metadata and returns the raw result. */
-  ask(text: string, metadata: Metadata): Promise<CallEnd> {
+  rawCall(text: string, metadata: Metadata): Promise<CallEnd> {
     return new Promise((done) => {
       let end: Omit<CallEnd, 'trailers'>;
       this.#client

@@ -17,7 +17,7 @@ import {
   outcomeFrom,
 } from '../../../src/guard/grpc/index.js';
 import { memoryFence } from '../../../src/guard/memory.js';
-import { CODEC, listening, type Message, METHOD } from './service.js';
+import { CODEC, listen, type Message, METHOD } from './service.js';
 
 type Stream = ServerDuplexStream<Message, Message>;
 
@@ -51,7 +51,7 @@ beforeEach(async () => {
       },
     },
   );
-  client = new Client(await listening(server), credentials.createInsecure());
+  client = new Client(await listen(server), credentials.createInsecure());
 });
 afterEach(() => {
   client.close();

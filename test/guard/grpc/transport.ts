@@ -1,14 +1,14 @@
 /** Sends each operation of the conformance kit as a fenced gRPC call to a real server. */
 import { fencedCall } from '../../../src/guard/grpc/index.js';
 import { builtModule } from '../killed.js';
-import { CRASH_BEGINS, type Transport } from '../service-store.js';
+import { CRASH_PRELUDE, type Transport } from '../service-store.js';
 import { GrpcCaller, startGrpc } from './service.js';
 
 /** A program whose service hangs inside its guarded work, and which sends that service one call. */
 const CRASH = `
   import { Client, credentials, Server, ServerCredentials } from '@grpc/grpc-js';
   import { fencedCall, grpcFencing } from '${builtModule('guard/grpc/index.js')}';
-  ${CRASH_BEGINS}
+  ${CRASH_PRELUDE}
   const fencing = grpcFencing({ domains: () => lease.domain });
   const same = (bytes) => bytes;
   const Do = {

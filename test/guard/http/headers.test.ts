@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fieldString, fieldsOf, stringsOf } from '../../../src/guard/http/headers.js';
+import { fieldString, fieldsOf, parseStringList } from '../../../src/guard/http/headers.js';
 import { fencingHeaders } from '../../../src/guard/http/index.js';
 
 const LEASE = { domain: 'orders/eu', token: 9_007_199_254_740_993n, cluster: 'prod', incarnation: 'a1' };
@@ -23,7 +23,7 @@ describe('the header fields of a lease', () => {
       'Fencing-Cluster': '"a \\"b\\" \\\\", "prod"',
       'Fencing-Incarnation': '"", "a1"',
     });
-    expect(stringsOf(headers['Fencing-Cluster'])).toEqual(['a "b" \\', 'prod']);
+    expect(parseStringList(headers['Fencing-Cluster'])).toEqual(['a "b" \\', 'prod']);
   });
 
   it('are refused, with every fault, for what is no lease or does not fit into them', () => {
@@ -46,7 +46,7 @@ describe('a list of structured-field strings', () => {
     ['""', ['']],
     [String.raw`"\"\\"`, ['"\\']],
   ])('is read: %s', (text, values) => {
-    expect(stringsOf(text)).toEqual(values);
+    expect(parseStringList(text)).toEqual(values);
   });
 
   it.each([
@@ -64,16 +64,16 @@ describe('a list of structured-field strings', () => {
     '("a")',
     "'a'",
   ])('is refused: %s', (text) => {
-    expect(stringsOf(text)).toBeUndefined();
+    expect(parseStringList(text)).toBeUndefined();
   });
 
   it('takes no longer than its length asks for, whatever it is', () => {
     const long = '"'.padEnd(1_000_000, '\\');
-    expect(stringsOf(long)).toBeUndefined();
-    expect(stringsOf(fieldString(long.slice(0, 100)))).toEqual([long.slice(0, 100)]);
+    expect(parseStringList(long)).toBeUndefined();
+    expect(parseStringList(fieldString(long.slice(0, 100)))).toEqual([long.slice(0, 100)]);
     // As many steps as characters, not their square.
-    expect(stringsOf(`"a"${' '.repeat(100_000)}x`)).toBeUndefined();
-    expect(stringsOf(`${' '.repeat(100_000)}"a"${' '.repeat(100_000)}`)).toEqual(['a']);
+    expect(parseStringList(`"a"${' '.repeat(100_000)}x`)).toBeUndefined();
+    expect(parseStringList(`${' '.repeat(100_000)}"a"${' '.repeat(100_000)}`)).toEqual(['a']);
   });
 
   it('may come in several field lines', () => {

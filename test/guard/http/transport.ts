@@ -1,14 +1,14 @@
 /** Sends each operation of the conformance kit as a fenced HTTP request to a real server. */
 import { fencedFetch } from '../../../src/guard/http/index.js';
 import { builtModule } from '../killed.js';
-import { CRASH_BEGINS, type Transport } from '../service-store.js';
+import { CRASH_PRELUDE, type Transport } from '../service-store.js';
 import type { HttpFramework } from './frameworks.js';
 
 /** A program whose service hangs inside its guarded work, and which sends that service one request. */
 const CRASH = `
   import { createServer } from 'node:http';
   import { fencedFetch, nodeFencing } from '${builtModule('guard/http/index.js')}';
-  ${CRASH_BEGINS}
+  ${CRASH_PRELUDE}
   const fencing = nodeFencing({ domains: () => lease.domain });
   const server = createServer(async (request, response) => {
     const leases = await fencing.admit(request, response);

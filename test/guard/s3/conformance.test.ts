@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import { type FencedLease, type S3Client, s3Fence, type S3Outcome, type S3Work } from '../../../src/guard/s3/index.js';
-import { openS3, type S3, S3_STORES, type S3Place } from '../../servers/s3.js';
-import { builtModule, killedInside } from '../killed.js';
+import { openS3, type S3, S3_STORES, type S3Location } from '../../servers/s3.js';
+import { builtModule, killMidOperation } from '../killed.js';
 import { describeConformance } from '../suite.js';
 
 /** Each is a hundred requests, of a client that signs and checks every one. */
@@ -31,7 +31,7 @@ function losing(s3: S3): S3Client {
   };
 }
 
-function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3Place): GuardedStore {
+function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3Location): GuardedStore {
   let s3 = open(config);
   let fence = s3Fence(s3, { bucket, prefix });
   const write = (lease: FencedLease, item: string, value: string, between?: Between): Promise<S3Outcome<void>> =>
@@ -71,7 +71,7 @@ function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3
           Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
         });`;
       const text = JSON.stringify({ ...lease, token: lease.token.toString() });
-      await killedInside(script, JSON.stringify({ config, bucket, prefix }), text, item, value);
+      await killMidOperation(script, JSON.stringify({ config, bucket, prefix }), text, item, value);
     },
     writeLosingResponse: (lease, item, value) => s3Fence(losing(s3), { bucket, prefix }).run(lease, put(item, value)),
     restart() {

@@ -1,7 +1,7 @@
 /** What is particular to S3: what lies in the bucket, answers that are lost, requests that meet, stores that cannot be guarded. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedLease, s3Fence, type S3Fence } from '../../../src/guard/s3/index.js';
-import { S3Fake, type S3Fate, type S3Request } from '../../servers/s3-fake.js';
+import { S3Fake, type S3Fault, type S3Request } from '../../servers/s3-fake.js';
 import { fakePlace, openS3, type S3 } from '../../servers/s3.js';
 import { viaJson } from '../json.js';
 
@@ -26,7 +26,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
   /** All keys but that of the probe. */
   const keys = () => fake.keys.filter((key) => key !== 'x/fencepost-probe');
   /** The next replacements of a manifest meet these, one after another. */
-  const fates = (...next: (S3Fate | (() => Promise<unknown>) | undefined)[]): void => {
+  const fates = (...next: (S3Fault | (() => Promise<unknown>) | undefined)[]): void => {
     fake.onRequest = async ({ method, key }: S3Request) => {
       if (method !== 'PUT' || key !== MANIFEST) return undefined;
       const fate = next.shift();

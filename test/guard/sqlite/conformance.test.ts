@@ -11,7 +11,7 @@ import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
 import { sqliteFence } from '../../../src/guard/sqlite/index.js';
 import { SQLITE, type SqliteConnection, type SqliteDriver } from '../../servers/sqlite.js';
-import { builtModule, killedInside } from '../killed.js';
+import { builtModule, killMidOperation } from '../killed.js';
 import { describeConformance } from '../suite.js';
 
 const NOTHING: Between = () => Promise.resolve();
@@ -59,8 +59,8 @@ class Thread {
     };
     return new Promise<Outcome<undefined>>((done, fail) => {
       this.#worker.once('error', fail);
-      const hear = (news: News): void => {
-        if (news.type === 'between') {
+      const hear = (update: News): void => {
+        if (update.type === 'between') {
           between().then(
             () => {
               open(1);
@@ -74,8 +74,8 @@ class Thread {
         this.#worker.off('message', hear);
         this.#worker.off('error', fail);
         // The copy between threads drops `toJSON`; `sqlite.test.ts` checks the guard's own outcome.
-        if (news.type === 'ended') done(serializable(news.outcome));
-        else fail(news.error);
+        if (update.type === 'ended') done(serializable(update.outcome));
+        else fail(update.error);
       };
       this.#worker.on('message', hear);
       this.#worker.postMessage({ ...task, gate });
@@ -165,7 +165,7 @@ class SqliteStore implements GuardedStore {
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
       });`;
     const text = JSON.stringify({ ...lease, token: lease.token.toString() });
-    await killedInside(script, this.#driver, this.#file, text, item, value);
+    await killMidOperation(script, this.#driver, this.#file, text, item, value);
   }
 
   /** The transaction is committed, and then the call fails: all that can be lost of an answer without a network. */

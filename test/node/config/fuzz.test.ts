@@ -10,8 +10,8 @@ import { createRandom } from '../../../src/base/random.js';
 import { environmentName, FIELD_NAMES } from '../../../src/node/config/fields.js';
 import { loadConfig, type ConfigSources } from '../../../src/node/config/load.js';
 import type { NodeConfig } from '../../../src/node/config/types.js';
-import { UsageFaults } from '../../../src/node/usage-error.js';
-import { blindly } from '../../wire/mutations.js';
+import { UsageError } from '../../../src/node/usage-error.js';
+import { mutateBytes } from '../../wire/mutations.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'fencepost-config-fuzz-'));
 afterAll(() => {
@@ -91,8 +91,8 @@ function judge(sources: ConfigSources): 'faults' | 'good' {
   try {
     config = loadConfig(sources);
   } catch (error) {
-    expect(error).toBeInstanceOf(UsageFaults);
-    const { faults } = error as UsageFaults;
+    expect(error).toBeInstanceOf(UsageError);
+    const { problems: faults } = error as UsageError;
     expect(faults.length).toBeGreaterThan(0);
     for (const fault of faults) expect(fault).not.toBe('');
     return 'faults';
@@ -163,7 +163,7 @@ describe('a configuration', () => {
     const count = { faults: 0, good: 0 };
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 32 - 1 }), (seed) => {
-        const path = file(blindly(bytes, bytes, createRandom(seed)));
+        const path = file(mutateBytes(bytes, bytes, createRandom(seed)));
         count[judge({ file: path, environment: {}, flags: {} })]++;
       }),
       { numRuns: 800 },

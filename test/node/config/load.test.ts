@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { loadConfig, type ConfigSources } from '../../../src/node/config/load.js';
-import { UsageFaults } from '../../../src/node/usage-error.js';
+import { UsageError } from '../../../src/node/usage-error.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'fencepost-config-'));
 afterAll(() => {
@@ -35,7 +35,7 @@ function faultsOf(sources: Partial<ConfigSources>): readonly string[] {
   try {
     load(sources);
   } catch (error) {
-    if (error instanceof UsageFaults) return error.faults;
+    if (error instanceof UsageError) return error.problems;
     throw error;
   }
   return [];
@@ -188,7 +188,7 @@ describe('faults', () => {
       file: path,
       environment: { FENCEPOST_HOLD_MS: '-1', FENCEPOST_INSECURE: 'maybe', FENCEPOST_LOG_LEVEL: 'loud' },
       flags: { tickMs: true, defaultTtlMs: 'x', cluster: 'a/b' },
-      usageFaults: ['there is no flag --bogus'],
+      usageProblems: ['there is no flag --bogus'],
     };
     const faults = faultsOf(sources);
     const expected = [

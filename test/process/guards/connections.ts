@@ -7,11 +7,11 @@ import type * as redis from '../../../src/guard/redis/index.js';
 import { GrpcCaller } from '../../guard/grpc/service.js';
 import { REDIS_DRIVERS } from '../../servers/redis.js';
 import { toDynamo } from './dynamodb.js';
-import type { Connection, Status, Where } from './resource.js';
-import { pastS3Guard, throughS3Guard } from './s3.js';
+import type { Connection, Status, ResourceAddress } from './resource.js';
+import { withoutS3Guard, throughS3Guard } from './s3.js';
 
 /** Connects to a resource. If `guarded` is false, the guard is bypassed. `path` is the root of the package. */
-export async function connectTo(where: Where, guarded: boolean, path: string): Promise<Connection> {
+export async function connectTo(where: ResourceAddress, guarded: boolean, path: string): Promise<Connection> {
   switch (where.kind) {
     case 'server':
       return overHttp(where.url, guarded);
@@ -22,7 +22,7 @@ export async function connectTo(where: Where, guarded: boolean, path: string): P
     case 'redis':
       return await toRedis(where.driver, where.port, guarded, path);
     case 's3':
-      return guarded ? throughS3Guard(where.place) : pastS3Guard(where.place);
+      return guarded ? throughS3Guard(where.place) : withoutS3Guard(where.place);
     case 'dynamodb':
       return toDynamo(where.url, guarded);
   }

@@ -10,18 +10,18 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Program } from '../../chaos/children.js';
 import { freePorts } from '../../support/ports.js';
 import { ProcessCluster, until } from '../cluster.js';
-import { bundle, TalkingChild } from '../talking-child.js';
+import { bundle, IpcChild } from '../talking-child.js';
 import type { RunningResource } from './resource.js';
-import type { ServerOrder } from './store-server-child.js';
+import type { ServerConfig } from './store-server-child.js';
 import type { StoreKind } from './stores.js';
-import type { WorkerNews, WorkerOrder, WorkerTask } from './worker-child.js';
+import type { WorkerReport, WorkerConfig, WorkerTask } from './worker-child.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const TTL_MS = 3_000;
 const WAIT_MS = 60_000;
 
 /** The folders that a test needs to start its resource. */
-export interface Stage {
+export interface Folders {
   /** The folder of the bundled programs. */
   readonly programs: string;
   /** A scratch folder, deleted after the tests. */
@@ -29,7 +29,7 @@ export interface Stage {
 }
 
 /** Registers the tests for one resource. `start` must start a new, empty resource on each call. */
-export function describeStaleHolder(name: string, start: (stage: Stage) => Promise<RunningResource>): void {
+export function describeStaleHolder(name: string, start: (stage: Folders) => Promise<RunningResource>): void {
   describe(`${name}: a worker that was stopped past its TTL between its read and its write`, () => {
     let cluster: ProcessCluster;
     let programs: string;
@@ -49,13 +49,13 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
     });
 
     /** Runs the scenario. Returns the status of the paused worker's late write and the resource's final content. */
-    async function play(guarded: boolean): Promise<{ readonly late: string; readonly text: string }> {
+    async function runScenario(guarded: boolean): Promise<{ readonly late: string; readonly text: string }> {
       const folder = join(home, guarded ? 'guarded' : 'unguarded');
       await mkdir(folder);
       await using resource = await start({ programs, home: folder });
-      const workers: TalkingChild<WorkerNews, WorkerTask>[] = [];
-      const worker = (name: string): TalkingChild<WorkerNews, WorkerTask> => {
-        const order: WorkerOrder = {
+      const workers: IpcChild<WorkerReport, WorkerTask>[] = [];
+      const worker = (name: string): IpcChild<WorkerReport, WorkerTask> => {
+        const order: WorkerConfig = {
           name,
           package: ROOT,
           endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress),
@@ -65,7 +65,7 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
           where: resource.where,
           guarded,
         };
-        const child = new TalkingChild<WorkerNews, WorkerTask>(join(programs, 'worker-child.mjs'), order);
+        const child = new IpcChild<WorkerReport, WorkerTask>(join(programs, 'worker-child.mjs'), order);
         workers.push(child);
         return child;
       };
@@ -97,22 +97,22 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
     }
 
     it('is rejected, and the data stays correct', async () => {
-      expect(await play(true)).toEqual({ late: 'stale', text: 'second ' });
+      expect(await runScenario(true)).toEqual({ late: 'stale', text: 'second ' });
     });
 
     it('overwrites what its successor wrote when the guard is removed', async () => {
-      expect(await play(false)).toEqual({ late: 'applied', text: 'first ' });
+      expect(await runScenario(false)).toEqual({ late: 'applied', text: 'first ' });
     });
   });
 }
 
 /** Returns a function that starts a single-process store behind a small HTTP server. */
-export function startStore(kind: StoreKind): (stage: Stage) => Promise<RunningResource> {
+export function startStore(kind: StoreKind): (stage: Folders) => Promise<RunningResource> {
   return async ({ programs, home }) => {
     const [port = 0] = await freePorts(1);
     const directory = join(home, 'store');
     await mkdir(directory);
-    const order: ServerOrder = { kind, package: ROOT, directory, port };
+    const order: ServerConfig = { kind, package: ROOT, directory, port };
     const log = join(home, 'store.log');
     const server = new Program(kind, join(programs, 'store-server-child.mjs'), () => order, log);
     await server.start();

@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import type * as library from '../../../src/client/index.js';
 import type * as postgres from '../../../src/guard/postgres/index.js';
 import type * as outbox from '../../../src/guard/postgres/outbox.js';
-import { orderOf } from '../../chaos/orders.js';
+import { readChildConfig } from '../../chaos/orders.js';
 import type { Pool } from '../../servers/postgres.js';
 
 /** The child's start options. */
-export interface OutboxOrder {
+export interface OutboxConfig {
   readonly role: 'producer' | 'dispatcher';
   readonly name: string;
   readonly package: string;
@@ -27,7 +27,7 @@ export interface OutboxOrder {
 }
 
 /** A message from the child to the test. */
-export type OutboxNews =
+export type OutboxReport =
   /** A producer holds the order's lease and has read the order. */
   | { readonly type: 'read'; readonly status: string }
   /** A producer has tried to change the order. */
@@ -42,20 +42,20 @@ export interface OutboxTask {
   readonly status: string;
 }
 
-const order = orderOf() as OutboxOrder;
+const config = readChildConfig() as OutboxConfig;
 // An orphan must not outlive its test.
 process.on('disconnect', () => process.exit());
 
-const load = (path: string): Promise<unknown> => import(join(order.package, 'dist', path));
+const load = (path: string): Promise<unknown> => import(join(config.package, 'dist', path));
 const { connect } = (await load('client/index.js')) as typeof library;
 const { enqueue, outboxDispatcher, outboxDomain } = (await load('guard/postgres/outbox.js')) as typeof outbox;
 const { postgresFence } = (await load('guard/postgres/index.js')) as typeof postgres;
-const pg = createRequire(join(order.package, 'test/servers/package.json'))('pg') as {
+const pg = createRequire(join(config.package, 'test/servers/package.json'))('pg') as {
   readonly Pool: new (connection: object) => Pool;
 };
-const pool = new pg.Pool(order.connection).on('error', () => undefined);
-const client = connect({ endpoints: order.endpoints, holder: order.name });
-const { ttlMs, waitMs } = order;
+const pool = new pg.Pool(config.connection).on('error', () => undefined);
+const client = connect({ endpoints: config.endpoints, holder: config.name });
+const { ttlMs, waitMs } = config;
 
 async function dispatch(): Promise<void> {
   const lease = await client.acquire(outboxDomain('mail'), { ttlMs, waitMs });
@@ -65,8 +65,8 @@ async function dispatch(): Promise<void> {
     // The test pauses the dispatcher for longer than any delivery takes, and the delivery must then continue.
     workTimeoutMs: 60_000,
     async deliver({ id, payload }) {
-      const headers = { 'idempotency-key': id, 'x-dispatcher': order.name, connection: 'close' };
-      const response = await fetch(order.url, { method: 'POST', headers, body: JSON.stringify(payload) });
+      const headers = { 'idempotency-key': id, 'x-dispatcher': config.name, connection: 'close' };
+      const response = await fetch(config.url, { method: 'POST', headers, body: JSON.stringify(payload) });
       if (!response.ok) throw new Error(`the mail server returned ${response.status}`);
     },
   });
@@ -77,14 +77,14 @@ async function dispatch(): Promise<void> {
 async function produce(): Promise<void> {
   const lease = await client.acquire('orders/7', { ttlMs, waitMs });
   const fence = postgresFence(pool);
-  if (order.guarded) await fence.open(lease);
+  if (config.guarded) await fence.open(lease);
   const { rows } = await pool.query<{ status: string }>('select status from orders where id = 7');
   const told = new Promise<OutboxTask>((done) => process.once('message', done));
   say({ type: 'read', status: rows[0]?.status ?? '' });
   const { status } = await told;
   const change = 'update orders set status = $1 where id = 7';
   const mail = { to: 'ann', text: `order 7 is ${status}` };
-  if (order.guarded) {
+  if (config.guarded) {
     const done = await fence.run(lease, async (tx) => {
       await tx.change(change, [status]);
       await enqueue(tx, { queue: 'mail', domain: lease.domain, payload: mail });
@@ -103,8 +103,8 @@ async function produce(): Promise<void> {
   say({ type: 'wrote', status: 'applied' });
 }
 
-function say(news: OutboxNews): void {
-  process.send?.(news);
+function say(report: OutboxReport): void {
+  process.send?.(report);
 }
 
-await (order.role === 'producer' ? produce() : dispatch());
+await (config.role === 'producer' ? produce() : dispatch());

@@ -4,7 +4,7 @@ import { s3Fence } from '../../../src/guard/s3/index.js';
 import { openS3, S3_STORES, type S3Kind } from '../../servers/s3.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';
-import { pastS3Guard } from './s3.js';
+import { withoutS3Guard } from './s3.js';
 
 async function startS3(kind: S3Kind, open: NonNullable<typeof openS3>): Promise<RunningResource> {
   const store = await kind.start();
@@ -14,7 +14,7 @@ async function startS3(kind: S3Kind, open: NonNullable<typeof openS3>): Promise<
     where: { kind: 's3', place },
     async read() {
       const guarded = await s3Fence(client, place).read('guarded', 'text');
-      return guarded === undefined ? pastS3Guard(place).read() : new TextDecoder().decode(guarded);
+      return guarded === undefined ? withoutS3Guard(place).read() : new TextDecoder().decode(guarded);
     },
     async [Symbol.asyncDispose]() {
       client.destroy();

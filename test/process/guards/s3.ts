@@ -1,11 +1,11 @@
 /** A worker's access to one string in S3, with or without the guard. */
 import { s3Fence } from '../../../src/guard/s3/index.js';
-import { openS3, type S3, type S3Place } from '../../servers/s3.js';
+import { openS3, type S3, type S3Location } from '../../servers/s3.js';
 import type { Connection } from './resource.js';
 
 const NAME = 'text';
 
-export function throughS3Guard(place: S3Place): Connection {
+export function throughS3Guard(place: S3Location): Connection {
   const fence = s3Fence(clientOf(place), place);
   let opened = '';
   return {
@@ -18,7 +18,7 @@ export function throughS3Guard(place: S3Place): Connection {
   };
 }
 
-export function pastS3Guard(place: S3Place): Connection {
+export function withoutS3Guard(place: S3Location): Connection {
   const s3 = clientOf(place);
   const where = { Bucket: place.bucket, Key: `${place.prefix}${NAME}` };
   return {
@@ -38,7 +38,7 @@ export function pastS3Guard(place: S3Place): Connection {
   };
 }
 
-function clientOf({ config }: S3Place): S3 {
+function clientOf({ config }: S3Location): S3 {
   if (openS3 === undefined) throw new Error('the S3 client is missing: npm ci --prefix test/servers');
   return openS3(config);
 }

@@ -7,13 +7,13 @@
  *     POST /read
  */
 import type { Outcome } from '../../../src/guard/core/types.js';
-import { orderOf } from '../../chaos/orders.js';
+import { readChildConfig } from '../../chaos/orders.js';
 import { startGrpc } from '../../guard/grpc/service.js';
 import { HTTP } from '../../guard/http/frameworks.js';
 import { type StoreKind, STORES } from './stores.js';
 
 /** The service's start options. */
-export interface ServiceOrder {
+export interface ServiceConfig {
   /** `gRPC`, or the name of an HTTP framework. */
   readonly framework: string;
   readonly kind: StoreKind;
@@ -24,14 +24,14 @@ export interface ServiceOrder {
   readonly domain: string;
 }
 
-const order = orderOf() as ServiceOrder;
+const config = readChildConfig() as ServiceConfig;
 // An orphan must not outlive its test.
 process.on('disconnect', () => process.exit());
 
-const store = await STORES[order.kind](order.package, order.directory);
-const start = order.framework === 'gRPC' ? startGrpc : HTTP.find(({ name }) => name === order.framework)?.start;
+const store = await STORES[config.kind](config.package, config.directory);
+const start = config.framework === 'gRPC' ? startGrpc : HTTP.find(({ name }) => name === config.framework)?.start;
 const service = await start?.({
-  domains: ({ pathname }) => (pathname === '/open' || pathname === '/write' ? [order.domain] : []),
+  domains: ({ pathname }) => (pathname === '/open' || pathname === '/write' ? [config.domain] : []),
   async handle({ pathname, searchParams }, [lease]): Promise<Outcome<unknown>> {
     const value = searchParams.get('value') ?? '';
     if (lease !== undefined) {

@@ -5,10 +5,10 @@ import { afterAll, beforeAll, expect } from 'vitest';
 import { fencedCall } from '../../../src/guard/grpc/index.js';
 import { GrpcCaller } from '../../guard/grpc/service.js';
 import { HTTP } from '../../guard/http/frameworks.js';
-import { bundle, TalkingChild } from '../talking-child.js';
+import { bundle, IpcChild } from '../talking-child.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';
-import type { ServiceOrder } from './service-child.js';
+import type { ServiceConfig } from './service-child.js';
 import type { StoreKind } from './stores.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
@@ -24,9 +24,9 @@ beforeAll(async () => {
 });
 afterAll(() => rm(programs, { recursive: true, force: true }));
 
-function startService(framework: string, kind: StoreKind, directory: string): TalkingChild<Listening, object> {
-  const order: ServiceOrder = { framework, kind, package: ROOT, directory, domain: 'guarded' };
-  return new TalkingChild(join(programs, 'service-child.mjs'), order);
+function startService(framework: string, kind: StoreKind, directory: string): IpcChild<Listening, object> {
+  const order: ServiceConfig = { framework, kind, package: ROOT, directory, domain: 'guarded' };
+  return new IpcChild(join(programs, 'service-child.mjs'), order);
 }
 
 async function startHttp(framework: string, kind: StoreKind, directory: string): Promise<RunningResource> {

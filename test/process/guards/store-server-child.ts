@@ -8,11 +8,11 @@
  */
 import { createServer } from 'node:http';
 import type { FencedLease } from '../../../src/guard/core/types.js';
-import { orderOf } from '../../chaos/orders.js';
+import { readChildConfig } from '../../chaos/orders.js';
 import { type StoreKind, STORES } from './stores.js';
 
 /** The server's start options. */
-export interface ServerOrder {
+export interface ServerConfig {
   readonly kind: StoreKind;
   /** The root of the package whose guard the server uses. */
   readonly package: string;
@@ -20,15 +20,15 @@ export interface ServerOrder {
   readonly port: number;
 }
 
-const order = orderOf() as ServerOrder;
-const store = await STORES[order.kind](order.package, order.directory);
+const config = readChildConfig() as ServerConfig;
+const store = await STORES[config.kind](config.package, config.directory);
 
 interface Body {
   readonly lease: Record<'domain' | 'token' | 'cluster' | 'incarnation', string>;
   readonly value: string;
 }
 
-async function answer(path: string, { lease: text, value }: Body): Promise<{ readonly status: string }> {
+async function handle(path: string, { lease: text, value }: Body): Promise<{ readonly status: string }> {
   const lease: FencedLease = { ...text, token: BigInt(text.token) };
   switch (path) {
     case '/open':
@@ -51,13 +51,13 @@ const server = createServer((request, response) => {
     }
     let text = '';
     for await (const chunk of request) text += String(chunk);
-    const { status } = await answer(request.url ?? '', JSON.parse(text) as Body);
+    const { status } = await handle(request.url ?? '', JSON.parse(text) as Body);
     response.end(JSON.stringify({ status }));
   };
   serve().catch((error: unknown) => {
     response.writeHead(500).end(String(error));
   });
 });
-server.listen(order.port, '127.0.0.1', () => process.send?.('ready'));
+server.listen(config.port, '127.0.0.1', () => process.send?.('ready'));
 // An orphan must not outlive its test.
 process.on('disconnect', () => process.exit());

@@ -17,7 +17,7 @@ import {
   SHELL,
   TYPESCRIPT,
 } from './examples.js';
-import { answer, type Heard, noLeader, scriptedNodes, silence } from './scripted-nodes.js';
+import { respond, type ReceivedCall, noLeader, scriptedNodes, noResponse } from './scripted-nodes.js';
 import { Worker } from './worker.js';
 
 /** Each step takes a second. The two extra steps make even the default run outlast the workers' TTL of 6 s. */
@@ -159,7 +159,7 @@ describe.concurrent('stopped past its TTL', () => {
       );
       const token = await worker.stopAtWork(async () => (await ledger(domain)).length);
       // The worker must not learn of the loss from a node.
-      for (const proxy of proxies) proxy.cut();
+      for (const proxy of proxies) proxy.partition();
 
       await using successor = await client.acquire(domain, { waitMs: 90_000 });
       expect(await postgresFence(pool).open(successor)).toMatchObject({ status: 'applied' });
@@ -196,7 +196,7 @@ describe.concurrent('the five rules', () => {
   const BY_HAND = [PYTHON, JAVA, SHELL];
   const live = (ttlMs: number): object => ({ results: [{ live: { ttlMs } }] });
   /** A worker renews twice in a row at one node only if it got a response there and still trusts its lease. */
-  const heldOn = (renewals: readonly Heard[]): boolean =>
+  const heldOn = (renewals: readonly ReceivedCall[]): boolean =>
     renewals.some(({ node }, at) => node === renewals[at - 1]?.node);
 
   it.for(BY_HAND)(
@@ -206,21 +206,21 @@ describe.concurrent('the five rules', () => {
       const domain = `acquire/${example.name}`;
       using nodes = await scriptedNodes({
         Acquire: [
-          silence,
+          noResponse,
           noLeader,
-          answer({ queued: {} }),
-          answer({ granted: { domain, token: 1, ttlMs: 300 } }, 300),
-          answer({ ended: {} }),
-          answer({ granted: { domain, token: 2, ttlMs: 3_000 } }),
+          respond({ queued: {} }),
+          respond({ granted: { domain, token: 1, ttlMs: 300 } }, 300),
+          respond({ ended: {} }),
+          respond({ granted: { domain, token: 2, ttlMs: 3_000 } }),
         ],
-        Renew: [answer({ results: [{ ended: {} }] })],
+        Renew: [respond({ results: [{ ended: {} }] })],
       });
       await using worker = start(example, domain, 10, nodes.endpoints);
       expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
-      const calls = nodes.heard.Acquire;
+      const calls = nodes.received.Acquire;
       expect(calls.at(-1)?.line).toBe(5);
       for (const { line, requestId } of calls) expect(requestId === calls[0]?.requestId).toBe(line < 5);
-      expect(heldOn(nodes.heard.Renew)).toBe(false);
+      expect(heldOn(nodes.received.Renew)).toBe(false);
     },
   );
 
@@ -230,14 +230,14 @@ describe.concurrent('the five rules', () => {
       need(context, example);
       const domain = `renew/${example.name}`;
       using nodes = await scriptedNodes({
-        Acquire: [answer({ granted: { domain, token: 1, ttlMs: 12_000 } })],
+        Acquire: [respond({ granted: { domain, token: 1, ttlMs: 12_000 } })],
         // The third reply's TTL has run out when it arrives.
-        Renew: [silence, noLeader, answer(live(500), 450)],
+        Renew: [noResponse, noLeader, respond(live(500), 450)],
       });
       await using worker = start(example, domain, 20, nodes.endpoints);
       expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
-      expect(nodes.heard.Renew.length).toBeGreaterThanOrEqual(3);
-      expect(heldOn(nodes.heard.Renew)).toBe(false);
+      expect(nodes.received.Renew.length).toBeGreaterThanOrEqual(3);
+      expect(heldOn(nodes.received.Renew)).toBe(false);
     },
   );
 
@@ -245,8 +245,8 @@ describe.concurrent('the five rules', () => {
     need(context, example);
     const domain = `late/${example.name}`;
     using nodes = await scriptedNodes({
-      Acquire: [answer({ granted: { domain, token: 1, ttlMs: 3_000 } })],
-      Renew: [answer(live(600)), answer(live(60_000), 400)],
+      Acquire: [respond({ granted: { domain, token: 1, ttlMs: 3_000 } })],
+      Renew: [respond(live(600)), respond(live(60_000), 400)],
     });
     await using worker = start(example, domain, 10, nodes.endpoints);
     expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
@@ -272,12 +272,12 @@ describe.concurrent('the five rules', () => {
 
   it.for(BY_HAND)('$name reads an unknown outcome as not granted, and withdraws', async (example, context) => {
     need(context, example);
-    using nodes = await scriptedNodes({ Withdraw: [noLeader, answer({})] });
+    using nodes = await scriptedNodes({ Withdraw: [noLeader, respond({})] });
     await using worker = start(example, 'unknown', 1, nodes.endpoints);
     const { code, errors } = await worker.ended();
     expect(errors).toMatch(/^not granted: /);
     expect(code).toBe(1);
-    expect(nodes.heard.Withdraw.at(-1)).toMatchObject({ line: 1, requestId: nodes.heard.Acquire[0]?.requestId });
+    expect(nodes.received.Withdraw.at(-1)).toMatchObject({ line: 1, requestId: nodes.received.Acquire[0]?.requestId });
   });
 
   it.for(BY_HAND)('$name does not repeat a wrong request, and says what is wrong', async (example, context) => {

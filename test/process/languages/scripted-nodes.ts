@@ -20,7 +20,7 @@ type Method = (typeof METHODS)[number];
 export type Reply = (send: sendUnaryData<object>) => void;
 
 /** Accepts the call and never responds. */
-export const silence: Reply = () => undefined;
+export const noResponse: Reply = () => undefined;
 
 /** Fails as a node without a leader does. */
 export const noLeader: Reply = (send) => {
@@ -29,12 +29,12 @@ export const noLeader: Reply = (send) => {
 };
 
 /** Responds with `message` after at least `afterMs` milliseconds. */
-export function answer(message: object, afterMs = 0): Reply {
+export function respond(message: object, afterMs = 0): Reply {
   return (send) => setTimeout(send, afterMs, null, { header: { cluster: 'test', incarnation: '1' }, ...message });
 }
 
 /** A call that arrived. */
-export interface Heard {
+export interface ReceivedCall {
   readonly node: number;
   readonly requestId: string | undefined;
   /** The index of the call's reply in the script. */
@@ -47,7 +47,7 @@ export interface Heard {
  */
 export interface ScriptedNodes extends Disposable {
   readonly endpoints: readonly string[];
-  readonly heard: Readonly<Record<Method, readonly Heard[]>>;
+  readonly received: Readonly<Record<Method, readonly ReceivedCall[]>>;
 }
 
 /**
@@ -56,13 +56,13 @@ export interface ScriptedNodes extends Disposable {
  * because on a slow machine the first attempt may have timed out.
  */
 export async function scriptedNodes(script: Partial<Record<Method, readonly Reply[]>>): Promise<ScriptedNodes> {
-  const heard: Record<Method, Heard[]> = { Acquire: [], Renew: [], Release: [], Withdraw: [] };
+  const received: Record<Method, ReceivedCall[]> = { Acquire: [], Renew: [], Release: [], Withdraw: [] };
   const handler =
     (node: number, method: Method): handleUnaryCall<{ requestId?: string }, object> =>
     ({ request }, send) => {
-      const replies = script[method] ?? [answer({})];
-      const line = nextLine(replies, heard[method].at(-1), node, request.requestId);
-      heard[method].push({ node, requestId: request.requestId, line });
+      const replies = script[method] ?? [respond({})];
+      const line = nextLine(replies, received[method].at(-1), node, request.requestId);
+      received[method].push({ node, requestId: request.requestId, line });
       replies[line]?.(send);
     };
   const servers = [new Server(), new Server(), new Server()];
@@ -74,17 +74,17 @@ export async function scriptedNodes(script: Partial<Record<Method, readonly Repl
   );
   return {
     endpoints,
-    heard,
+    received,
     [Symbol.dispose]() {
       for (const server of servers) server.forceShutdown();
     },
   };
 }
 
-function nextLine(replies: readonly Reply[], last: Heard | undefined, node: number, requestId?: string): number {
+function nextLine(replies: readonly Reply[], last: ReceivedCall | undefined, node: number, requestId?: string): number {
   if (last === undefined) return 0;
   const reply = replies[last.line];
   // A new request id shows that the reply arrived, even if a later call timed out before it reached any node.
-  const missed = node !== last.node && requestId === last.requestId && reply !== silence && reply !== noLeader;
+  const missed = node !== last.node && requestId === last.requestId && reply !== noResponse && reply !== noLeader;
   return missed ? last.line : Math.min(last.line + 1, replies.length - 1);
 }

@@ -67,21 +67,21 @@ export class Worker implements AsyncDisposable {
       this.signal('SIGCONT');
       return false;
     };
-    await until('a pause during the work of a step', stopped, undefined, this.#said);
+    await until('a pause during the work of a step', stopped, undefined, this.#output);
     return token;
   }
 
   /** Waits for output that matches `line`, and returns the first capture group. */
   async says(line: RegExp): Promise<string> {
-    await until(line.source, () => line.test(this.#out) || !this.running, undefined, this.#said);
+    await until(line.source, () => line.test(this.#out) || !this.running, undefined, this.#output);
     const found = line.exec(this.#out)?.[1];
-    if (found === undefined) throw new Error(`the worker exited without printing ${line.source}:\n${this.#said()}`);
+    if (found === undefined) throw new Error(`the worker exited without printing ${line.source}:\n${this.#output()}`);
     return found;
   }
 
   /** Waits until all of the worker's processes have exited. */
   async ended(): Promise<Ending> {
-    await until('the worker to exit', () => !this.running, 150_000, this.#said);
+    await until('the worker to exit', () => !this.running, 150_000, this.#output);
     return { code: this.#code ?? null, lines: this.#out.trimEnd().split('\n'), errors: this.#errors };
   }
 
@@ -100,5 +100,5 @@ export class Worker implements AsyncDisposable {
     await this.ended();
   }
 
-  readonly #said = (): string => this.#out + this.#errors;
+  readonly #output = (): string => this.#out + this.#errors;
 }

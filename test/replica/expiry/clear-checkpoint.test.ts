@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
 import { MAX_INTERNAL_COMMAND_BYTES } from '../../../src/base/limits.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquireOf, answerOf, granted, others, refOf } from '../helpers.js';
+import { acquireOf, responseOf, granted, others, refOf } from '../helpers.js';
 import { callAgain, grantOf, heldScene, TTL_MS, wait } from '../waiters/kit.js';
 
 describe('a renewal of many leases', () => {
@@ -31,7 +31,7 @@ describe('a renewal of many leases', () => {
     const renew = cluster.call(leader, { type: 'renew', leases: leases.map(refOf) });
     await cluster.answered(release);
     expect(renew.result).toBeUndefined();
-    const answer = answerOf(await cluster.answered(renew));
+    const answer = responseOf(await cluster.answered(renew));
     expect(flagged()).toBe(0);
     expect(answer).toMatchObject({ results: [{ type: 'ended' }, ...leases.slice(1).map(() => ({ type: 'live' }))] });
   });
@@ -50,14 +50,14 @@ describe('a call that comes late for a lease which was handed over', () => {
     const late = callAgain(cluster, leader, waiting);
     const { token } = await grantOf(cluster, early);
     // Its round is confirmed by nobody; and so is the Checkpoint, by which the lease is flagged from its proposal on.
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const { leadership } = cluster.replica(leader).context;
     const proposed = (type: string): boolean =>
       [...(leadership?.pending.values() ?? [])].some(({ command }) => command.type === type);
     await cluster.until('the Checkpoint', () => proposed('checkpoint'), 2_500);
     expect(late.result).toBeUndefined();
     cluster.heal();
-    await cluster.until('the Void', () => proposed('void'), 500);
+    await cluster.until('the Void', () => proposed('clearCheckpoint'), 500);
     expect(late.result).toBeUndefined();
     expect((await grantOf(cluster, late)).token).toBe(token);
     const now = cluster.replica(leader).context.lease.leases.get(lease.domain);

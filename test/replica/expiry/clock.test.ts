@@ -6,16 +6,16 @@ import type { Lease } from '../../../src/lease/types.js';
 import {
   createClock,
   deadlineOf,
-  endTime,
+  expireNow,
   leaderTtl,
-  renewTimed,
-  startTiming,
-  stopTiming,
+  renewTimer,
+  startTimer,
+  stopTimer,
   takeDue,
-  takeOver,
-  type Timed,
-  timedOf,
-  timeFound,
+  inheritLeases,
+  type LeaseTimer,
+  timerOf,
+  startInheritedTimers,
 } from '../../../src/replica/expiry/clock.js';
 
 const FLAGGED = (): boolean => true;
@@ -24,12 +24,12 @@ function clockOf(count: number) {
   const clock = createClock();
   const all = Array.from({ length: count }, (_, at) => {
     const lease = { domain: `d${at}`, token: at + 1, ttlMs: 10_000 } as unknown as Lease;
-    return startTiming(clock, lease, at, 10_000);
+    return startTimer(clock, lease, at, 10_000);
   });
   return { clock, all };
 }
 
-function nth(all: readonly Timed[], at: number): Timed {
+function nth(all: readonly LeaseTimer[], at: number): LeaseTimer {
   const found = all[at];
   if (found === undefined) throw new RangeError(`no lease ${at}`);
   return found;
@@ -45,19 +45,19 @@ describe('the leases that a leader finds', () => {
   function found(count: number) {
     const leases = new Map(Array.from({ length: count }, (_, at) => [at, leaseOf(at)]));
     const clock = createClock();
-    takeOver(clock, leases.values(), 1_000);
+    inheritLeases(clock, leases.values(), 1_000);
     return { leases, clock };
   }
 
   it('are timed a few at a time, from when the leader began', () => {
     const { clock } = found(10);
-    expect(clock.timed.size).toBe(0);
+    expect(clock.timers.size).toBe(0);
     for (const timed of [4, 8, 10, 10]) {
-      timeFound(clock, 4);
-      expect(clock.timed.size).toBe(timed);
+      startInheritedTimers(clock, 4);
+      expect(clock.timers.size).toBe(timed);
     }
-    expect(clock.found).toBeUndefined();
-    expect([...clock.timed.values()].map(({ deadline }) => deadline)).toEqual(Array(10).fill(1_000 + LEFT_MS));
+    expect(clock.inherited).toBeUndefined();
+    expect([...clock.timers.values()].map(({ deadline }) => deadline)).toEqual(Array(10).fill(1_000 + LEFT_MS));
   });
 
   it('are timed at once when they are asked for, by what their checkpoint left too, and keep what became of that', () => {
@@ -65,10 +65,10 @@ describe('the leases that a leader finds', () => {
     const flagged = leaseOf(1, { checkpointLeftMs: 70 });
     leases.set(1, flagged);
     expect(deadlineOf(clock, flagged)).toBe(1_070);
-    expect(timedOf(clock, flagged)).toMatchObject({ deadline: 1_070, renewedAt: 1_000 });
-    renewTimed(timedOf(clock, leaseOf(2)), 5_000);
-    timeFound(clock, 10);
-    expect([...clock.timed.values()].map(({ domain, deadline }) => [domain, deadline])).toEqual([
+    expect(timerOf(clock, flagged)).toMatchObject({ deadline: 1_070, renewedAt: 1_000 });
+    renewTimer(timerOf(clock, leaseOf(2)), 5_000);
+    startInheritedTimers(clock, 10);
+    expect([...clock.timers.values()].map(({ domain, deadline }) => [domain, deadline])).toEqual([
       ['d1', 1_070],
       ['d2', 5_000 + LEFT_MS],
       ['d0', 1_000 + LEFT_MS],
@@ -80,14 +80,14 @@ describe('the leases that a leader finds', () => {
   it('are not timed when they have ended before, and one that took the place of another keeps its own time', () => {
     const { clock, leases } = found(3);
     leases.delete(0);
-    stopTiming(clock, 'd0' as Domain, 1 as Revision);
+    stopTimer(clock, 'd0' as Domain, 1 as Revision);
     leases.delete(1);
-    stopTiming(clock, 'd1' as Domain, 2 as Revision);
+    stopTimer(clock, 'd1' as Domain, 2 as Revision);
     const next = leaseOf(1, { token: 50 as Revision });
     leases.set(1, next);
-    startTiming(clock, next, 4_000, 6_000);
-    timeFound(clock, 10);
-    expect([...clock.timed.values()].map(({ token, deadline }) => [token, deadline])).toEqual([
+    startTimer(clock, next, 4_000, 6_000);
+    startInheritedTimers(clock, 10);
+    expect([...clock.timers.values()].map(({ token, deadline }) => [token, deadline])).toEqual([
       [50, 10_000],
       [3, 1_000 + LEFT_MS],
     ]);
@@ -95,14 +95,14 @@ describe('the leases that a leader finds', () => {
 
   it('have no time before the leader has begun', () => {
     expect(deadlineOf(createClock(), leaseOf(0))).toBeUndefined();
-    expect(() => timedOf(createClock(), leaseOf(0))).toThrow('has no timer');
+    expect(() => timerOf(createClock(), leaseOf(0))).toThrow('has no timer');
   });
 });
 
 describe('takeDue', () => {
   it('puts only so many renewed leases back at a time, and goes on with the rest', () => {
     const { clock, all } = clockOf(100);
-    for (const timed of all) renewTimed(timed, 4_000);
+    for (const timed of all) renewTimer(timed, 4_000);
     const left = (): number => clock.queue.filter(({ queuedAt }) => queuedAt <= 5_100).length;
     for (const count of [80, 60, 40, 20, 0]) {
       expect(takeDue(clock, 5_100, 2, () => false)).toEqual({ expire: [], checkpoint: [] });
@@ -116,14 +116,14 @@ describe('endTime', () => {
   it.each([0, 1, 17, 98, 99])('makes lease %i due, once, and leaves the others their time', (which) => {
     const { clock, all } = clockOf(100);
     const ended = nth(all, which);
-    endTime(clock, ended, 50);
-    endTime(clock, ended, 60);
+    expireNow(clock, ended, 50);
+    expireNow(clock, ended, 60);
     expect(takeDue(clock, 60, 1_000, FLAGGED).expire).toEqual([ended]);
     ended.expiring = [];
     // What is open already stays as it is.
-    endTime(clock, ended, 70);
+    expireNow(clock, ended, 70);
     expect(takeDue(clock, 9_999, 1_000, FLAGGED).expire).toEqual([]);
-    const later: Timed[] = [];
+    const later: LeaseTimer[] = [];
     for (let now = 10_000; now < 10_100; now++) later.push(...takeDue(clock, now, 1_000, FLAGGED).expire);
     expect(later).toEqual(all.filter((timed) => timed !== ended));
     expect(clock.queue).toEqual([]);
@@ -132,8 +132,8 @@ describe('endTime', () => {
   it('of one that ended meanwhile does no harm', () => {
     const { clock, all } = clockOf(3);
     const first = nth(all, 0);
-    stopTiming(clock, 'd0' as Domain, 1 as Revision);
-    endTime(clock, first, 5);
+    stopTimer(clock, 'd0' as Domain, 1 as Revision);
+    expireNow(clock, first, 5);
     expect(takeDue(clock, 20_000, 1_000, FLAGGED).expire).toEqual([all[1], all[2]]);
     expect(clock.dead).toBe(0);
   });
@@ -141,11 +141,11 @@ describe('endTime', () => {
 
 it('ended leases leave the queue a few at a time, and the others stay in order', () => {
   const clock = createClock();
-  const all = Array.from({ length: 10_000 }, (_, at) => startTiming(clock, leaseOf(at), (at * 7_919) % 10_000, 10_000));
+  const all = Array.from({ length: 10_000 }, (_, at) => startTimer(clock, leaseOf(at), (at * 7_919) % 10_000, 10_000));
   for (const [at, { domain, token }] of all.entries()) {
     if (at % 10 === 0) continue;
     const before = clock.queue.length;
-    stopTiming(clock, domain, token);
+    stopTimer(clock, domain, token);
     if (before - clock.queue.length > 8) expect.fail(`${before - clock.queue.length} leases were swept at once`);
   }
   expect(clock.queue.length).toBeLessThan(2_100);

@@ -72,11 +72,14 @@ describe('a domain whose lease expired with a cool-down', () => {
   it('is not opened twice while the end is under way, and not by a leader that is deposed meanwhile', async () => {
     const { cluster, leader, followers, at } = await closed();
     await cluster.run(at + COOL_MS - 20 - cluster.now);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const { applied } = cluster.replica(leader).context;
     await cluster.run(100);
     cluster.heal();
-    await cluster.until('the domain to be open', () => cluster.replica(leader).context.leadership?.cooling.size === 0);
+    await cluster.until(
+      'the domain to be open',
+      () => cluster.replica(leader).context.leadership?.coolDownTimers.size === 0,
+    );
     await cluster.run(200);
     expect(cluster.replica(leader).context.applied).toBe(applied + 1);
     await granted(cluster, followers[1], acquireOf('d'));
@@ -90,7 +93,7 @@ describe('a name all of whose slots are closed', () => {
     await granted(cluster, leader, acquireOf('d', slots));
     await cluster.run(500);
     await granted(cluster, leader, acquireOf('d', slots));
-    const cooling = (): number => cluster.replica(leader).context.leadership?.cooling.size ?? 0;
+    const cooling = (): number => cluster.replica(leader).context.leadership?.coolDownTimers.size ?? 0;
     await cluster.until('one slot to be closed', () => cooling() === 1);
     // While somebody holds the other one, that is what is in the way.
     const held = await acquire(cluster, followers[0], acquireOf('d', { slots: 2 }));

@@ -1,7 +1,7 @@
 /** Fifty thousand leases that are due together expire in entries of bounded size, with client calls in between. */
 import { expect, it } from 'vitest';
 import { MAX_INTERNAL_COMMAND_BYTES } from '../../../src/base/limits.js';
-import { MAX_DUE_A_TICK } from '../../../src/replica/timer-wheel.js';
+import { MAX_DUE_PER_TICK } from '../../../src/replica/timer-wheel.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
 import type { ClusterCall } from '../../support/cluster-node.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
@@ -55,7 +55,7 @@ it('are proposed no faster than they are applied', async () => {
   const cluster = new MemoryCluster({ nodes: 3 });
   const leader = await cluster.untilLeader();
   const { context } = cluster.replica(leader);
-  const count = 3 * MAX_DUE_A_TICK;
+  const count = 3 * MAX_DUE_PER_TICK;
   for (let at = 0; at < count; at++) cluster.call(leader, acquireOf(`storm/${at}`, { ttlMs: TTL_MS }));
   await cluster.run(200);
   expect(context.lease.leases.size).toBe(count);
@@ -69,14 +69,14 @@ it('are proposed no faster than they are applied', async () => {
   ] as const) {
     await cluster.until(`an open ${type}`, () => onTheWay(type) > 0, dueMs);
     // Room is left for those that are brought on their way while these are applied.
-    expect(onTheWay(type)).toBe(MAX_DUE_A_TICK / 2);
+    expect(onTheWay(type)).toBe(MAX_DUE_PER_TICK / 2);
     // Nothing is committed for a while: shorter than the leader needs to step down.
-    cluster.cut(leader, ...[...cluster.nodes.keys()].filter((node) => node !== leader));
+    cluster.partition(leader, ...[...cluster.nodes.keys()].filter((node) => node !== leader));
     await cluster.run(200);
     expect(context.leadership).toBeDefined();
-    expect(onTheWay(type)).toBe(MAX_DUE_A_TICK);
+    expect(onTheWay(type)).toBe(MAX_DUE_PER_TICK);
     cluster.heal();
-    await cluster.until('all decided', () => context.leadership?.timedOnTheWay === 0, 1_000);
+    await cluster.until('all decided', () => context.leadership?.leasesInFlight === 0, 1_000);
   }
   await cluster.until('all gone', () => context.lease.leases.size === 0, 2_000);
 }, 60_000);

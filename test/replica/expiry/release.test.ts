@@ -1,6 +1,6 @@
 /** How soon a domain is free again, by each way in which its holder or a waiter goes. */
 import { describe, expect, it } from 'vitest';
-import { acquireOf, answerOf, granted, refOf } from '../helpers.js';
+import { acquireOf, responseOf, granted, refOf } from '../helpers.js';
 import { grantOf, heldScene, holderOf, outcomeOf, scene, type Scene, TTL_MS, wait, waiters } from '../waiters/kit.js';
 
 /** Counts what the leader sends back for calls that were passed on, and what each node tells its clients of acquires. */
@@ -54,7 +54,7 @@ describe('a caller that gives up', () => {
       const givenUpAt = cluster.now;
       const { domain, requestId } = acquire;
       const withdrawn = cluster.call(followers[1], { type: 'withdraw', domain, requestId });
-      expect(answerOf(await cluster.answered(withdrawn)).type).toBe('withdraw');
+      expect(responseOf(await cluster.answered(withdrawn)).type).toBe('withdraw');
       expect(cluster.now - givenUpAt).toBeLessThan(1_000);
       expect(holderOf(cluster)).toBe(held ? 'first' : undefined);
       expect(waiters(cluster)).toEqual([]);
@@ -100,8 +100,8 @@ describe('a release', () => {
     const renewal = cluster.call(leader, { type: 'renew', leases: [refOf(lease)] });
     const released = cluster.call(leader, { type: 'release', lease: refOf(lease) });
     const next = cluster.call(followers[0], acquireOf('d', { holder: 'next' }));
-    expect(answerOf(await cluster.answered(released))).toMatchObject({ released: true });
-    const answer = answerOf(await cluster.answered(renewal));
+    expect(responseOf(await cluster.answered(released))).toMatchObject({ released: true });
+    const answer = responseOf(await cluster.answered(renewal));
     // Confirmed together with the release or before it; never live once the release is applied.
     const { results } = answer.type === 'renew' ? answer : { results: [] };
     const endedFirst = (renewal.answeredAt ?? 0) >= (released.answeredAt ?? 0);
@@ -115,16 +115,16 @@ describe('a release', () => {
     // Flagged: half the TTL has passed without a renewal.
     await cluster.run(TTL_MS / 2 + 100);
     expect(cluster.replica(leader).context.lease.leases.get(lease.domain)?.checkpointLeftMs).toBeDefined();
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const released = cluster.call(leader, { type: 'release', lease: refOf(lease) });
     const renewal = cluster.call(leader, { type: 'renew', leases: [refOf(lease)] });
     await cluster.run(5);
     cluster.heal();
-    expect(answerOf(await cluster.answered(released))).toMatchObject({ released: true });
-    expect(answerOf(await cluster.answered(renewal))).toMatchObject({
+    expect(responseOf(await cluster.answered(released))).toMatchObject({ released: true });
+    expect(responseOf(await cluster.answered(renewal))).toMatchObject({
       results: [{ type: 'ended', ended: { reason: 'released', currentToken: 0 } }],
     });
-    expect(cluster.replica(leader).context.leadership?.clock.timed.size).toBe(0);
+    expect(cluster.replica(leader).context.leadership?.clock.timers.size).toBe(0);
     await granted(cluster, leader, acquireOf('d'));
   });
 });
@@ -135,11 +135,11 @@ describe('a withdrawal', () => {
     const waiting = await wait(cluster, leader, 'w', { waitMs: 1_000 });
     const { domain, requestId } = waiting.acquire;
     await cluster.run(waiting.call.sentAt + 980 - cluster.now);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     cluster.call(leader, { type: 'withdraw', domain, requestId });
     await cluster.run(100);
     const { leadership } = cluster.replica(leader).context;
-    expect(leadership?.waits.attachments.get(requestId)?.ending).toMatchObject({ over: true });
+    expect(leadership?.waits.tracked.get(requestId)?.ending).toMatchObject({ over: true });
     cluster.heal();
     expect(await outcomeOf(cluster, waiting.call)).toMatchObject({ type: 'ended', ended: { reason: 'withdrawn' } });
   });

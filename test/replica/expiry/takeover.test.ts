@@ -37,7 +37,7 @@ describe('a domain whose holder is gone', () => {
         if (killed === entry) {
           // Its node must live: leadership is taken from it instead.
           const others = nodes.filter((node) => node !== entry);
-          cluster.cut(entry, ...others);
+          cluster.partition(entry, ...others);
           const from = cluster.now;
           await cluster.until('another leader', () => ![undefined, entry].includes(cluster.leader()));
           leaderlessMs += cluster.now - from;
@@ -68,7 +68,7 @@ describe('a leader that finds many leases', () => {
 
   /** A leader of ten leases is killed; stops in the moment in which its successor begins to serve. */
   async function successor() {
-    const { cluster, leader } = await scene({ options: { timedPerTick: PER_TICK } });
+    const { cluster, leader } = await scene({ options: { timersPerTick: PER_TICK } });
     const leases = [];
     for (let at = 0; at < COUNT; at++) {
       leases.push(await granted(cluster, leader, acquireOf(`d/${at}`, { ttlMs: TTL_MS, holder: 'gone' })));
@@ -84,7 +84,7 @@ describe('a leader that finds many leases', () => {
   }
 
   const timed = ({ context }: Awaited<ReturnType<typeof successor>>): number | undefined =>
-    context.leadership?.clock.timed.size;
+    context.leadership?.clock.timers.size;
 
   it('begins to serve before it times them, and times so many in a tick at most', async () => {
     // Measured with a million: timing all of them in the turn in which it began took longer than the election time-out,

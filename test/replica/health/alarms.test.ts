@@ -4,11 +4,11 @@ import type { NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { alarmRolledBack, REVISION_ALARM_MS } from '../../../src/replica/health/alarms.js';
 import type { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquireOf, answerOf, granted } from '../helpers.js';
+import { acquireOf, responseOf, granted } from '../helpers.js';
 import { scene } from '../waiters/kit.js';
 
 async function alarmsOf(cluster: MemoryCluster, node: string): Promise<string> {
-  const answer = answerOf(await cluster.answered(cluster.call(node, { type: 'getStatus' })));
+  const answer = responseOf(await cluster.answered(cluster.call(node, { type: 'getStatus' })));
   return answer.type === 'getStatus' ? answer.alarms.join('\n') : expect.fail(answer.type);
 }
 

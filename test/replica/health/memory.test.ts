@@ -6,7 +6,7 @@ import { MIN_MEMORY_QUOTA_BYTES } from '../../../src/base/limits.js';
 import { memoryQuota } from '../../../src/node/heap.js';
 import { MANY_PAIRS } from '../../support/largest.js';
 import type { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquireOf, answerOf, failureOf, granted, release, renew } from '../helpers.js';
+import { acquireOf, responseOf, failureOf, granted, release, renew } from '../helpers.js';
 import { heldScene, scene, WAITING } from '../waiters/kit.js';
 
 const QUOTA = MIN_MEMORY_QUOTA_BYTES;
@@ -20,7 +20,7 @@ async function fill(cluster: MemoryCluster, node: string) {
   while (leases.length < 100) {
     const result = await cluster.answered(cluster.call(node, large(`fill/${leases.length}`)));
     if (result.type === 'failure') return { leases, failure: result.failure };
-    const answer = answerOf(result);
+    const answer = responseOf(result);
     if (answer.type !== 'acquire' || answer.outcome.type !== 'granted') expect.fail(answer.type);
     leases.push(answer.outcome.lease);
   }
@@ -29,7 +29,7 @@ async function fill(cluster: MemoryCluster, node: string) {
 
 async function alarmsOf(cluster: MemoryCluster, node: string): Promise<string> {
   await cluster.run(200);
-  const answer = answerOf(await cluster.answered(cluster.call(node, { type: 'getStatus' })));
+  const answer = responseOf(await cluster.answered(cluster.call(node, { type: 'getStatus' })));
   return answer.type === 'getStatus' ? answer.alarms.join('\n') : expect.fail(answer.type);
 }
 

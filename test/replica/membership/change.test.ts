@@ -3,11 +3,11 @@ import { describe, expect, it, vi } from 'vitest';
 import type { ChangeMembersAnswer, MemberChange } from '../../../src/base/api.js';
 import { ERRORS } from '../../../src/base/errors.js';
 import type { NodeId } from '../../../src/base/ids.js';
-import { MEMBER_CHANGE_HOLD_MS } from '../../../src/base/limits.js';
+import { MEMBER_CHANGE_POLL_MS } from '../../../src/base/limits.js';
 import { membershipOf } from '../../../src/raft/view.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import { MemoryTransfers } from '../../support/memory-transfers.js';
-import { acquireOf, answerOf, expectEqualStates, failureOf, granted, others, renew } from '../helpers.js';
+import { acquireOf, responseOf, expectEqualStates, failureOf, granted, others, renew } from '../helpers.js';
 
 const N = (name: string) => name as NodeId;
 
@@ -19,7 +19,7 @@ async function lead(cluster: MemoryCluster, name: string): Promise<void> {
 
 /** What a node says is wrong; '' for nothing. */
 async function alarmsOf(cluster: MemoryCluster, node: string): Promise<string> {
-  const answer = answerOf(await cluster.answered(cluster.call(node, { type: 'getStatus' })));
+  const answer = responseOf(await cluster.answered(cluster.call(node, { type: 'getStatus' })));
   return answer.type === 'getStatus' ? answer.alarms.join('\n') : 'no status';
 }
 
@@ -34,7 +34,7 @@ async function carryOut(cluster: MemoryCluster, node: string, what: MemberChange
   for (let calls = 0; calls < 30; calls++) {
     const result = await change(cluster, node, what);
     if (result.type === 'failure' && ERRORS[result.failure.reason].retryable) continue;
-    const answer = answerOf(result);
+    const answer = responseOf(result);
     if (answer.type === 'changeMembers' && answer.done) return answer;
   }
   throw new Error(`${what.type} ${what.node} is not done after 30 calls`);
@@ -69,7 +69,7 @@ describe('a cluster', () => {
 
   it('paces the first snapshot of a learner: not its second, nor that of a voter, for which a majority may wait', async () => {
     using send = vi.spyOn(MemoryTransfers.prototype, 'send');
-    const cluster = new MemoryCluster({ options: { cutMs: 50, cutBytes: 500, logKeepBytes: 500 } });
+    const cluster = new MemoryCluster({ options: { snapshotAfterMs: 50, snapshotAfterBytes: 500, logKeepBytes: 500 } });
     await lead(cluster, 'n1');
     cluster.kill('n3');
     for (let at = 0; at < 30; at++) await granted(cluster, 'n1', acquireOf(`d${at}`, { ttlMs: 600_000 }));
@@ -190,10 +190,10 @@ describe('a change', () => {
       change: { type: 'add', node: N('n4'), peerAddress: 'n4:7201' },
       force: false,
     });
-    const answer = answerOf(await cluster.answered(call));
+    const answer = responseOf(await cluster.answered(call));
     expect(answer.type === 'changeMembers' && !answer.done && answer.progress).toMatch('no response from n4:7201');
-    expect((call.answeredAt ?? 0) - call.sentAt).toBeGreaterThanOrEqual(MEMBER_CHANGE_HOLD_MS);
-    expect((call.answeredAt ?? 0) - call.sentAt).toBeLessThan(2 * MEMBER_CHANGE_HOLD_MS);
+    expect((call.answeredAt ?? 0) - call.sentAt).toBeGreaterThanOrEqual(MEMBER_CHANGE_POLL_MS);
+    expect((call.answeredAt ?? 0) - call.sentAt).toBeLessThan(2 * MEMBER_CHANGE_POLL_MS);
   });
 
   it('is not promised by a leader that is cut off, nor told of', async () => {
@@ -207,7 +207,7 @@ describe('a change', () => {
     });
     const { raft } = cluster.replica(leader).context;
     await cluster.until('the change to begin', () => !membershipOf(raft).settled);
-    cluster.cut(leader, gone, other);
+    cluster.partition(leader, gone, other);
     const needless = cluster.call(leader, {
       type: 'changeMembers',
       change: { type: 'remove', node: N('n9') },

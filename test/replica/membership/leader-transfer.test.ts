@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquireOf, answerOf, failureOf, granted, others, renew } from '../helpers.js';
+import { acquireOf, responseOf, failureOf, granted, others, renew } from '../helpers.js';
 
 /** A hand-over to a member that cannot take it: proposals are refused until it is given up, an election time-out later. */
 async function stuckTransfer(
@@ -27,7 +27,7 @@ describe('a hand-over that is given up', () => {
     await cluster.run(300);
     expect(call.result).toBeUndefined();
     expect(failureOf(await cluster.answered(transfer)).reason).toBe('TRANSFER_FAILED');
-    expect(answerOf(await cluster.answered(call))).toMatchObject({ outcome: { type: 'granted' } });
+    expect(responseOf(await cluster.answered(call))).toMatchObject({ outcome: { type: 'granted' } });
     expect(cluster.leader()).toBe(leader);
   });
 

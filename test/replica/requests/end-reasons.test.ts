@@ -1,17 +1,17 @@
 /** How a lease ended: told by every call that asks, by the next leader too, and by audit lines. */
 import { describe, expect, it } from 'vitest';
 import type { EndedView, LeaseView, ReleaseCall } from '../../../src/base/api.js';
-import { digestString, digestText } from '../../../src/base/digest.js';
+import { digestString, digestHex } from '../../../src/base/digest.js';
 import type { Domain } from '../../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquire, acquireOf, answerOf, endedOf, granted, refOf, release, renew, verify } from '../helpers.js';
+import { acquire, acquireOf, responseOf, endedOf, granted, refOf, release, renew, verify } from '../helpers.js';
 
 const TTL_MS = 3_000;
 
 async function forceRelease(cluster: MemoryCluster, node: string, lease: LeaseView, note: string): Promise<void> {
   const call = { type: 'forceRelease', ...refOf(lease), note } as const;
-  const answer = answerOf(await cluster.answered(cluster.call(node, call)));
+  const answer = responseOf(await cluster.answered(cluster.call(node, call)));
   expect(answer).toMatchObject({ type: 'forceRelease', released: true });
 }
 
@@ -80,7 +80,7 @@ describe('the reason', () => {
       expect(endedOf(await verify(cluster, leader, lease))).toEqual(told);
       expect(endedOf((await renew(cluster, leader, lease))[0] ?? { type: 'nothing' })).toEqual(told);
       const call: ReleaseCall = { type: 'release', lease };
-      expect(answerOf(await cluster.answered(cluster.call(leader, call)))).toMatchObject({
+      expect(responseOf(await cluster.answered(cluster.call(leader, call)))).toMatchObject({
         released: false,
         ended: told,
       });
@@ -109,7 +109,7 @@ describe('audit lines', () => {
       token: expired.lease.token,
       holder: 'holder of expired',
       principal: 'addr:test',
-      request: digestText(digestString(expired.call.requestId)),
+      request: digestHex(digestString(expired.call.requestId)),
       reason: 'expired',
     });
     expect(lost?.fields['revision']).toBeGreaterThan(expired.lease.token);

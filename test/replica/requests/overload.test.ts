@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
 import type { ClusterCall } from '../../support/cluster-node.js';
-import { acquireOf, answerOf, failureOf, granted, others, refOf } from '../helpers.js';
+import { acquireOf, responseOf, failureOf, granted, others, refOf } from '../helpers.js';
 import { grantOf, scene } from '../waiters/kit.js';
 
 describe('a leader with too much to commit', () => {
@@ -11,7 +11,7 @@ describe('a leader with too much to commit', () => {
     const leases: LeaseView[] = [];
     for (let at = 0; at < 3; at++)
       leases.push(await granted(cluster, leader, acquireOf(`held/${at}`, { ttlMs: 60_000 })));
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const acquires = Array.from({ length: 60 }, (_, at) => cluster.call(leader, acquireOf(`d/${at}`)));
     await cluster.run(5);
     const refused = acquires.filter((call) => call.result !== undefined);
@@ -34,7 +34,9 @@ describe('a leader with too much to commit', () => {
     await cluster.run(5);
     expect([renewal, ...ending].map(({ result }) => result)).toEqual([undefined, undefined, undefined]);
     cluster.heal();
-    expect(answerOf(await cluster.answered(renewal))).toMatchObject({ results: [{ type: 'live' }, { type: 'live' }] });
+    expect(responseOf(await cluster.answered(renewal))).toMatchObject({
+      results: [{ type: 'live' }, { type: 'live' }],
+    });
     for (const call of ending) expect((await cluster.answered(call)).type).toBe('answer');
     for (const call of acquires) if (!refused.includes(call)) await grantOf(cluster, call);
     // Nothing is left behind: there is room again.

@@ -1,6 +1,6 @@
 /** Only the certificate subject that acquired a lease can renew it. */
 import { expect, it } from 'vitest';
-import { acquireOf, answerOf, granted, refOf } from '../helpers.js';
+import { acquireOf, responseOf, granted, refOf } from '../helpers.js';
 import { holderOf, scene } from '../waiters/kit.js';
 
 it('a renewal does nothing for the lease of another subject, and all for the own and the unbound ones beside it', async () => {
@@ -13,7 +13,7 @@ it('a renewal does nothing for the lease of another subject, and all for the own
     leases.push(await acquire(name));
   }
   await cluster.run(2_000);
-  const renewed = answerOf(await cluster.answered(cluster.call(followers[0], { type: 'renew', leases })));
+  const renewed = responseOf(await cluster.answered(cluster.call(followers[0], { type: 'renew', leases })));
   expect(renewed).toMatchObject({
     results: [{ type: 'live' }, { ended: { reason: 'never_granted' } }, { type: 'live' }],
   });

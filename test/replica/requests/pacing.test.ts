@@ -4,7 +4,7 @@ import type { Call } from '../../../src/base/api.js';
 import type { ClusterCall, ClusterSettings } from '../../support/cluster-node.js';
 import { hashState } from '../../support/hash-state.js';
 import type { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquireOf, answerOf, expectEqualStates, granted, refOf } from '../helpers.js';
+import { acquireOf, responseOf, expectEqualStates, granted, refOf } from '../helpers.js';
 import { scene } from '../waiters/kit.js';
 
 const LIST = { type: 'list', prefix: '', pageSize: 1_000, after: '', freshness: 'linearizable' } as const;
@@ -65,13 +65,15 @@ it('a flood of large renewals is limited, and a small one passes it', async () =
 it('a lease does not expire while its renewal waits for a later step', async () => {
   const { cluster, leader, leases } = await filledScene(1_000);
   const lease = await granted(cluster, leader, acquireOf('short', { ttlMs: 3_000 }));
-  const { deadline } = cluster.replica(leader).context.leadership?.clock.timed.get(lease.domain) ?? expect.fail();
+  const { deadline } = cluster.replica(leader).context.leadership?.clock.timers.get(lease.domain) ?? expect.fail();
   await cluster.run(deadline - cluster.now - 1);
   // On a slow network few events arrive, so the backlog lasts for many ticks.
   cluster.latency = [20, 20];
   for (let call = 0; call < 90; call++) cluster.call(leader, { type: 'renew', leases });
   const renewal = cluster.call(leader, { type: 'renew', leases: [refOf(lease), ...leases.slice(0, 99)] });
-  expect(answerOf(await cluster.answered(renewal))).toMatchObject({ results: Array(100).fill({ type: 'live' }) as [] });
+  expect(responseOf(await cluster.answered(renewal))).toMatchObject({
+    results: Array(100).fill({ type: 'live' }) as [],
+  });
   expect(renewal.answeredAt).toBeGreaterThan(deadline + 20);
 });
 
@@ -79,7 +81,7 @@ it('a deposed leader does not serve the reads that still wait', async () => {
   const { cluster, leader, followers } = await filledScene(1_000);
   const lists = Array.from({ length: 300 }, () => cluster.call(leader, { ...LIST, prefix: 'd' }));
   await cluster.until('the first response', () => lists[0]?.result !== undefined);
-  cluster.cut(leader, ...followers);
+  cluster.partition(leader, ...followers);
   await cluster.until('all responses', () => lists.every(({ result }) => result !== undefined));
   expect(lists.at(-1)?.result).toMatchObject({ failure: { reason: 'NO_LEADER' } });
 });
@@ -94,13 +96,13 @@ it('a large state is hashed over several steps, at the revision of the call', as
   expect(first?.result).toBeUndefined();
   const after = { revision: lease.revision, hash: hashState(lease) };
   const second = cluster.call(leader, { type: 'getStateHash' });
-  expect(answerOf(await cluster.answered(first ?? expect.fail()))).toMatchObject(before);
-  expect(answerOf(await cluster.answered(second))).toMatchObject(after);
+  expect(responseOf(await cluster.answered(first ?? expect.fail()))).toMatchObject(before);
+  expect(responseOf(await cluster.answered(second))).toMatchObject(after);
   expect(cluster.replica(leader).context.localReads.open.size).toBe(0);
 });
 
 it('a member builds the state of a large snapshot over several steps, and serves its old state meanwhile', async () => {
-  const { cluster, leader, followers } = await scene({ options: { cutMs: 50, logKeepBytes: 500 } });
+  const { cluster, leader, followers } = await scene({ options: { snapshotAfterMs: 50, logKeepBytes: 500 } });
   const [away] = followers;
   cluster.kill(away);
   await fill(cluster, leader, 6_000);

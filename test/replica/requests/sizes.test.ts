@@ -4,7 +4,7 @@ import type { Metadata } from '../../../src/base/api.js';
 import { MAX_PAGE_BYTES, MAX_SKIPPED_WAITERS } from '../../../src/base/limits.js';
 import { METHOD_OF } from '../../../src/wire/public/methods.js';
 import { MANY_PAIRS, ONE_PAIR } from '../../support/largest.js';
-import { acquireOf, answerOf, granted, release } from '../helpers.js';
+import { acquireOf, responseOf, granted, release } from '../helpers.js';
 import { heldScene, holderOf, scene, TTL_MS, WAITING, waiters } from '../waiters/kit.js';
 
 it.each<[string, Metadata, number]>([
@@ -20,7 +20,7 @@ it.each<[string, Metadata, number]>([
   let after = '';
   do {
     const call = { type: 'list', prefix: '', pageSize: 1_000, after, freshness: 'linearizable' } as const;
-    const answer = answerOf(await cluster.answered(cluster.call(followers[0], call)));
+    const answer = responseOf(await cluster.answered(cluster.call(followers[0], call)));
     if (answer.type !== 'list') expect.fail(answer.type);
     const encoded = METHOD_OF.list.responseSerialize({ header: undefined, answer, version: '' });
     expect(encoded.length).toBeLessThanOrEqual(MAX_PAGE_BYTES);

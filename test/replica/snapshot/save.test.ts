@@ -36,8 +36,11 @@ describe('a cut', () => {
     expect(replica.context.applied).toBe(commit);
     nowMs += 10_000;
     // Durable before the log, it would be a table that no log contains: the member would refuse its own directory.
-    expect(step({ type: 'tick' }).map(({ type }) => type)).not.toContain('cut');
+    expect(step({ type: 'tick' }).map(({ type }) => type)).not.toContain('saveSnapshot');
     const written = step({ type: 'written', seq: raft.persistence.seq }).map(({ type }) => type);
-    expect(written.filter((type) => type === 'persist' || type === 'cut')).toEqual(['persist', 'cut']);
+    expect(written.filter((type) => type === 'persist' || type === 'saveSnapshot')).toEqual([
+      'persist',
+      'saveSnapshot',
+    ]);
   });
 });

@@ -4,7 +4,7 @@ import { MemoryCluster } from '../../support/memory-cluster.js';
 import {
   acquire,
   acquireOf,
-  answerOf,
+  responseOf,
   endedOf,
   expectEqualStates,
   failureOf,
@@ -15,7 +15,7 @@ import {
 } from '../helpers.js';
 
 /** Cuts often, keeps almost no log: who is away for a moment needs a snapshot. */
-const EAGER = { cutMs: 50, cutBytes: 500, logKeepBytes: 500 };
+const EAGER = { snapshotAfterMs: 50, snapshotAfterBytes: 500, logKeepBytes: 500 };
 
 describe('snapshots', () => {
   it('bring a member that was away for longer than the log is kept', async () => {
@@ -32,7 +32,7 @@ describe('snapshots', () => {
       if (keep) await cluster.run(60);
       else await release(cluster, leader, lease);
     }
-    expect(cluster.replica(leader).context.raft.log.anchor.index).toBeGreaterThan(20);
+    expect(cluster.replica(leader).context.raft.log.compactionPoint.index).toBeGreaterThan(20);
     cluster.start(away);
     await cluster.until(
       'the member to catch up',
@@ -98,7 +98,7 @@ describe('a snapshot under way', () => {
     cluster.start(away);
     await cluster.until('a transfer', () => cluster.replica(leader).context.outgoing.size > 0);
     // Nothing that leaves for the member arrives while the log grows.
-    cluster.cut(leader, away);
+    cluster.partition(leader, away);
     const message = 'ended a snapshot transfer that kept too much log';
     for (let i = 40; !cluster.node(leader).logs.some((line) => line.message === message); i++) {
       if (i > 200) throw new Error('the transfer was not ended');
@@ -216,7 +216,7 @@ describe('a snapshot that comes while another is being installed', () => {
     expect(replica.context.applied).toBe(500);
     const next = { ...chunk, request: 8, meta: { ...meta, index: 600 } };
     const effects = replica.step(time, [{ type: 'chunk', from, chunk: next }]).map(({ type }) => type);
-    expect(effects).toContain('refuseChunks');
+    expect(effects).toContain('rejectChunks');
     expect(effects).not.toContain('stage');
   });
 });
@@ -257,7 +257,7 @@ describe('a snapshot that is refused', () => {
     } as const;
     replica.step(time, [{ type: 'message', message: heartbeat }]);
     const effects = replica.step(time, [{ type: 'chunk', from, chunk: { ...chunk, sequence: 1 } }]);
-    expect(effects.map(({ type }) => type)).toContain('refuseChunks');
+    expect(effects.map(({ type }) => type)).toContain('rejectChunks');
     expect(replica.context.incoming).toBeUndefined();
   });
 });
@@ -300,7 +300,7 @@ describe('a disk that stalls', () => {
     cluster.node(leader).running?.store.stall();
     const call = cluster.call(entry ?? '', acquireOf('d'));
     await cluster.until('another leader', () => cluster.leader() !== undefined && cluster.leader() !== leader);
-    expect(answerOf(await cluster.answered(call))).toMatchObject({ outcome: { type: 'granted' } });
+    expect(responseOf(await cluster.answered(call))).toMatchObject({ outcome: { type: 'granted' } });
     cluster.node(leader).running?.store.resume();
     await expectEqualStates(cluster);
   });

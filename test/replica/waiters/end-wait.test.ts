@@ -23,7 +23,7 @@ const ONE_BY_ONE: Partial<ReplicaOptions> = { maxAppendBytes: 1, maxInflightAppe
 /** True while an EndWait of the request is proposed and not applied. */
 function isOpen({ cluster, leader }: Scene, { acquire }: Waiting): boolean {
   const { leadership } = cluster.replica(leader).context;
-  return leadership?.waits.attachments.get(acquire.requestId)?.ending !== undefined;
+  return leadership?.waits.tracked.get(acquire.requestId)?.ending !== undefined;
 }
 
 /**
@@ -40,7 +40,7 @@ async function releaseBeforeEndWait(
   const second = await wait(cluster, followers[0], 'w2');
   await cluster.run(first.call.sentAt + 900 - cluster.now);
   cluster.latency = [12, 12];
-  cluster.cut(leader, ...followers);
+  cluster.partition(leader, ...followers);
   const releasing = cluster.call(leader, { type: 'release', lease: refOf(lease) });
   await cluster.run(1);
   if (gone) cluster.cancel(first.call);
@@ -125,7 +125,7 @@ describe('EndWaits of so many requests that they are several entries', () => {
     const queuedAt = cluster.now;
     const last = await wait(cluster, followers[0], 'last');
     await cluster.run(queuedAt + 9_400 - cluster.now);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const releasing = cluster.call(leader, { type: 'release', lease: refOf(lease) });
     await cluster.run(5);
     // One tick finds all of them over.
@@ -158,7 +158,7 @@ describe('a release that comes after an EndWait', () => {
     const behind = await wait(cluster, leader, 'w3');
     await cluster.run(ending.call.sentAt + 950 - cluster.now);
     cluster.cancel(gone.call);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     await cluster.until('the EndWait', () => isOpen(made, ending), 400);
     cluster.call(leader, { type: 'release', lease: refOf(lease) });
     await cluster.run(5);

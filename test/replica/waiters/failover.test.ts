@@ -73,7 +73,7 @@ describe('when the leader changes', () => {
   it('the one that was deposed answers nothing, and its own callers are served by the next', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const waiting = await wait(cluster, leader, 'w');
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     await cluster.until('another leader', () => ![undefined, leader].includes(cluster.leader()));
     await release(cluster, followers[0], lease);
     expect(holderOf(cluster)).toBe('w');
@@ -123,7 +123,7 @@ describe('an answer that grants', () => {
     await cluster.run(10);
     const late = callAgain(cluster, leader, waiting);
     await cluster.until('the first answer', () => early.result !== undefined);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     await cluster.run(400);
     expect(late.result).toBeUndefined();
   });
@@ -166,9 +166,9 @@ describe('a leader that holds calls for a free domain', () => {
     await cluster.run(2_800);
     cluster.cancel(first.call);
     const due = (): boolean =>
-      cluster.replica(leader).context.leadership?.clock.timed.get('d' as never)?.expiring !== undefined;
+      cluster.replica(leader).context.leadership?.clock.timers.get('d' as never)?.expiring !== undefined;
     await cluster.run(200);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const { domain, requestId } = second.acquire;
     cluster.call(leader, { type: 'withdraw', domain, requestId });
     await cluster.until('the Expire', due, 400);
@@ -203,7 +203,7 @@ describe('a leader that holds calls for a free domain', () => {
     const waiting = [await wait(cluster, leader, 'w1', slots), await wait(cluster, leader, 'w2', slots)];
     for (const { call } of waiting) cluster.cancel(call);
     await cluster.run(5);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     for (const lease of held) cluster.call(leader, { type: 'release', lease: refOf(lease) });
     // Both are here again before any release is applied that passes them over.
     for (const each of waiting) callAgain(cluster, leader, each);

@@ -4,7 +4,7 @@ import type { Domain } from '../../../src/base/ids.js';
 import { queueOf } from '../../../src/lease/lookup.js';
 import type { ClusterCall, ClusterSettings } from '../../support/cluster-node.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquireOf, answerOf, granted, others } from '../helpers.js';
+import { acquireOf, responseOf, granted, others } from '../helpers.js';
 
 /** The TTL of every lease. It is long enough that a lease expires only if the test waits for that. */
 export const TTL_MS = 60_000;
@@ -78,7 +78,7 @@ export function holderOf(cluster: MemoryCluster, domain = 'd'): string | undefin
 /** The outcome of the call, or undefined while it is open. */
 export function outcome(call: ClusterCall): AcquireAnswer['outcome'] | undefined {
   if (call.result === undefined) return undefined;
-  const answer = answerOf(call.result);
+  const answer = responseOf(call.result);
   if (answer.type !== 'acquire') throw new Error(`an acquire got a response of type ${answer.type}`);
   return answer.outcome;
 }

@@ -27,7 +27,7 @@ async function freeAndCut(
   for (const { call } of waiting) cluster.cancel(call);
   await cluster.run(5);
   await release(cluster, leader, lease);
-  cluster.cut(leader, ...followers);
+  cluster.partition(leader, ...followers);
   const [first] = waiting;
   if (first === undefined) throw new Error('nobody waits');
   return { ...made, first, waiting };
@@ -115,7 +115,7 @@ describe('a free domain whose waiter calls while the leader has too much work', 
     for (const { call } of [first, second]) cluster.cancel(call);
     await cluster.run(5);
     await release(cluster, leader, lease);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const other = cluster.call(leader, acquireOf('other'));
     await cluster.run(5);
     const waits = cluster.replica(leader).context.leadership?.waits;
@@ -141,7 +141,7 @@ describe('a call that comes back while the entry that passes it over is on its w
     const waiting = await wait(cluster, leader, 'w');
     await cluster.run(1_900);
     cluster.cancel(waiting.call);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const opening = (): boolean =>
       [...(cluster.replica(leader).context.leadership?.pending.values() ?? [])].some(
         ({ command }) => command.type === 'endCoolDown',
@@ -158,7 +158,7 @@ describe('a call that comes back while the entry that passes it over is on its w
     const first = await wait(cluster, leader, 'w1');
     const second = await wait(cluster, leader, 'w2');
     cluster.cancel(first.call);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     await cluster.run(5);
     cluster.call(leader, { type: 'release', lease: refOf(lease) });
     callAgain(cluster, leader, first, 5_000);

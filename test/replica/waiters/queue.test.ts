@@ -274,7 +274,7 @@ describe('a domain that is free with a queue', () => {
     const waiting = await wait(cluster, leader, 'w');
     cluster.cancel(waiting.call);
     await cluster.run(5);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const releasing = cluster.call(leader, { type: 'release', lease: { domain: lease.domain, token: lease.token } });
     await cluster.run(5);
     callAgain(cluster, leader, waiting);
@@ -293,7 +293,7 @@ describe('a domain that is free with a queue', () => {
     cluster.cancel(second.call);
     await cluster.run(5);
     await release(cluster, leader, lease);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const { domain, requestId } = first.acquire;
     cluster.call(leader, { type: 'withdraw', domain, requestId });
     callAgain(cluster, leader, first);
@@ -322,7 +322,7 @@ describe('a domain that is free with a queue', () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const first = await wait(cluster, leader, 'w1');
     const second = await wait(cluster, leader, 'w2');
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     // Decided while both are called for; when it is applied, the first has withdrawn: it is the second's turn.
     const { domain, requestId } = first.acquire;
     cluster.call(leader, { type: 'withdraw', domain, requestId });
@@ -373,7 +373,7 @@ describe('a leader of many waiters', () => {
     const held = await wait(cluster, leader, 'held', { ttlMs: 3_000 });
     const over = await wait(cluster, leader, 'over', { waitMs: 1_000 });
     const gone = await wait(cluster, followers[0], 'gone');
-    const { attachments } = cluster.replica(leader).context.leadership?.waits ?? {};
+    const { tracked: attachments } = cluster.replica(leader).context.leadership?.waits ?? {};
     const allLookedAt = (): never => {
       throw new Error('all waiters are looked at');
     };

@@ -63,7 +63,7 @@ describe('entries that are on their way together', () => {
   it('pass over those behind whom the earlier ones grant', async () => {
     const made = await mixed(3);
     const { cluster, leader, followers, held, gone, here } = made;
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     for (const lease of held) cluster.call(leader, { type: 'release', lease: refOf(lease) });
     await cluster.run(5);
     const ids = idsOf(gone);
@@ -82,7 +82,7 @@ describe('entries that are on their way together', () => {
     if (first === undefined || second === undefined || next === undefined) throw new Error('two are held');
     cluster.call(leader, { type: 'release', lease: refOf(first) });
     await grantOf(cluster, next.call);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     cluster.call(leader, { type: 'release', lease: refOf(second) });
     await cluster.run(5);
     expect(passedOver(made)).toEqual([idsOf(gone)]);
@@ -94,7 +94,7 @@ describe('entries that are on their way together', () => {
     const gone = await wait(cluster, leader, 'w2');
     const last = await wait(cluster, followers[0], 'w3');
     cluster.cancel(gone.call);
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     const { domain, requestId } = first.acquire;
     cluster.call(leader, { type: 'withdraw', domain, requestId });
     cluster.call(leader, { type: 'release', lease: refOf(lease) });

@@ -34,7 +34,7 @@ async function expectSteps(cluster: Scene['cluster'], known: () => number): Prom
 describe('a leader that finds many waiters', () => {
   /** Nobody calls for any of them any more. */
   async function left() {
-    const made = await scene({ options: { timedPerTick: PER_TICK, waiterGraceMs: GRACE_MS } });
+    const made = await scene({ options: { timersPerTick: PER_TICK, waiterGraceMs: GRACE_MS } });
     const { cluster, leader, followers } = made;
     const waiting: Waiting[] = [];
     const leases = [];
@@ -50,7 +50,7 @@ describe('a leader that finds many waiters', () => {
   it('begins to serve before it knows them, and gets to know so many in a tick at most', async () => {
     const made = await left();
     const { leadership } = await successor(made);
-    await expectSteps(made.cluster, () => leadership.waits.attachments.size);
+    await expectSteps(made.cluster, () => leadership.waits.tracked.size);
   });
 
   it('counts the grace of all from its start', async () => {
@@ -72,7 +72,7 @@ describe('a leader that finds many waiters', () => {
       throw new RangeError(`${COUNT} expected`);
     }
     callAgain(cluster, next, called);
-    const known = leadership.waits.attachments;
+    const known = leadership.waits.tracked;
     expect([known.has(called.acquire.requestId), known.has(silent.acquire.requestId)]).toEqual([false, false]);
     await release(cluster, next, first);
     expect((await grantOf(cluster, called.call)).holder).toBe(called.acquire.holder);
@@ -85,7 +85,7 @@ describe('a leader that finds many waiters', () => {
 
 describe('a leader that finds many cool-downs', () => {
   async function closed() {
-    const made = await scene({ options: { timedPerTick: PER_TICK } });
+    const made = await scene({ options: { timersPerTick: PER_TICK } });
     const { cluster, leader } = made;
     for (const domain of DOMAINS) {
       await granted(cluster, leader, acquireOf(domain, { ttlMs: 3_000, coolDownMs: COOL_MS, holder: 'gone' }));
@@ -98,7 +98,7 @@ describe('a leader that finds many cool-downs', () => {
   it('begins to serve before it times them, and times so many in a tick at most', async () => {
     const made = await closed();
     const { leadership } = await successor(made);
-    await expectSteps(made.cluster, () => leadership.cooling.size);
+    await expectSteps(made.cluster, () => leadership.coolDownTimers.size);
   });
 
   it('counts each in full from its start, and says so before it has its turn', async () => {
@@ -110,7 +110,7 @@ describe('a leader that finds many cool-downs', () => {
     if (last === undefined) throw new RangeError('nothing is closed');
     const refused = acquire(cluster, next, acquireOf(last));
     const told = await refused;
-    expect(leadership.cooling.has(last)).toBe(false);
+    expect(leadership.coolDownTimers.has(last)).toBe(false);
     expect(told).toMatchObject({ reason: 'cool_down', coolDownLeftMs: expect.closeTo(COOL_MS, -2) as number });
     await cluster.run(since + COOL_MS - cluster.now - 20);
     expect(lease.coolDowns.size).toBe(COUNT);

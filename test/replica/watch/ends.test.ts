@@ -11,7 +11,7 @@ describe('the end of a watch', () => {
     const [cutOff, other] = followers;
     const watch = cluster.watches.open(cutOff, '', 0);
     const fine = cluster.watches.open(other, '', 0);
-    cluster.cut(cutOff, leader, other);
+    cluster.partition(cutOff, leader, other);
     await cluster.until('the end', () => watch.failure !== undefined, 4_000);
     expect(watch.failure).toMatchObject({ reason: 'NO_LEADER', outcome: 'not-done' });
     const refused = cluster.watches.open(cutOff, '', 0);
@@ -30,7 +30,7 @@ describe('the end of a watch', () => {
     const { cluster, leader, followers } = await scene();
     const cutOff = cluster.watches.open(leader, '', 0);
     const there = followers.map((node) => cluster.watches.open(node, '', 0));
-    cluster.cut(leader, ...followers);
+    cluster.partition(leader, ...followers);
     await cluster.until('the end', () => cutOff.failure !== undefined, 6_000);
     expect(cutOff.failure?.reason).toBe('NO_LEADER');
     // The others have elected a new one.

@@ -58,7 +58,7 @@ const CHANGES: readonly Change[] = [
 
 function bytesOnTheWire(changes: readonly Change[]): number {
   const events = changes.map((change) => changeView(LAST, change));
-  return WATCH_METHOD.responseSerialize({ header: HEADER, news: { type: 'events', events } }).length;
+  return WATCH_METHOD.responseSerialize({ header: HEADER, update: { type: 'events', events } }).length;
 }
 
 describe('the bytes of a change', () => {

@@ -2,17 +2,17 @@ import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
 import { WATCH_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { createWatching } from '../../../src/replica/watch/state.js';
+import { createWatchState } from '../../../src/replica/watch/state.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
-import { changesSeen, inWords, type MemoryWatch, seenUpTo } from '../../support/memory-watches.js';
-import { acquireOf, answerOf, granted, others, release } from '../helpers.js';
+import { changesSeen, describeChange, type MemoryWatch, seenUpTo } from '../../support/memory-watches.js';
+import { acquireOf, responseOf, granted, others, release } from '../helpers.js';
 import { heldScene, scene, TTL_MS, wait } from '../waiters/kit.js';
 import { historyOf } from './kit.js';
 
 const LONG = { ttlMs: TTL_MS } as const;
 
 function words(watch: MemoryWatch): string[] {
-  return changesSeen(watch).map(inWords);
+  return changesSeen(watch).map(describeChange);
 }
 
 function applied(cluster: MemoryCluster, node: string): number {
@@ -105,11 +105,11 @@ describe('a watch', () => {
     expect(expected.length).toBeGreaterThanOrEqual(60);
     for (const watch of watches) {
       expect(words(watch)).toEqual(expected);
-      for (const { header, news } of watch.messages) {
+      for (const { header, update } of watch.messages) {
         expect(header.node).toBe(watch.node);
         expect(header.leader).toBe(leader);
-        if (news.type === 'events')
-          for (const event of news.events) expect(event.revision <= header.revision).toBe(true);
+        if (update.type === 'events')
+          for (const event of update.events) expect(event.revision <= header.revision).toBe(true);
       }
     }
   });
@@ -121,7 +121,7 @@ describe('progress', () => {
     const watch = cluster.watches.open(leader, 'quiet/', 0);
     await cluster.until('the first mark', () => watch.messages.length === 1);
     const first = watch.messages[0];
-    expect(first?.news).toEqual({ type: 'progress' });
+    expect(first?.update).toEqual({ type: 'progress' });
     expect(first?.header.revision).toBe(applied(cluster, leader));
     for (let round = 1; round <= 3; round++) {
       const lease = await granted(cluster, leader, acquireOf('other', LONG));
@@ -185,16 +185,16 @@ describe('a start in the past', () => {
     for (let i = 0; i < 30; i++) await granted(cluster, leader, acquireOf(`d${i}`, LONG));
     const watch = cluster.watches.open(leader, '', start);
     await cluster.until('an answer', () => watch.messages.length === 1);
-    const news = watch.messages[0]?.news;
-    if (news?.type !== 'compacted') throw new Error(`not compacted: ${JSON.stringify(news)}`);
-    expect(news.oldest).toBeGreaterThan(start);
-    const again = cluster.watches.open(leader, '', news.oldest);
+    const update = watch.messages[0]?.update;
+    if (update?.type !== 'compacted') throw new Error(`not compacted: ${JSON.stringify(update)}`);
+    expect(update.oldest).toBeGreaterThan(start);
+    const again = cluster.watches.open(leader, '', update.oldest);
     await untilKnown(cluster, again);
-    expect(words(again)).toEqual(historyOf(cluster, leader, '', news.oldest));
+    expect(words(again)).toEqual(historyOf(cluster, leader, '', update.oldest));
     expect(words(again).length).toBeGreaterThan(3);
-    const older = cluster.watches.open(leader, '', news.oldest - 1);
+    const older = cluster.watches.open(leader, '', update.oldest - 1);
     await cluster.until('an answer', () => older.messages.length === 1);
-    expect(older.messages[0]?.news.type).toBe('compacted');
+    expect(older.messages[0]?.update.type).toBe('compacted');
   });
 
   it('before a restart of the node is compacted unless the node has applied it since', async () => {
@@ -209,12 +209,12 @@ describe('a start in the past', () => {
     await cluster.until('it to follow', () => cluster.replica(leader).context.raft.leader !== undefined);
     const watch = cluster.watches.open(leader, '', start);
     await cluster.until('an answer', () => watch.messages.length === 1);
-    expect(watch.messages[0]?.news.type).toBe('compacted');
+    expect(watch.messages[0]?.update.type).toBe('compacted');
   });
 });
 
 describe('a snapshot that is installed', () => {
-  const EAGER = { cutMs: 50, cutBytes: 500, logKeepBytes: 500 };
+  const EAGER = { snapshotAfterMs: 50, snapshotAfterBytes: 500, logKeepBytes: 500 };
 
   it('ends the watches of its node as compacted: nobody knows what changed in between', async () => {
     const { cluster, leader, followers } = await scene({ options: EAGER });
@@ -223,17 +223,17 @@ describe('a snapshot that is installed', () => {
     const deaf = cluster.watches.open(away, 'nothing/', 0);
     const ahead = cluster.watches.open(away, '', applied(cluster, leader) + 100);
     await cluster.until('the first marks', () => watch.messages.length === 1 && deaf.messages.length === 1);
-    cluster.cut(away, leader, other);
+    cluster.partition(away, leader, other);
     // Shorter than an election time-out, so that the watches stay open.
     for (let i = 0; i < 60; i++) void cluster.call(leader, acquireOf(`d${i}`, LONG));
     await cluster.run(200);
-    expect(cluster.replica(leader).context.raft.log.anchor.index).toBeGreaterThan(20);
+    expect(cluster.replica(leader).context.raft.log.compactionPoint.index).toBeGreaterThan(20);
     cluster.heal();
     const installed = 'installed a snapshot';
     await cluster.until('a snapshot', () => cluster.node(away).logs.some(({ message }) => message === installed));
     await cluster.until('both ends', () => [watch, deaf].every((each) => each.messages.length === 2));
     const oldest = cluster.replica(away).context.watching.ring.oldest;
-    for (const each of [watch, deaf]) expect(each.messages[1]?.news).toEqual({ type: 'compacted', oldest });
+    for (const each of [watch, deaf]) expect(each.messages[1]?.update).toEqual({ type: 'compacted', oldest });
     expect(ahead.messages).toEqual([]);
     for (let i = 100; i < 150; i++) await granted(cluster, leader, acquireOf(`d${i}`, LONG));
     await cluster.until('what lay ahead', () => changesSeen(ahead).length > 0);
@@ -263,7 +263,7 @@ describe('a slow watcher', () => {
     for (const value of Object.values(watchers.get(slow.id) ?? {})) expect(typeof value).not.toBe('object');
     cluster.watches.read(slow, true);
     await cluster.until('the answer', () => slow.messages.length === 2);
-    expect(slow.messages[1]?.news).toEqual({ type: 'compacted', oldest: ring.oldest });
+    expect(slow.messages[1]?.update).toEqual({ type: 'compacted', oldest: ring.oldest });
   });
 
   it('that has not fallen out of the ring gets what it missed, in batches of bounded size', async () => {
@@ -276,7 +276,7 @@ describe('a slow watcher', () => {
     cluster.watches.read(slow, true);
     await untilKnown(cluster, slow);
     expect(words(slow)).toEqual(historyOf(cluster, leader, 'd'));
-    const sizes = slow.messages.flatMap(({ news }) => (news.type === 'events' ? [news.events.length] : []));
+    const sizes = slow.messages.flatMap(({ update }) => (update.type === 'events' ? [update.events.length] : []));
     expect(sizes.length).toBeGreaterThan(5);
     // About 110 bytes each.
     expect(Math.max(...sizes)).toBeLessThanOrEqual(20);
@@ -314,7 +314,7 @@ describe('a revision with more changes than a message may have', () => {
     const [large] = [...counts].sort(([, a], [, b]) => b - a);
     if (large === undefined || large[1] < 20) throw new Error('the leases did not expire together');
     const parts = seen.messages.filter(
-      ({ news }) => news.type === 'events' && news.events.some(({ revision }) => revision === large[0]),
+      ({ update }) => update.type === 'events' && update.events.some(({ revision }) => revision === large[0]),
     );
     expect(parts.length).toBeGreaterThan(2);
     expect(parts.slice(0, -1).every(({ header }) => header.revision === large[0] - 1)).toBe(true);
@@ -333,8 +333,8 @@ describe('limits of watches', () => {
   it('by which what was gathered could exceed a message are refused', () => {
     const applied = 7 as Revision;
     const limits = { ...WATCH_LIMITS, batchBytes: 1_000, messageBytes: 999 };
-    expect(() => createWatching(applied, limits)).toThrow('a batch of 1000 bytes does not fit into a message of 999');
-    expect(createWatching(applied, { ...limits, messageBytes: 1_000 }).ring.oldest).toBe(8);
+    expect(() => createWatchState(applied, limits)).toThrow('a batch of 1000 bytes does not fit into a message of 999');
+    expect(createWatchState(applied, { ...limits, messageBytes: 1_000 }).ring.oldest).toBe(8);
   });
 });
 
@@ -349,7 +349,7 @@ describe('List, then watch', () => {
     const result = await cluster.answered(
       cluster.call(node, { type: 'list', prefix: '', pageSize: 1_000, after: '', freshness: 'linearizable' }),
     );
-    const answer = answerOf(result);
+    const answer = responseOf(result);
     if (answer.type !== 'list' || result.type !== 'answer') throw new Error('no list');
     await load(10, 20);
     const watch = cluster.watches.open(node, '', result.revision + 1);

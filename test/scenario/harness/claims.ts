@@ -1,16 +1,16 @@
 /** A claim is the assertion in an `expect` line. Raft and lease scenarios share these types. */
 
 /** Whether a claim holds, and the actual value for the failure message. */
-export interface Finding {
+export interface ClaimResult {
   readonly holds: boolean;
   readonly found: string;
 }
 
 /** Evaluates one kind of claim against a world. */
-export type Claim<W> = (world: W, words: readonly string[]) => Finding;
+export type Claim<W> = (world: W, words: readonly string[]) => ClaimResult;
 
 /** Returns undefined if the claim holds, and otherwise the failure message. A leading `not` negates the claim. */
-export function judgeClaim<W>(
+export function checkClaim<W>(
   claims: Readonly<Record<string, Claim<W>>>,
   world: W,
   words: readonly string[],

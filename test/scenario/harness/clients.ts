@@ -33,7 +33,7 @@ export class Clients {
   readonly operations = new Map<string, Operation>();
   readonly #invariants: Invariants;
   readonly #print: (line: string) => void;
-  #asking: Operation | undefined;
+  #starting: Operation | undefined;
 
   constructor(invariants: Invariants, print: (line: string) => void) {
     this.#invariants = invariants;
@@ -41,7 +41,7 @@ export class Clients {
   }
 
   /** Starts an operation by giving `input` to `node`. */
-  ask(name: string, kind: Operation['kind'], node: SimNode, input: Input = { type: 'confirm' }): void {
+  start(name: string, kind: Operation['kind'], node: SimNode, input: Input = { type: 'confirm' }): void {
     if (this.operations.has(name)) throw new Error(`an operation named ${name} already exists`);
     const { raft } = node.up();
     const operation: Operation = {
@@ -58,61 +58,61 @@ export class Clients {
       sees: undefined,
     };
     this.operations.set(name, operation);
-    this.#asking = operation;
+    this.#starting = operation;
     node.input(input);
-    this.#asking = undefined;
+    this.#starting = undefined;
     if (operation.outcome === 'pending' && operation.index === 0 && operation.round === 0) {
       throw new Error(`${node.name} neither accepted nor rejected ${name}`);
     }
   }
 
   /** Handles an effect of `node` that may concern its clients. */
-  answered(node: SimNode, effect: Effect): void {
-    const asking = this.#asking?.node === node ? this.#asking : undefined;
-    if (effect.type === 'proposed' && asking !== undefined) asking.index = effect.index;
-    if (effect.type === 'pendingRound' && asking !== undefined) asking.round = effect.round;
+  handleEffect(node: SimNode, effect: Effect): void {
+    const starting = this.#starting?.node === node ? this.#starting : undefined;
+    if (effect.type === 'proposed' && starting !== undefined) starting.index = effect.index;
+    if (effect.type === 'pendingRound' && starting !== undefined) starting.round = effect.round;
     if (effect.type === 'rejected') {
-      if (asking === undefined) this.#print(`${node.name} refuses: ${effect.reason}`);
-      else this.#end(asking, `refused ${effect.reason}`);
+      if (starting === undefined) this.#print(`${node.name} refuses: ${effect.reason}`);
+      else this.#end(starting, `refused ${effect.reason}`);
     }
     if (effect.type === 'roleChanged') {
       // A node that has stepped down, or leads a new term, never responds to operations that it accepted earlier.
       const term = view.isLeader(node.up().raft) ? node.view().term : undefined;
-      for (const operation of this.#open(node)) if (operation.term !== term) this.#end(operation, 'unknown');
+      for (const operation of this.#pendingAt(node)) if (operation.term !== term) this.#end(operation, 'unknown');
     }
     if (effect.type === 'confirmed') {
       this.#print(`${node.name} confirms round ${effect.round}`);
-      for (const operation of this.#open(node)) {
+      for (const operation of this.#pendingAt(node)) {
         if (operation.round > 0 && operation.round <= effect.round) operation.confirmed = true;
         if (operation.kind === 'renew' && operation.confirmed) this.#end(operation, 'acked');
       }
-      this.#answerReads(node);
+      this.#completeReads(node);
     }
   }
 
   /** Completes the operations that waited for `node` to apply `entry`. */
   applied(node: SimNode, entry: Entry): void {
-    for (const operation of this.#open(node)) {
+    for (const operation of this.#pendingAt(node)) {
       if (operation.kind === 'read' || operation.index !== entry.index) continue;
       this.#end(operation, operation.term === entry.term ? 'acked' : 'unknown');
     }
-    this.#answerReads(node);
+    this.#completeReads(node);
   }
 
   /** Ends the pending operations of a crashed node as `unknown`. */
   stopped(node: SimNode): void {
-    for (const operation of this.#open(node)) this.#end(operation, 'unknown');
+    for (const operation of this.#pendingAt(node)) this.#end(operation, 'unknown');
   }
 
-  #open(node: SimNode): Operation[] {
+  #pendingAt(node: SimNode): Operation[] {
     return [...this.operations.values()].filter(
       (o) => o.node === node && o.run === node.run && o.outcome === 'pending',
     );
   }
 
-  #answerReads(node: SimNode): void {
+  #completeReads(node: SimNode): void {
     const { state, appliedIndex } = node.up();
-    for (const operation of this.#open(node)) {
+    for (const operation of this.#pendingAt(node)) {
       if (operation.kind !== 'read' || !operation.confirmed || appliedIndex < operation.index) continue;
       operation.sees = state;
       this.#end(operation, 'acked');
@@ -124,6 +124,6 @@ export class Clients {
     const { kind, name, sees, mustSee } = operation;
     this.#print(`${kind} ${name} ${outcome}${sees === undefined ? '' : ` sees [${sees.join(' ')}]`}`);
     if (outcome === 'acked' && kind === 'put') this.#invariants.acknowledged(name);
-    if (outcome === 'acked' && kind === 'read') this.#invariants.readAnswered(name, mustSee, sees ?? []);
+    if (outcome === 'acked' && kind === 'read') this.#invariants.checkRead(name, mustSee, sees ?? []);
   }
 }

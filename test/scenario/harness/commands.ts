@@ -39,7 +39,7 @@ function configurationIn(words: readonly string[]): string {
 }
 
 /** Returns the node named by `at B`, or else the leader. */
-function asked(world: RaftWorld, words: readonly string[]): SimNode {
+function targetNode(world: RaftWorld, words: readonly string[]): SimNode {
   const at = after(words, 'at');
   const node = at === undefined ? world.leader() : world.node(at);
   if (node === undefined) throw new Error('there is no leader: name a member with "at"');
@@ -65,7 +65,7 @@ function campaign(world: RaftWorld, node: SimNode): void {
 function elect(world: RaftWorld, words: readonly string[]): void {
   const node = world.node(first(words, 'the member'));
   const others = world.runningNodes().filter((other) => other !== node && !view.isLeader(other.up().raft));
-  for (const other of others) while (other.quiet < world.settings.electionMinTicks) world.tick(other);
+  for (const other of others) while (other.ticksSinceLeader < world.settings.electionMinTicks) world.tick(other);
   campaign(world, node);
 }
 
@@ -111,7 +111,7 @@ function forged(world: RaftWorld, words: readonly string[]): Message {
       return {
         ...envelope,
         type: 'installSnapshot',
-        meta: world.node(from.node).disk.image.cut.meta,
+        meta: world.node(from.node).disk.image.snapshot.meta,
         request: Number(after(words, 'request') ?? 1),
       };
     case 'TN':
@@ -152,21 +152,21 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     const only = after(words, 'onlyInTerm');
     const name = first(words, 'the command');
     const term = only === undefined ? {} : { onlyInTerm: Number(only) };
-    world.clients.ask(name, 'put', asked(world, words), { type: 'propose', payload: payloadOf(name), ...term });
+    world.clients.start(name, 'put', targetNode(world, words), { type: 'propose', payload: payloadOf(name), ...term });
   },
   /** Changes the membership. New members are started with an empty disk. */
   conf: (world, words) => {
-    const node = asked(world, words);
+    const node = targetNode(world, words);
     const change = words.filter((word, at) => word !== 'at' && words[at - 1] !== 'at').join('');
     const to = parseChange(view.membershipOf(node.up().raft).configuration, change);
     for (const each of [...to.voters, ...to.learners]) if (!world.nodes.has(each.node)) world.join(each);
-    world.clients.ask(change, 'conf', node, { type: 'reconfigure', to });
+    world.clients.start(change, 'conf', node, { type: 'reconfigure', to });
   },
   read: (world, words) => {
-    world.clients.ask(first(words, 'the name'), 'read', asked(world, words));
+    world.clients.start(first(words, 'the name'), 'read', targetNode(world, words));
   },
   renew: (world, words) => {
-    world.clients.ask(first(words, 'the name'), 'renew', asked(world, words));
+    world.clients.start(first(words, 'the name'), 'renew', targetNode(world, words));
   },
   // Network
   ...NETWORK_COMMANDS,
@@ -177,7 +177,10 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       return;
     }
     const message = forged(world, words);
-    world.send(message, message.type === 'installSnapshot' ? world.node(message.from.node).disk.image.cut : undefined);
+    world.send(
+      message,
+      message.type === 'installSnapshot' ? world.node(message.from.node).disk.image.snapshot : undefined,
+    );
   },
   unreachable: (world, words) => {
     const [at = '', to = ''] = words;
@@ -205,7 +208,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   },
   transfer: (world, words) => {
     const [to = ''] = words;
-    asked(world, words).input({
+    targetNode(world, words).input({
       type: 'transfer',
       to: to === 'any' ? undefined : (world.nodes.get(to)?.member ?? member(to)),
     });

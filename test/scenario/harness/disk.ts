@@ -5,7 +5,7 @@ import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../../.
 export type AppliedState = readonly string[];
 
 /** The state at one applied index. */
-export interface Cut {
+export interface Snapshot {
   readonly meta: SnapshotMeta;
   readonly state: AppliedState;
 }
@@ -13,43 +13,43 @@ export interface Cut {
 /** The durable contents of a disk. */
 export interface Image {
   readonly hard: HardState;
-  readonly anchor: Position;
+  readonly compactionPoint: Position;
   readonly entries: readonly Entry[];
-  readonly cut: Cut;
+  readonly snapshot: Snapshot;
 }
 
 /** One queued write. `staged` is the snapshot that a log write installs. */
-export type Pending =
-  | { readonly type: 'log'; readonly write: LogWrite; readonly staged: Cut | undefined }
-  | { readonly type: 'cut'; readonly cut: Cut };
+export type PendingWrite =
+  | { readonly type: 'log'; readonly write: LogWrite; readonly staged: Snapshot | undefined }
+  | { readonly type: 'saveSnapshot'; readonly snapshot: Snapshot };
 
 /** Returns `image` after `pending` has reached the disk. Throws if the write does not fit the image. */
-function applyPending(image: Image, pending: Pending): Image {
-  if (pending.type === 'cut') return { ...image, cut: pending.cut };
+function applyPending(image: Image, pending: PendingWrite): Image {
+  if (pending.type === 'saveSnapshot') return { ...image, snapshot: pending.snapshot };
   const { write, staged } = pending;
-  let { anchor, entries, cut } = image;
+  let { compactionPoint, entries, snapshot } = image;
   if (write.install !== undefined) {
     if (staged === undefined) throw new Error(`write ${write.seq} installs a snapshot that was not staged`);
-    cut = staged;
-    anchor = { index: write.install.index, term: write.install.term };
+    snapshot = staged;
+    compactionPoint = { index: write.install.index, term: write.install.term };
     entries = [];
   }
-  const { cutFrom } = write;
-  if (cutFrom !== undefined) entries = entries.filter((entry) => entry.index < cutFrom);
-  let next = (entries.at(-1)?.index ?? anchor.index) + 1;
+  const { truncateFrom } = write;
+  if (truncateFrom !== undefined) entries = entries.filter((entry) => entry.index < truncateFrom);
+  let next = (entries.at(-1)?.index ?? compactionPoint.index) + 1;
   for (const entry of write.entries) {
     if (entry.index !== next) {
       throw new Error(`write ${write.seq} leaves a gap: expected entry ${next}, found ${entry.index}`);
     }
     next++;
   }
-  return { hard: write.hard, anchor, entries: [...entries, ...write.entries], cut };
+  return { hard: write.hard, compactionPoint, entries: [...entries, ...write.entries], snapshot };
 }
 
 /** A member's disk: the durable image, and the writes that are not synced yet. A power loss drops those writes. */
 export class Disk {
   image: Image;
-  readonly pending: Pending[] = [];
+  readonly pending: PendingWrite[] = [];
   stalled = false;
   /** Makes the next sync fail. The process then exits, because a failed sync is never retried. */
   failing = false;
@@ -59,7 +59,7 @@ export class Disk {
   }
 
   /** Makes the oldest pending write durable and returns it. */
-  sync(): Pending | undefined {
+  sync(): PendingWrite | undefined {
     const done = this.pending.shift();
     if (done !== undefined) this.image = applyPending(this.image, done);
     return done;
@@ -74,15 +74,15 @@ export class Disk {
   /** Drops the entries up to and including `index`, which the durable snapshot must cover. */
   compact(index: number): void {
     const entry = this.image.entries.find((candidate) => candidate.index === index);
-    if (entry === undefined || index > this.image.cut.meta.index) {
-      throw new Error(`cannot compact to ${index}: the durable snapshot is at ${this.image.cut.meta.index}`);
+    if (entry === undefined || index > this.image.snapshot.meta.index) {
+      throw new Error(`cannot compact to ${index}: the durable snapshot is at ${this.image.snapshot.meta.index}`);
     }
     const entries = this.image.entries.filter((candidate) => candidate.index > index);
-    this.image = { ...this.image, anchor: { index, term: entry.term }, entries };
+    this.image = { ...this.image, compactionPoint: { index, term: entry.term }, entries };
   }
 
   /** Index of the last durable entry. */
   get last(): number {
-    return this.image.entries.at(-1)?.index ?? this.image.anchor.index;
+    return this.image.entries.at(-1)?.index ?? this.image.compactionPoint.index;
   }
 }

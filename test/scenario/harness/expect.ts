@@ -1,12 +1,12 @@
 /** The claims of a Raft scenario. Each also returns the actual value, for the failure message. */
 import * as view from '../../../src/raft/view.js';
-import type { Claim, Finding } from './claims.js';
+import type { Claim, ClaimResult } from './claims.js';
 import { matches, parsePattern } from './network.js';
 import type { RaftWorld } from './raft-world.js';
 import { logText, memberText } from './text.js';
 
 /** Compares `found` with the words, which have the form `5`, `= 5`, `>= 5` or `<= 5`. */
-function number(found: number, words: readonly string[]): Finding {
+function number(found: number, words: readonly string[]): ClaimResult {
   const [operator = '=', value] = words.length === 1 ? ['=', ...words] : words;
   const claimed = Number(value);
   if (!Number.isInteger(claimed)) throw new Error(`not a number: ${value}`);
@@ -15,19 +15,19 @@ function number(found: number, words: readonly string[]): Finding {
   return { holds: orders[operator as keyof typeof orders], found: String(found) };
 }
 
-function text(found: string, words: readonly string[]): Finding {
+function text(found: string, words: readonly string[]): ClaimResult {
   const claimed = words.join(' ');
   return { holds: found === claimed, found };
 }
 
-function outcome(world: RaftWorld, name: string, claimed: string): Finding {
+function outcome(world: RaftWorld, name: string, claimed: string): ClaimResult {
   const operation = world.clients.operations.get(name);
   if (operation === undefined) throw new Error(`unknown operation ${name}`);
   const found = operation.outcome;
   return { holds: found === claimed || found.startsWith(`${claimed} `), found };
 }
 
-function sent(world: RaftWorld, words: readonly string[], from: number): Finding {
+function sent(world: RaftWorld, words: readonly string[], from: number): ClaimResult {
   const pattern = parsePattern(words);
   const found = world.network.sent.slice(from).filter((packet) => matches(pattern, packet));
   return { holds: found.length > 0, found: found.length === 0 ? 'not sent' : `sent ${found.length} times` };
@@ -58,7 +58,7 @@ export const RAFT_CLAIMS: Readonly<Record<string, Claim<RaftWorld>>> = {
   last: (world, [name = '', ...words]) => number(world.node(name).view().last, words),
   log: (world, [name = '', ...words]) => {
     const node = world.node(name).view();
-    return text(logText(node.entries(node.anchor.index, node.last)), words);
+    return text(logText(node.entries(node.compactionPoint.index, node.last)), words);
   },
   /** `disk B [1 1:x]`: the durable log. */
   disk: (world, [name = '', ...words]) => text(logText(world.node(name).disk.image.entries), words),
@@ -75,7 +75,7 @@ export const RAFT_CLAIMS: Readonly<Record<string, Claim<RaftWorld>>> = {
   proved: (world, [link = '', ...words]) => {
     const { message } = world.network.last(parsePattern([link, 'AEr']));
     return number(
-      message.type === 'appendReply' && message.result.type === 'proved' ? message.result.index : -1,
+      message.type === 'appendReply' && message.result.type === 'matched' ? message.result.index : -1,
       words,
     );
   },

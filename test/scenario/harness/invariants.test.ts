@@ -19,8 +19,8 @@ function view(name: string, log: string, more: Partial<NodeView> = {}): NodeView
     applied: 0,
     stable: 0,
     last,
-    anchor: { index: 0, term: 0 },
-    cut: 0,
+    compactionPoint: { index: 0, term: 0 },
+    snapshotIndex: 0,
     configurationsSince: () => [THREE],
     entries: (from, to) => entries.slice(from, to),
     termAt: (index) => (index === 0 ? 0 : entries[index - 1]?.term),
@@ -32,14 +32,20 @@ function view(name: string, log: string, more: Partial<NodeView> = {}): NodeView
 function disk(name: string, log: string, term = 1, vote?: string): DiskView {
   const entries = parseLog(log, 0);
   const hard = { term, vote: vote === undefined ? undefined : member(vote) };
-  return { member: member(name), hard, last: entries.length, cut: 0, termAt: (index) => entries[index - 1]?.term };
+  return {
+    member: member(name),
+    hard,
+    last: entries.length,
+    snapshotIndex: 0,
+    termAt: (index) => entries[index - 1]?.term,
+  };
 }
 
 /** Returns the codes of the violations in a sequence of observations. */
 function codes(...steps: { views: NodeView[]; disks?: DiskView[] }[]): string[] {
   const invariants = new Invariants();
   for (const { views, disks = [] } of steps) invariants.observe(views, disks);
-  return [...new Set(invariants.faults.map((fault) => fault.split(':')[0] ?? ''))];
+  return [...new Set(invariants.violations.map((violation) => violation.split(':')[0] ?? ''))];
 }
 
 const leader = { role: 'leader' } as const;
@@ -64,12 +70,12 @@ describe('invariants', () => {
     };
     const invariants = new Invariants();
     invariants.sent(grant('A'), disk('B', '[]', 1, 'A'), view('B', '[]'));
-    expect(invariants.faults).toEqual([]);
+    expect(invariants.violations).toEqual([]);
     invariants.sent(grant('C'), disk('B', '[]', 1, 'C'), view('B', '[]'));
-    expect(invariants.faults).toEqual(['ES: B votes twice in term 1']);
+    expect(invariants.violations).toEqual(['ES: B votes twice in term 1']);
     const early = new Invariants();
     early.sent(grant('A'), disk('B', '[]', 0), view('B', '[]'));
-    expect(early.faults).toEqual(['SYNC: B sends its vote in term 1 before it is durable']);
+    expect(early.violations).toEqual(['SYNC: B sends its vote in term 1 before it is durable']);
   });
 
   it('SYNC: an entry acknowledged, or taken for stable, before it is durable', () => {
@@ -83,8 +89,8 @@ describe('invariants', () => {
       durable: 0,
       diskLow: false,
     } as const;
-    invariants.sent({ ...base, result: { type: 'proved', index: 2 } }, disk('B', '[1]'), view('B', '[1 1:x]'));
-    expect(invariants.faults).toEqual(['SYNC: B acknowledges 2 in term 1 before it is durable']);
+    invariants.sent({ ...base, result: { type: 'matched', index: 2 } }, disk('B', '[1]'), view('B', '[1 1:x]'));
+    expect(invariants.violations).toEqual(['SYNC: B acknowledges 2 in term 1 before it is durable']);
     expect(codes({ views: [view('B', '[1 1:x]', { stable: 2 })], disks: [disk('B', '[1]')] })).toEqual(['SYNC']);
   });
 
@@ -114,8 +120,8 @@ describe('invariants', () => {
     const beside = (rival: DiskView) => codes({ views, disks: [disk('A', '[1 1:x]'), disk('B', '[1 1:x]'), rival] });
     const compacted = { ...disk('C', '[1 1:x 2]'), termAt: (index: number) => (index === 3 ? 2 : undefined) };
     expect(beside(disk('C', '[1]', 2))).toEqual([]);
-    expect(beside({ ...compacted, cut: 2 })).toEqual([]);
-    expect(beside({ ...disk('C', '[1 2 2]'), cut: 1 })).toEqual(['LC']);
+    expect(beside({ ...compacted, snapshotIndex: 2 })).toEqual([]);
+    expect(beside({ ...disk('C', '[1 2 2]'), snapshotIndex: 1 })).toEqual(['LC']);
   });
 
   it.each([
@@ -134,7 +140,7 @@ describe('invariants', () => {
     const invariants = new Invariants();
     invariants.observe([view('A', log, { commit: 2, entries: () => entries })], [disk('A', log), disk('B', log)]);
     invariants.saved(member('A'), { index: 2, term: 1, configuration: parseConfiguration(text), configurationIndex });
-    expect(invariants.faults.map((fault) => fault.split(':')[0])).toEqual(expected);
+    expect(invariants.violations.map((violation) => violation.split(':')[0])).toEqual(expected);
   });
 
   it('SMS: another entry committed or applied at one index, one skipped', () => {
@@ -146,10 +152,10 @@ describe('invariants', () => {
     const [, x, y] = parseLog('[1 2:z 2:y]', 0);
     if (x === undefined || y === undefined) throw new Error('two entries were expected');
     invariants.applied(member('B'), 1, x);
-    expect(invariants.faults).toEqual(['SMS: B applies an entry at 2 that is not the committed one']);
+    expect(invariants.violations).toEqual(['SMS: B applies an entry at 2 that is not the committed one']);
     invariants.restored(member('C'), 1, 1);
     invariants.applied(member('C'), 1, y);
-    expect(invariants.faults.at(-1)).toBe('SMS: C applies 3 after 1');
+    expect(invariants.violations.at(-1)).toBe('SMS: C applies 3 after 1');
   });
 
   it('CQ: committed without a majority of each voter set; SYNC: counted but not durable', () => {
@@ -160,8 +166,8 @@ describe('invariants', () => {
     expect(codes({ views: [view('A', '[1]', { commit: 1, configurationsSince: () => [joint] })], disks: old })).toEqual(
       ['CQ'],
     );
-    const counting = view('A', '[1]', { ...leader, matches: [{ member: member('B'), match: 1 }] });
-    expect(codes({ views: [counting], disks: some })).toEqual(['SYNC']);
+    const semaphore = view('A', '[1]', { ...leader, matches: [{ member: member('B'), match: 1 }] });
+    expect(codes({ views: [semaphore], disks: some })).toEqual(['SYNC']);
   });
 
   it('CQ: a configuration committed without its own majorities, whichever configuration follows it', () => {
@@ -187,7 +193,7 @@ describe('invariants', () => {
     const invariants = new Invariants();
     invariants.restored(member('A'), 1, 5);
     invariants.restored(member('A'), 1, 3);
-    expect(invariants.faults).toEqual(['MONO: A: applied 5 restored to 3']);
+    expect(invariants.violations).toEqual(['MONO: A: applied 5 restored to 3']);
   });
 
   it('ORDER: applied above commit, stable above the end', () => {
@@ -201,10 +207,10 @@ describe('invariants', () => {
     invariants.acknowledged('x');
     const mustSee = invariants.acknowledgedSoFar();
     invariants.acknowledged('y');
-    invariants.readAnswered('r', mustSee, ['x']);
-    expect(invariants.faults).toEqual([]);
-    invariants.readAnswered('r', mustSee, ['y']);
-    expect(invariants.faults).toEqual(['LIN: read r does not see x']);
+    invariants.checkRead('r', mustSee, ['x']);
+    expect(invariants.violations).toEqual([]);
+    invariants.checkRead('r', mustSee, ['y']);
+    expect(invariants.violations).toEqual(['LIN: read r does not see x']);
   });
 
   it('ONCE and LEASE: one request with two tokens; a lower token after a higher one was returned', () => {
@@ -214,10 +220,10 @@ describe('invariants', () => {
     // This request was sent before the higher token was returned, so its response is only late.
     oracle.granted('r2', 'd', 9, 4, 10);
     oracle.granted('r3', 'd', 7, 6, 11);
-    expect(oracle.faults).toEqual([]);
+    expect(oracle.violations).toEqual([]);
     oracle.granted('r4', 'd', 8, 12, 13);
     oracle.granted('r1', 'd', 10, 14, 15);
-    expect(oracle.faults).toEqual([
+    expect(oracle.violations).toEqual([
       'LEASE: an acquire of d is granted 8 after 9 was returned',
       'ONCE: request r1 was granted 5 and 10',
     ]);

@@ -22,9 +22,9 @@ export interface NodeView {
   readonly stable: number;
   readonly last: number;
   /** The position just before the first retained entry. */
-  readonly anchor: Position;
+  readonly compactionPoint: Position;
   /** The index of the latest durable snapshot, or of the snapshot being installed. */
-  readonly cut: number;
+  readonly snapshotIndex: number;
   /** Returns the configurations that the member has used since its log ended at `index`, oldest first. */
   readonly configurationsSince: (index: number) => readonly Configuration[];
   /** Returns log entries. Both bounds must be at or above the compaction point. */
@@ -41,12 +41,12 @@ export interface DiskView {
   readonly hard: HardState;
   readonly last: number;
   /** The last index that the durable snapshot covers. */
-  readonly cut: number;
+  readonly snapshotIndex: number;
   /** Returns the term of the durable entry, or undefined if the entry is missing or compacted. */
   readonly termAt: (index: number) => number | undefined;
 }
 
-interface Seen {
+interface LastObservation {
   readonly run: number;
   readonly role: string;
   readonly term: number;
@@ -60,7 +60,7 @@ interface Seen {
 const KEYS = new Map<string, { readonly directory: string; readonly key: string }>();
 
 /** An entry and the term of the preceding entry. */
-interface Placed {
+interface LinkedEntry {
   readonly entry: Entry;
   readonly previous: number;
 }
@@ -87,7 +87,7 @@ function sameContent(left: Entry, right: Entry): boolean {
 }
 
 function holds(disk: DiskView | undefined, index: number, term: number | undefined): boolean {
-  return disk !== undefined && (disk.termAt(index) === term || disk.cut >= index);
+  return disk !== undefined && (disk.termAt(index) === term || disk.snapshotIndex >= index);
 }
 
 /**
@@ -98,13 +98,13 @@ function holds(disk: DiskView | undefined, index: number, term: number | undefin
  * Violations collect in {@link Invariants.violations}. Each starts with its code.
  */
 export class Invariants {
-  readonly faults: string[] = [];
+  readonly violations: string[] = [];
   readonly #leaders = new Map<number, { readonly key: string; readonly run: number; checked: number }>();
   /** The highest term in which a leader was observed. */
-  #greatest = 0;
-  readonly #seen = new Map<string, Seen>();
+  #highestLeaderTerm = 0;
+  readonly #seen = new Map<string, LastObservation>();
   /** By term, then by index. */
-  readonly #entries = new Map<number, Map<number, Placed>>();
+  readonly #entries = new Map<number, Map<number, LinkedEntry>>();
   readonly #committed = new Map<number, { readonly entry: Entry; readonly inTerm: number }>();
   #commit = 0;
   /** The applied index of each member's latest run. */
@@ -112,8 +112,8 @@ export class Invariants {
   readonly #votes = new Map<string, string>();
   readonly #acked: string[] = [];
 
-  #fault(code: string, text: string): void {
-    this.faults.push(`${code}: ${text}`);
+  #report(code: string, text: string): void {
+    this.violations.push(`${code}: ${text}`);
   }
 
   /** Checks all running members and all disks. Call it after every step. */
@@ -136,29 +136,29 @@ export class Invariants {
     const same = seen?.run === view.run ? seen : undefined;
     const kept = same !== undefined && view.termAt(same.last.index) === same.last.term;
     if (!kept && same?.role === 'leader' && view.role === 'leader' && same.term === view.term) {
-      this.#fault('LM', `leader ${memberText(view.member)} truncated its own log in term ${view.term}`);
+      this.#report('LM', `leader ${memberText(view.member)} truncated its own log in term ${view.term}`);
     }
-    const from = kept ? Math.max(same.last.index, view.anchor.index) : view.anchor.index;
+    const from = kept ? Math.max(same.last.index, view.compactionPoint.index) : view.compactionPoint.index;
     if (from === view.last) return;
     let previous = view.termAt(from) ?? 0;
     for (const entry of view.entries(from, view.last)) {
       this.#observeEntry(view, entry, previous);
       if (entry.term < previous) {
-        this.#fault('LM', `${memberText(view.member)}: the term decreases at ${entry.index}@${entry.term}`);
+        this.#report('LM', `${memberText(view.member)}: the term decreases at ${entry.index}@${entry.term}`);
       }
       previous = entry.term;
     }
   }
 
   #observeEntry(view: NodeView, entry: Entry, previous: number): void {
-    const ofTerm = this.#entries.get(entry.term) ?? new Map<number, Placed>();
+    const ofTerm = this.#entries.get(entry.term) ?? new Map<number, LinkedEntry>();
     this.#entries.set(entry.term, ofTerm);
     const known = ofTerm.get(entry.index);
     if (known === undefined) ofTerm.set(entry.index, { entry, previous });
     else if (known.previous !== previous || !sameContent(known.entry, entry)) {
       const own = `after ${previous}: ${contentText(entry)}`;
       const other = `after ${known.previous}: ${contentText(known.entry)}`;
-      this.#fault(
+      this.#report(
         'LM',
         `${memberText(view.member)} has ${entry.index}@${entry.term} "${own}", elsewhere it is "${other}"`,
       );
@@ -167,45 +167,50 @@ export class Invariants {
 
   /** Checks MONO and ORDER, and that the stable index is on disk (SYNC). */
   #observeProgress(view: NodeView, disks: readonly DiskView[]): void {
-    const { anchor, cut, applied, commit, last, stable, term } = view;
-    const fault = (code: string, text: string): void => {
-      this.#fault(code, `${memberText(view.member)}${text}`);
+    const { compactionPoint, snapshotIndex, applied, commit, last, stable, term } = view;
+    const report = (code: string, text: string): void => {
+      this.#report(code, `${memberText(view.member)}${text}`);
     };
     const seen = this.#seen.get(key(view.member));
     if (seen?.run === view.run) {
-      if (term < seen.term) fault('MONO', `: term ${seen.term} became ${term}`);
-      if (commit < seen.commit) fault('MONO', `: commit ${seen.commit} became ${commit}`);
-      if (applied < seen.applied) fault('MONO', `: applied ${seen.applied} became ${applied}`);
+      if (term < seen.term) report('MONO', `: term ${seen.term} became ${term}`);
+      if (commit < seen.commit) report('MONO', `: commit ${seen.commit} became ${commit}`);
+      if (applied < seen.applied) report('MONO', `: applied ${seen.applied} became ${applied}`);
       if (seen.term === term && seen.role === 'leader' && view.role === 'leader') {
         for (const { member, match } of view.matches) {
           const before = entryOf(seen.matches, member)?.match ?? 0;
-          if (match < before) fault('MONO', `: match of ${memberText(member)} fell from ${before} to ${match}`);
+          if (match < before) report('MONO', `: match of ${memberText(member)} fell from ${before} to ${match}`);
         }
       }
     }
-    if (anchor.index > cut || cut > applied || applied > commit || commit > last) {
-      const order = [anchor.index, cut, applied, commit, last];
-      fault('ORDER', `: compaction point ≤ snapshot ≤ applied ≤ commit ≤ last is ${order.join(' ≤ ')}`);
+    if (compactionPoint.index > snapshotIndex || snapshotIndex > applied || applied > commit || commit > last) {
+      const order = [compactionPoint.index, snapshotIndex, applied, commit, last];
+      report('ORDER', `: compaction point ≤ snapshot ≤ applied ≤ commit ≤ last is ${order.join(' ≤ ')}`);
     }
     const disk = entryOf(disks, view.member);
     const stableTerm = view.termAt(stable);
-    if (disk !== undefined && stable > disk.cut && stable > anchor.index && disk.termAt(stable) !== stableTerm) {
-      fault('SYNC', ` treats ${stable} as durable, but that entry is not on its disk`);
+    if (
+      disk !== undefined &&
+      stable > disk.snapshotIndex &&
+      stable > compactionPoint.index &&
+      disk.termAt(stable) !== stableTerm
+    ) {
+      report('SYNC', ` treats ${stable} as durable, but that entry is not on its disk`);
     }
-    if (stable > last) fault('ORDER', `: stable ${stable} > last ${last}`);
+    if (stable > last) report('ORDER', `: stable ${stable} > last ${last}`);
   }
 
   /** Checks SMS for committed entries. Checks CQ and LC when an index is first reported as committed. */
   #observeCommit(view: NodeView, disks: readonly DiskView[]): void {
     const seen = this.#seen.get(key(view.member));
-    const from = Math.max(seen?.run === view.run ? seen.commit : 0, view.anchor.index);
+    const from = Math.max(seen?.run === view.run ? seen.commit : 0, view.compactionPoint.index);
     if (view.commit <= from) return;
     for (const entry of view.entries(from, view.commit)) {
       const known = this.#committed.get(entry.index);
       if (known === undefined) this.#committed.set(entry.index, { entry, inTerm: view.term });
       else if (known.entry.term !== entry.term || !sameContent(known.entry, entry)) {
         const { term } = known.entry;
-        this.#fault(
+        this.#report(
           'SMS',
           `${memberText(view.member)} commits ${entry.index}@${entry.term} "${contentText(entry)}"; the committed entry is term ${term} "${contentText(known.entry)}"`,
         );
@@ -214,28 +219,23 @@ export class Invariants {
     if (view.commit <= this.#commit) return;
     // A configuration entry needs the majorities of its own voter sets, whichever configuration follows it.
     for (const { index, configuration } of view.entries(Math.max(from, this.#commit), view.commit)) {
-      if (configuration !== undefined) this.#demandQuorum(view, disks, index, [configuration]);
+      if (configuration !== undefined) this.#checkQuorum(view, disks, index, [configuration]);
     }
     this.#commit = view.commit;
     // The quorum may have been counted before this step moved on to the next configuration.
-    this.#demandQuorum(
-      view,
-      disks,
-      view.commit,
-      view.configurationsSince(seen?.run === view.run ? seen.last.index : 0),
-    );
+    this.#checkQuorum(view, disks, view.commit, view.configurationsSince(seen?.run === view.run ? seen.last.index : 0));
     // A log that ends in a later term wins an election against one that ends with this entry (Raft paper, figure 8).
     const term = view.termAt(view.commit) ?? 0;
     const rival = disks.find((disk) => (disk.termAt(disk.last) ?? 0) > term && !holds(disk, view.commit, term));
     if (rival === undefined) return;
-    this.#fault(
+    this.#report(
       'LC',
       `${memberText(view.member)} commits ${view.commit}@${term}, which the later log of ${memberText(rival.member)} lacks`,
     );
   }
 
   /** CQ: the entry at `index` must be durable on a quorum of at least one of `configurations`. */
-  #demandQuorum(
+  #checkQuorum(
     view: NodeView,
     disks: readonly DiskView[],
     index: number,
@@ -244,14 +244,14 @@ export class Invariants {
     const durable = (voter: Member): boolean => holds(entryOf(disks, voter), index, view.termAt(index));
     const lacking = configurations.map((configuration) =>
       [configuration.voters, configuration.outgoing].find(
-        (half) => 2 * half.filter(durable).length <= half.length && half.length > 0,
+        (voterSet) => 2 * voterSet.filter(durable).length <= voterSet.length && voterSet.length > 0,
       ),
     );
-    const [half] = lacking;
-    if (half === undefined || lacking.includes(undefined)) return;
-    this.#fault(
+    const [voterSet] = lacking;
+    if (voterSet === undefined || lacking.includes(undefined)) return;
+    this.#report(
       'CQ',
-      `${memberText(view.member)} commits ${index}, durable on ${half.filter(durable).length} of ${half.length} voters`,
+      `${memberText(view.member)} commits ${index}, durable on ${voterSet.filter(durable).length} of ${voterSet.length} voters`,
     );
   }
 
@@ -260,10 +260,10 @@ export class Invariants {
     const own = { key: key(view.member), run: view.run, checked: 0 };
     const first = this.#leaders.get(view.term) ?? own;
     this.#leaders.set(view.term, first);
-    this.#greatest = Math.max(this.#greatest, view.term);
+    this.#highestLeaderTerm = Math.max(this.#highestLeaderTerm, view.term);
     const leader = first.key === own.key && first.run === own.run ? first : own;
     if (leader !== first) {
-      this.#fault(
+      this.#report(
         'ES',
         `term ${view.term} has two leaders: ${first.key} run ${first.run} and ${own.key} run ${own.run}`,
       );
@@ -271,22 +271,22 @@ export class Invariants {
     // Entries that were checked for this leader stay valid, because a leader never truncates its own log (LM).
     const { checked } = leader;
     leader.checked = this.#commit;
-    for (let index = Math.max(view.anchor.index, checked) + 1; index <= this.#commit; index++) {
+    for (let index = Math.max(view.compactionPoint.index, checked) + 1; index <= this.#commit; index++) {
       const known = this.#committed.get(index);
       if (known !== undefined && known.inTerm < view.term && view.termAt(index) !== known.entry.term) {
-        this.#fault(
+        this.#report(
           'LC',
           `leader ${memberText(view.member)} of term ${view.term} lacks committed ${index}@${known.entry.term} "${contentText(known.entry)}"`,
         );
       }
     }
-    if (view.term < this.#greatest) return;
+    if (view.term < this.#highestLeaderTerm) return;
     for (const { member, match } of view.matches) {
       const disk = entryOf(disks, member);
       const term = view.termAt(match);
       // A wiped directory has no disk. Its acknowledged entries are gone, which is not the leader's error.
-      if (disk !== undefined && term !== undefined && match > disk.cut && disk.termAt(match) !== term) {
-        this.#fault(
+      if (disk !== undefined && term !== undefined && match > disk.snapshotIndex && disk.termAt(match) !== term) {
+        this.#report(
           'SYNC',
           `leader ${memberText(view.member)} counts ${memberText(member)} up to ${match}, which is not durable there`,
         );
@@ -302,17 +302,20 @@ export class Invariants {
       const before = this.#votes.get(slot) ?? key(candidate);
       this.#votes.set(slot, key(candidate));
       if (before !== key(candidate))
-        this.#fault('ES', `${memberText(message.from)} votes twice in term ${message.term}`);
+        this.#report('ES', `${memberText(message.from)} votes twice in term ${message.term}`);
       const { term, vote } = disk.hard;
       if (term < message.term || (term === message.term && (vote === undefined || key(vote) !== key(candidate)))) {
-        this.#fault('SYNC', `${memberText(message.from)} sends its vote in term ${message.term} before it is durable`);
+        this.#report('SYNC', `${memberText(message.from)} sends its vote in term ${message.term} before it is durable`);
       }
     }
-    if (message.type === 'appendReply' && message.result.type === 'proved') {
+    if (message.type === 'appendReply' && message.result.type === 'matched') {
       const { index } = message.result;
       const term = view.termAt(index);
-      if (disk.hard.term < message.term || (index > disk.cut && term !== undefined && disk.termAt(index) !== term)) {
-        this.#fault(
+      if (
+        disk.hard.term < message.term ||
+        (index > disk.snapshotIndex && term !== undefined && disk.termAt(index) !== term)
+      ) {
+        this.#report(
           'SYNC',
           `${memberText(message.from)} acknowledges ${index} in term ${message.term} before it is durable`,
         );
@@ -324,11 +327,11 @@ export class Invariants {
   applied(member: Member, run: number, entry: Entry): void {
     const before = this.#moveApplied(member, run, entry.index);
     if (before !== undefined && entry.index !== before + 1) {
-      this.#fault('SMS', `${memberText(member)} applies ${entry.index} after ${before}`);
+      this.#report('SMS', `${memberText(member)} applies ${entry.index} after ${before}`);
     }
     const known = this.#committed.get(entry.index);
     if (known !== undefined && (known.entry.term !== entry.term || !sameContent(known.entry, entry))) {
-      this.#fault('SMS', `${memberText(member)} applies an entry at ${entry.index} that is not the committed one`);
+      this.#report('SMS', `${memberText(member)} applies an entry at ${entry.index} that is not the committed one`);
     }
   }
 
@@ -336,7 +339,7 @@ export class Invariants {
   saved(member: Member, { index, configuration, configurationIndex }: SnapshotMeta): void {
     const known = this.#committed.get(configurationIndex)?.entry;
     if (known === undefined || isDeepStrictEqual(known.configuration, configuration)) return;
-    this.#fault(
+    this.#report(
       'SMS',
       `${memberText(member)} saves a snapshot at ${index} whose configuration is not "${contentText(known)}"`,
     );
@@ -345,7 +348,7 @@ export class Invariants {
   /** Records that a whole state was loaded, at a start or from an installed snapshot. */
   restored(member: Member, run: number, index: number): void {
     const before = this.#moveApplied(member, run, index) ?? 0;
-    if (index < before) this.#fault('MONO', `${memberText(member)}: applied ${before} restored to ${index}`);
+    if (index < before) this.#report('MONO', `${memberText(member)}: applied ${before} restored to ${index}`);
   }
 
   /** Records `index`, and returns the previous applied index of this run. */
@@ -366,8 +369,8 @@ export class Invariants {
   }
 
   /** LIN: a read must return every command that was acknowledged before the read began. */
-  readAnswered(name: string, mustSee: readonly string[], state: readonly string[]): void {
+  checkRead(name: string, mustSee: readonly string[], state: readonly string[]): void {
     const missing = mustSee.filter((content) => !state.includes(content));
-    if (missing.length > 0) this.#fault('LIN', `read ${name} does not see ${missing.join(', ')}`);
+    if (missing.length > 0) this.#report('LIN', `read ${name} does not see ${missing.join(', ')}`);
   }
 }

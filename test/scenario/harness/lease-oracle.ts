@@ -23,9 +23,9 @@ interface Held {
  * - SMS: members have equal states at equal log positions.
  */
 export class LeaseOracle {
-  readonly faults: string[] = [];
+  readonly violations: string[] = [];
   readonly #held = new Map<number, Held>();
-  readonly #answered = new Map<string, readonly { readonly token: number; readonly at: number }[]>();
+  readonly #grantsByDomain = new Map<string, readonly { readonly token: number; readonly at: number }[]>();
   readonly #granted = new Map<string, number>();
   readonly #hashes = new Map<number, string>();
 
@@ -46,19 +46,19 @@ export class LeaseOracle {
   granted(request: string, domain: string, token: number, sentAt: number, now: number): void {
     const known = this.#granted.get(request);
     if (known !== undefined && known !== token) {
-      this.faults.push(`ONCE: request ${request} was granted ${known} and ${token}`);
+      this.violations.push(`ONCE: request ${request} was granted ${known} and ${token}`);
     }
     this.#granted.set(request, token);
-    const before = this.#answered.get(domain) ?? [];
-    const greater = before.find((answer) => answer.token > token && answer.at < sentAt);
-    if (greater !== undefined) {
-      this.faults.push(`LEASE: an acquire of ${domain} is granted ${token} after ${greater.token} was returned`);
+    const before = this.#grantsByDomain.get(domain) ?? [];
+    const higher = before.find((grant) => grant.token > token && grant.at < sentAt);
+    if (higher !== undefined) {
+      this.violations.push(`LEASE: an acquire of ${domain} is granted ${token} after ${higher.token} was returned`);
     }
-    this.#answered.set(domain, [...before, { token, at: now }]);
+    this.#grantsByDomain.set(domain, [...before, { token, at: now }]);
   }
 
   /** Starts a new incarnation. Log positions restart and the old leases are gone, but tokens must keep increasing. */
-  begunAnew(): void {
+  startIncarnation(): void {
     this.#hashes.clear();
     this.#held.clear();
   }
@@ -68,7 +68,8 @@ export class LeaseOracle {
     const hash = hashState(state);
     const known = this.#hashes.get(applied);
     if (known === undefined) this.#hashes.set(applied, hash);
-    else if (known !== hash) this.faults.push(`SMS: the state of ${name} at ${applied} differs from an earlier one`);
+    else if (known !== hash)
+      this.violations.push(`SMS: the state of ${name} at ${applied} differs from an earlier one`);
     for (const { domain, token, until } of this.#held.values()) {
       if (state.revision < token || leaseOf(state, domain as Domain)?.token === token) continue;
       // The first member to apply the end of a lease still has the reason. Each lease is checked only once.
@@ -78,7 +79,7 @@ export class LeaseOracle {
         finishedLease(state, { domain: domain as Domain, token: token as Revision })?.reason !== 'expired'
       )
         continue;
-      this.faults.push(
+      this.violations.push(
         `LEASE: at ${name} ${domain} ${token} has expired at ${now} ms; its holder is safe until ${until} ms`,
       );
     }

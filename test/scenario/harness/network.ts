@@ -1,13 +1,13 @@
 /** The simulated network of the scenarios, and the patterns that select messages. */
 import type { Message } from '../../../src/raft/types.js';
-import type { Cut } from './disk.js';
+import type { Snapshot } from './disk.js';
 import { KINDS, memberText } from './text.js';
 
 /** A message in flight. An installSnapshot carries its snapshot. */
 export interface Packet {
   readonly id: number;
   readonly message: Message;
-  readonly cut: Cut | undefined;
+  readonly snapshot: Snapshot | undefined;
 }
 
 /** Selects messages: `[first|last] [A>B] [AE] [t2] [m7]`. Each part is optional, and `*` matches any member. */
@@ -60,28 +60,28 @@ export function matches(pattern: Pattern, { message, id }: Packet): boolean {
  * the scenario can deliver it later, even across a partition.
  */
 export class Network {
-  readonly flying: Packet[] = [];
+  readonly inFlight: Packet[] = [];
   readonly held: Packet[] = [];
   /** Every packet sent so far, for duplicates and for claims. */
   readonly sent: Packet[] = [];
   readonly holds: Pattern[] = [];
-  readonly #cuts = new Set<string>();
+  readonly #blockedLinks = new Set<string>();
 
   /** Registers a new message. The caller decides whether it is delivered. */
-  register(message: Message, cut: Cut | undefined): Packet {
-    const packet = { id: this.sent.length + 1, message, cut };
+  register(message: Message, snapshot: Snapshot | undefined): Packet {
+    const packet = { id: this.sent.length + 1, message, snapshot };
     this.sent.push(packet);
     return packet;
   }
 
   /** Returns whether a packet sent now is lost in a partition (`cut`), held, or in flight. */
-  fate({ message, id, cut }: Packet): 'cut' | 'held' | 'flying' {
-    if (this.isCut(message.from.node, message.to.node)) return 'cut';
-    return this.holds.some((hold) => matches(hold, { message, id, cut })) ? 'held' : 'flying';
+  fate({ message, id, snapshot }: Packet): 'cut' | 'held' | 'flying' {
+    if (this.isBlocked(message.from.node, message.to.node)) return 'cut';
+    return this.holds.some((hold) => matches(hold, { message, id, snapshot })) ? 'held' : 'flying';
   }
 
-  isCut(from: string, to: string): boolean {
-    return this.#cuts.has(`${from}>${to}`);
+  isBlocked(from: string, to: string): boolean {
+    return this.#blockedLinks.has(`${from}>${to}`);
   }
 
   /** `A/BC` partitions the groups, `A>B` blocks one direction of a link, and `A-B` blocks both. */
@@ -89,22 +89,22 @@ export class Network {
     const link = /^([A-Z])([>-])([A-Z])$/.exec(text);
     if (link !== null) {
       const [, from = '', direction, to = ''] = link;
-      this.#cuts.add(`${from}>${to}`);
-      if (direction === '-') this.#cuts.add(`${to}>${from}`);
+      this.#blockedLinks.add(`${from}>${to}`);
+      if (direction === '-') this.#blockedLinks.add(`${to}>${from}`);
       return;
     }
     if (!/^[A-Z]+(\/[A-Z]+)+$/.test(text)) throw new Error(`not a partition or link: ${text}`);
     const groups = text.split('/');
     for (const group of groups) {
       for (const other of groups) {
-        if (group !== other) for (const from of group) for (const to of other) this.#cuts.add(`${from}>${to}`);
+        if (group !== other) for (const from of group) for (const to of other) this.#blockedLinks.add(`${from}>${to}`);
       }
     }
   }
 
   /** Restores all links. */
   heal(): void {
-    this.#cuts.clear();
+    this.#blockedLinks.clear();
   }
 
   /** Returns the latest message that matches `pattern`, delivered or not. With `first`, returns the oldest. */

@@ -45,11 +45,11 @@ class CoreView implements NodeView {
     return view.lastIndex(this.#raft);
   }
 
-  get anchor(): Position {
-    return this.#raft.log.anchor;
+  get compactionPoint(): Position {
+    return this.#raft.log.compactionPoint;
   }
 
-  get cut(): number {
+  get snapshotIndex(): number {
     return this.#raft.snapshot.index;
   }
 

@@ -1,8 +1,8 @@
 /** One member of a Raft scenario. */
-import { createRaft, entriesBetween, settle, step } from '../../../src/raft/raft.js';
+import { createRaft, entriesBetween, flush, step } from '../../../src/raft/raft.js';
 import type { Effect, Entry, Input, Member, Message, RaftOptions } from '../../../src/raft/types.js';
 import * as view from '../../../src/raft/view.js';
-import { type AppliedState, type Cut, Disk, type Image } from './disk.js';
+import { type AppliedState, type Snapshot, Disk, type Image } from './disk.js';
 import type { DiskView, Invariants, NodeView } from './invariants.js';
 import { viewOf } from './node-view.js';
 import { contentText, logText, member, memberText, positionText } from './text.js';
@@ -11,12 +11,12 @@ import { contentText, logText, member, memberText, positionText } from './text.j
 export type Raft = ReturnType<typeof createRaft>;
 
 /** The services that a node needs from its world. */
-export interface Surroundings {
+export interface NodeRuntime {
   readonly invariants: Invariants;
   print(line: string): void;
-  send(message: Message, cut: Cut | undefined): void;
+  send(message: Message, snapshot: Snapshot | undefined): void;
   /** Receives the effects that concern clients. */
-  answered(node: SimNode, effect: Effect): void;
+  clientEffect(node: SimNode, effect: Effect): void;
   applied(node: SimNode, entry: Entry): void;
 }
 
@@ -27,7 +27,7 @@ interface Running {
   appliedIndex: number;
   committed: number;
   /** Snapshots that were received, by position, for a later install. */
-  readonly staged: Map<string, Cut>;
+  readonly staged: Map<string, Snapshot>;
   described: string;
 }
 
@@ -41,14 +41,14 @@ export class SimNode {
   paused = false;
   applyHeld = false;
   /** Ticks since the last message from a leader in this run. `elect` uses it to wait just until stickiness expires. */
-  quiet = Infinity;
+  ticksSinceLeader = Infinity;
   readonly inbox: (() => void)[] = [];
-  readonly #world: Surroundings;
+  readonly #world: NodeRuntime;
   readonly #options: RaftOptions;
   readonly #empty: Image;
   readonly #inputs: Input[] = [];
 
-  constructor(options: RaftOptions, image: Image, empty: Image, world: Surroundings) {
+  constructor(options: RaftOptions, image: Image, empty: Image, world: NodeRuntime) {
     this.name = memberText(options.self);
     this.member = options.self;
     this.disk = new Disk(image);
@@ -59,18 +59,25 @@ export class SimNode {
 
   /** Starts the process from its disk. */
   start(): void {
-    const { hard, anchor, entries, cut } = this.disk.image;
+    const { hard, compactionPoint, entries, snapshot } = this.disk.image;
     const self = this.member;
     this.run++;
     const raft = createRaft(
       { ...this.#options, self, seed: this.#options.seed + this.run },
-      { hard, snapshot: cut.meta, anchor, entries },
+      { hard, snapshot: snapshot.meta, compactionPoint, entries },
     );
-    const { index } = cut.meta;
-    this.running = { raft, state: cut.state, appliedIndex: index, committed: index, staged: new Map(), described: '' };
+    const { index } = snapshot.meta;
+    this.running = {
+      raft,
+      state: snapshot.state,
+      appliedIndex: index,
+      committed: index,
+      staged: new Map(),
+      described: '',
+    };
     this.paused = false;
     this.applyHeld = false;
-    this.quiet = Infinity;
+    this.ticksSinceLeader = Infinity;
     this.#world.invariants.restored(self, this.run, index);
     this.#describe();
   }
@@ -97,16 +104,17 @@ export class SimNode {
       const running = this.running;
       if (running === undefined) return;
       for (const effect of step(running.raft, input)) this.#perform(running, effect);
-      for (const effect of settle(running.raft)) this.#perform(running, effect);
+      for (const effect of flush(running.raft)) this.#perform(running, effect);
       this.#describe();
       this.applyCommitted();
     }
   }
 
   /** Receives a message, and stages the snapshot of an installSnapshot. */
-  receive(message: Message, cut: Cut | undefined): void {
-    if (message.type === 'append' || message.type === 'heartbeat' || message.type === 'installSnapshot') this.quiet = 0;
-    if (cut !== undefined) this.running?.staged.set(positionText(cut.meta), cut);
+  receive(message: Message, snapshot: Snapshot | undefined): void {
+    if (message.type === 'append' || message.type === 'heartbeat' || message.type === 'installSnapshot')
+      this.ticksSinceLeader = 0;
+    if (snapshot !== undefined) this.running?.staged.set(positionText(snapshot.meta), snapshot);
     this.input({ type: 'message', message });
   }
 
@@ -123,7 +131,7 @@ export class SimNode {
     if (this.disk.stalled)
       this.#world.print(`${this.name} synced ${done.type === 'log' ? String(done.write.seq) : 'its cut'}`);
     if (done.type === 'log') this.input({ type: 'written', seq: done.write.seq });
-    else this.input({ type: 'snapshotTaken', meta: done.cut.meta });
+    else this.input({ type: 'snapshotTaken', meta: done.snapshot.meta });
   }
 
   /** Queues a snapshot of the applied state for the disk. */
@@ -136,7 +144,7 @@ export class SimNode {
       configuration,
       configurationIndex: index,
     };
-    this.disk.pending.push({ type: 'cut', cut: { meta, state } });
+    this.disk.pending.push({ type: 'saveSnapshot', snapshot: { meta, state } });
   }
 
   /** Returns the running process. Throws if the node is stopped. */
@@ -173,7 +181,7 @@ export class SimNode {
         this.disk.pending.push({ type: 'log', write, staged });
         const vote = write.hard.vote === undefined ? '' : ` vote ${memberText(write.hard.vote)}`;
         const install = write.install === undefined ? '' : ` install ${positionText(write.install)}`;
-        const truncation = write.cutFrom === undefined ? '' : ` cut from ${write.cutFrom}`;
+        const truncation = write.truncateFrom === undefined ? '' : ` cut from ${write.truncateFrom}`;
         const entries = write.entries.length === 0 ? '' : ` ${logText(write.entries)}`;
         print(`${this.name} writes ${write.seq}: t${write.hard.term}${vote}${install}${truncation}${entries}`);
         return;
@@ -183,16 +191,19 @@ export class SimNode {
         print(`${this.name} commits ${effect.index}`);
         return;
       case 'sendSnapshot': {
-        const { cut } = this.disk.image;
+        const { snapshot } = this.disk.image;
         const { to, request } = effect;
         const { term } = running.raft.hard;
-        this.#world.send({ type: 'installSnapshot', from: this.member, to, term, meta: cut.meta, request }, cut);
+        this.#world.send(
+          { type: 'installSnapshot', from: this.member, to, term, meta: snapshot.meta, request },
+          snapshot,
+        );
         return;
       }
       case 'restored': {
-        const cut = running.staged.get(positionText(effect.meta));
-        if (cut === undefined) throw new Error(`${this.name} restores a snapshot that was not staged`);
-        running.state = cut.state;
+        const snapshot = running.staged.get(positionText(effect.meta));
+        if (snapshot === undefined) throw new Error(`${this.name} restores a snapshot that was not staged`);
+        running.state = snapshot.state;
         running.appliedIndex = effect.meta.index;
         running.committed = Math.max(running.committed, effect.meta.index);
         this.#world.invariants.restored(this.member, this.run, effect.meta.index);
@@ -204,9 +215,9 @@ export class SimNode {
       case 'rejected':
       case 'confirmed':
       case 'roleChanged':
-        this.#world.answered(this, effect);
+        this.#world.clientEffect(this, effect);
         return;
-      case 'snapshotRefused':
+      case 'snapshotRejected':
       case 'transferAborted':
       case 'notMember':
       case 'logShrank':
@@ -236,13 +247,14 @@ export class SimNode {
 
   /** Returns the durable state for the invariants. */
   diskView(): DiskView {
-    const { hard, anchor, entries, cut } = this.disk.image;
+    const { hard, compactionPoint, entries, snapshot } = this.disk.image;
     return {
       member: this.member,
       hard,
       last: this.disk.last,
-      cut: cut.meta.index,
-      termAt: (index) => (index === anchor.index ? anchor.term : entries[index - anchor.index - 1]?.term),
+      snapshotIndex: snapshot.meta.index,
+      termAt: (index) =>
+        index === compactionPoint.index ? compactionPoint.term : entries[index - compactionPoint.index - 1]?.term,
     };
   }
 }

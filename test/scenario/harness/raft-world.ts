@@ -3,7 +3,7 @@ import type { Configuration, Member, Message } from '../../../src/raft/types.js'
 import * as view from '../../../src/raft/view.js';
 import { encodeConfiguration } from '../../../src/wire/record/configuration.js';
 import { Clients } from './clients.js';
-import type { Cut, Image } from './disk.js';
+import type { Snapshot, Image } from './disk.js';
 import { deepFreeze } from './freeze.js';
 import { Invariants } from './invariants.js';
 import { Network, type Packet } from './network.js';
@@ -37,7 +37,7 @@ export const SETTINGS: Settings = {
 };
 
 /** A command that triggers this many events counts as a livelock. */
-const MOST_EVENTS = 5000;
+const MAX_EVENTS = 5000;
 
 /** Transports a message: either unchanged, or through the wire codec. */
 export type Carry = (message: Message) => Message;
@@ -107,18 +107,18 @@ export class RaftWorld {
     const set = this.images.get(self.node);
     const node = new SimNode(
       { ...this.settings, self, seed: this.settings.seed * 1000 + at * 100, encodeConfiguration },
-      set === undefined ? this.#genesis : { ...set, cut: this.#genesis.cut },
+      set === undefined ? this.#genesis : { ...set, snapshot: this.#genesis.snapshot },
       this.#genesis,
       {
         invariants: this.invariants,
         print: (line) => {
           this.print(line);
         },
-        send: (message, cut) => {
-          this.send(message, cut);
+        send: (message, snapshot) => {
+          this.send(message, snapshot);
         },
-        answered: (from, effect) => {
-          this.clients.answered(from, effect);
+        clientEffect: (from, effect) => {
+          this.clients.handleEffect(from, effect);
         },
         applied: (from, entry) => {
           if (entry.kind === 'command') this.print(`${from.name} applies ${contentText(entry)}`);
@@ -133,24 +133,29 @@ export class RaftWorld {
   /** Returns a disk image with `configuration` and an empty log. */
   emptyImage(configuration: Configuration, term: number): Image {
     const meta = { index: 0, term: 0, configuration, configurationIndex: 0 };
-    return { hard: { term, vote: undefined }, anchor: { index: 0, term: 0 }, entries: [], cut: { meta, state: [] } };
+    return {
+      hard: { term, vote: undefined },
+      compactionPoint: { index: 0, term: 0 },
+      entries: [],
+      snapshot: { meta, state: [] },
+    };
   }
 
   /** Sends a message of a member, or one that the scenario has forged. */
-  send(message: Message, cut: Cut | undefined): void {
-    const packet = this.network.register(deepFreeze(this.#carry(message)), cut);
+  send(message: Message, snapshot: Snapshot | undefined): void {
+    const packet = this.network.register(deepFreeze(this.#carry(message)), snapshot);
     const fate = this.network.fate(packet);
-    if (fate === 'flying') this.network.flying.push(packet);
+    if (fate === 'flying') this.network.inFlight.push(packet);
     else this.print(`${messageText(packet.message)} ${fate === 'held' ? `held m${packet.id}` : 'cut off'}`);
     if (fate === 'held') this.network.held.push(packet);
     if (fate === 'cut') this.snapshotEnded(packet, false);
   }
 
   /** Reports the outcome of a snapshot transfer to its sender. */
-  snapshotEnded({ message, cut }: Packet, ok: boolean): void {
-    if (cut === undefined) return;
+  snapshotEnded({ message, snapshot }: Packet, ok: boolean): void {
+    if (snapshot === undefined) return;
     const sender = this.nodes.get(message.from.node);
-    const report = { type: 'snapshotSent', to: message.to, index: cut.meta.index, ok } as const;
+    const report = { type: 'snapshotSent', to: message.to, index: snapshot.meta.index, ok } as const;
     this.#later.push(() => sender?.input(report));
   }
 
@@ -174,23 +179,23 @@ export class RaftWorld {
       return;
     }
     this.print(messageText(packet.message));
-    target.receive(packet.message, packet.cut);
+    target.receive(packet.message, packet.snapshot);
     this.snapshotEnded(packet, true);
   }
 
   /** Runs every event that the scenario does not hold back: first reports, then disk syncs, then messages. */
   settle(): void {
-    for (let events = 0; events < MOST_EVENTS; events++) {
+    for (let events = 0; events < MAX_EVENTS; events++) {
       const report = this.#later.shift();
       const syncing = [...this.nodes.values()].find((n) => !n.disk.stalled && !n.paused && n.disk.pending.length > 0);
-      const packet = report === undefined && syncing === undefined ? this.network.flying.shift() : undefined;
+      const packet = report === undefined && syncing === undefined ? this.network.inFlight.shift() : undefined;
       if (report !== undefined) report();
       else if (syncing !== undefined) syncing.sync();
       else if (packet !== undefined) this.deliver(packet);
       else return;
       this.check();
     }
-    throw new Error(`livelock: the cluster is still busy after ${MOST_EVENTS} events`);
+    throw new Error(`livelock: the cluster is still busy after ${MAX_EVENTS} events`);
   }
 
   /** Checks the invariants after an event. */
@@ -216,7 +221,7 @@ export class RaftWorld {
 
   /** Ticks `node` once, without delivering messages. */
   tick(node: SimNode): void {
-    node.quiet++;
+    node.ticksSinceLeader++;
     node.input({ type: 'tick' });
     this.check();
   }

@@ -2,12 +2,12 @@
 import type { BootId, Incarnation } from '../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { createForming, type Forming, type FormingEvent } from '../../../src/bootstrap/machine.js';
+import { createBootstrap, type Bootstrap, type BootstrapEvent } from '../../../src/bootstrap/machine.js';
 import type { Member, MemberAddress } from '../../../src/raft/types.js';
 import type { Genesis } from '../../../src/replica/types.js';
 
 /** The inputs of a bootstrap. */
-export interface FormingSettings {
+export interface BootstrapSettings {
   readonly members: readonly Member[];
   /** Returns a member's wall clock, in milliseconds since 1970. */
   readonly unixMs: (member: Member) => number;
@@ -24,15 +24,15 @@ const ROUNDS = 3;
 const ROUND_MS = 1000;
 
 /** Returns the Genesis that all members accept. Throws if a member fails to bootstrap or they disagree. */
-export function formHistory(settings: FormingSettings): Genesis {
+export function bootstrapIncarnation(settings: BootstrapSettings): Genesis {
   const { members, unixMs, floor, holdMs, finishedRequests, generation } = settings;
   const formed = new Map<string, Genesis>();
-  const machines = new Map<string, Forming>();
+  const machines = new Map<string, Bootstrap>();
   for (const [at, self] of members.entries()) {
     const id = String(generation * 100 + at).padStart(32, '0');
     machines.set(
       self.node,
-      createForming({
+      createBootstrap({
         self,
         boot: id as BootId,
         cluster: 'scenario',
@@ -48,26 +48,26 @@ export function formHistory(settings: FormingSettings): Genesis {
   }
   let asks = 0;
   const askers = new Map<number, { readonly self: Member; readonly peer: MemberAddress }>();
-  const take = (self: Member, nowMs: number, event: FormingEvent): void => {
+  const handleEvent = (self: Member, nowMs: number, event: BootstrapEvent): void => {
     for (const effect of machines.get(self.node)?.step({ nowMs, unixMs: unixMs(self) }, [event]) ?? []) {
       if (effect.type === 'refused') throw new Error(`${self.node} failed to bootstrap: ${effect.message}`);
       if (effect.type === 'formed') formed.set(self.node, effect.genesis);
-      if (effect.type === 'store') take(self, nowMs, { type: 'stored' });
+      if (effect.type === 'store') handleEvent(self, nowMs, { type: 'stored' });
       if (effect.type === 'ask') {
         asks++;
         askers.set(asks, { self, peer: effect.peer });
         const asked = members.find(({ node }) => node === effect.peer.node);
-        if (asked !== undefined) take(asked, nowMs, { type: 'asked', id: asks, request: effect.request });
+        if (asked !== undefined) handleEvent(asked, nowMs, { type: 'asked', id: asks, request: effect.request });
       }
       if (effect.type === 'respond') {
         const asker = askers.get(effect.id);
         if (asker !== undefined)
-          take(asker.self, nowMs, { type: 'answered', peer: asker.peer, response: effect.response });
+          handleEvent(asker.self, nowMs, { type: 'answered', peer: asker.peer, response: effect.response });
       }
     }
   };
   for (let round = 0; round < ROUNDS; round++) {
-    for (const self of members) take(self, round * ROUND_MS, { type: 'tick' });
+    for (const self of members) handleEvent(self, round * ROUND_MS, { type: 'tick' });
   }
   const [genesis] = formed.values();
   const incarnations = new Set([...formed.values()].map(({ incarnation }) => incarnation));

@@ -3,11 +3,11 @@ import type { Domain } from '../../../src/base/ids.js';
 import { leaseOf, queueOf } from '../../../src/lease/lookup.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
 import { hashState } from '../../support/hash-state.js';
-import type { Claim, Finding } from './claims.js';
+import type { Claim, ClaimResult } from './claims.js';
 import { matches, parsePattern } from './network.js';
 import type { ReplicaWorld } from './replica-world.js';
 
-function is(found: string, words: readonly string[]): Finding {
+function is(found: string, words: readonly string[]): ClaimResult {
   const claimed = words.join(' ');
   return { holds: found === claimed || found.startsWith(`${claimed} `), found };
 }
@@ -49,7 +49,7 @@ export const REPLICA_CLAIMS: Readonly<Record<string, Claim<ReplicaWorld>>> = {
   logged: (world, [name = '', what = '']) => {
     const view = world.node(name).view();
     const types = view
-      .entries(view.anchor.index, view.last)
+      .entries(view.compactionPoint.index, view.last)
       .map((entry) => (entry.kind === 'command' ? entryCodec.decode(entry.payload).type : entry.kind));
     return { holds: types.some((type) => type === what), found: types.join(' ') };
   },

@@ -15,7 +15,7 @@ export interface Operation {
   /** False while the call is still in transit to the node. */
   arrived: boolean;
   /** The client never receives the response. */
-  readonly deaf: boolean;
+  readonly responseLost: boolean;
   outcome: string;
   lease: LeaseRef | undefined;
 }
@@ -48,23 +48,23 @@ export class ReplicaClients {
   }
 
   /** Handles a replica's response to the call with this number. */
-  answered(number: number, result: CallResult): void {
+  handleResult(number: number, result: CallResult): void {
     const operation = [...this.operations.values()].find((candidate) => candidate.number === number);
-    if (operation !== undefined) this.#answer(operation, result);
+    if (operation !== undefined) this.#complete(operation, result);
   }
 
   /** Ends the pending calls of a crashed node as `lost`. */
   lost(node: ReplicaNode): void {
     for (const operation of this.operations.values()) {
       if (operation.node === node && operation.arrived && operation.outcome === 'pending')
-        this.#answer(operation, 'lost');
+        this.#complete(operation, 'lost');
     }
   }
 
-  #answer(operation: Operation, result: CallResult | 'lost'): void {
+  #complete(operation: Operation, result: CallResult | 'lost'): void {
     operation.outcome = result === 'lost' ? 'lost' : outcomeText(result, this.base);
     this.#print(
-      `${operation.call.type} ${operation.name}: ${operation.outcome}${operation.deaf ? ', which its client does not get' : ''}`,
+      `${operation.call.type} ${operation.name}: ${operation.outcome}${operation.responseLost ? ', which its client does not get' : ''}`,
     );
     if (result === 'lost' || result.type !== 'answer') return;
     const { answer } = result;
@@ -74,9 +74,9 @@ export class ReplicaClients {
       const { lease } = answer.outcome;
       operation.lease = lease;
       oracle.granted(answer.requestId, lease.domain, lease.token, operation.sentAt, now);
-      if (!operation.deaf) oracle.held(lease.domain, lease.token, operation.sentAt, lease.ttlMs, now);
+      if (!operation.responseLost) oracle.held(lease.domain, lease.token, operation.sentAt, lease.ttlMs, now);
     }
-    if (answer.type !== 'renew' || operation.call.type !== 'renew' || operation.deaf) return;
+    if (answer.type !== 'renew' || operation.call.type !== 'renew' || operation.responseLost) return;
     for (const [at, { domain, token }] of operation.call.leases.entries()) {
       const state = answer.results[at];
       if (state?.type === 'live') oracle.held(domain, token, operation.sentAt, state.ttlMs, now);

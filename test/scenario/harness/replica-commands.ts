@@ -10,14 +10,14 @@ import { entryCodec } from '../../../src/wire/record/command.js';
 import { PLAIN } from '../../support/answers.js';
 import { NETWORK_COMMANDS } from './network-commands.js';
 import { parsePattern } from './network.js';
-import { formHistory } from './replica-bootstrap.js';
+import { bootstrapIncarnation } from './replica-bootstrap.js';
 import type { Operation } from './replica-clients.js';
 import { genesisOf, HOLDER, type ReplicaNode, START_UNIX_MS } from './replica-node.js';
 import type { ReplicaWorld } from './replica-world.js';
 import { member, memberText } from './text.js';
 
 /** An event without effect. It makes the replica run the work at the end of a turn. */
-const NOTHING: Event = { type: 'cancel', id: 0 };
+const NO_OP_EVENT: Event = { type: 'cancel', id: 0 };
 
 type Command = (world: ReplicaWorld, words: readonly string[]) => void;
 
@@ -26,7 +26,7 @@ function after(words: readonly string[], word: string): string | undefined {
   return at < 0 ? undefined : words[at + 1];
 }
 
-function asked(world: ReplicaWorld, words: readonly string[]): ReplicaNode {
+function targetNode(world: ReplicaWorld, words: readonly string[]): ReplicaNode {
   const at = after(words, 'at');
   const node = at === undefined ? world.leader() : world.node(at);
   if (node === undefined) throw new Error('there is no leader: name a member with "at"');
@@ -47,17 +47,17 @@ function requestId(name: string): RequestId {
 }
 
 /** Registers a call. It arrives at once, unless the scenario marks it `late`. */
-function ask(world: ReplicaWorld, words: readonly string[], call: Call): void {
+function startCall(world: ReplicaWorld, words: readonly string[], call: Call): void {
   const [name = ''] = words;
   if (world.clients.operations.has(name)) throw new Error(`an operation named ${name} already exists`);
   const made: Operation = {
     name,
     number: world.clients.nextNumber(),
-    node: asked(world, words),
+    node: targetNode(world, words),
     call,
     sentAt: world.now,
     arrived: false,
-    deaf: words.includes('deaf'),
+    responseLost: words.includes('deaf'),
     outcome: 'pending',
     lease: undefined,
   };
@@ -70,7 +70,7 @@ function elect(world: ReplicaWorld, name: string): void {
   const others = [...world.nodes.values()].filter((other) => other.name !== name);
   const holds = others.map((other) => parsePattern([`${memberText(other.member)}>*`, 'PV']));
   world.network.holds.push(...holds);
-  for (let ms = 0; world.leader()?.name !== name && ms < 10_000; ms += 10) world.pass(10);
+  for (let ms = 0; world.leader()?.name !== name && ms < 10_000; ms += 10) world.advance(10);
   for (const hold of holds) {
     world.network.holds.splice(world.network.holds.indexOf(hold), 1);
     world.network.take(hold);
@@ -79,9 +79,9 @@ function elect(world: ReplicaWorld, name: string): void {
 }
 
 /** Parses `{A,B,C}`. Each incarnation gives the members new directories. */
-function membersIn(words: readonly string[], history?: number): Member[] {
+function membersIn(words: readonly string[], incarnation?: number): Member[] {
   const names = (words[0] ?? '').replace(/[{}]/g, '').split(',');
-  return names.map((name) => member(name, history));
+  return names.map((name) => member(name, incarnation));
 }
 
 /** Bootstraps an incarnation as in production, with a base from the wall clocks. */
@@ -90,13 +90,13 @@ function form(world: ReplicaWorld, words: readonly string[]): void {
   const offsets = new Map(words.flatMap((word) => (word.includes('=') ? [word.split('=') as [string, string]] : [])));
   const wallOffset = (node: string): number => Number(offsets.get(node) ?? 0);
   const floor = clients.operations.get(after(words, 'floor') ?? '')?.lease?.token;
-  world.histories++;
-  const genesis = formHistory({
+  world.incarnations++;
+  const genesis = bootstrapIncarnation({
     ...settings,
-    members: membersIn(words, world.histories),
+    members: membersIn(words, world.incarnations),
     unixMs: ({ node }) => START_UNIX_MS + now + wallOffset(node),
     floor,
-    generation: world.histories,
+    generation: world.incarnations,
   });
   world.clients.base = START_UNIX_MS * 1000;
   world.startAll(genesis);
@@ -118,7 +118,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
   'A*': (world, words) => {
     world.startAll(genesisOf(membersIn(words), world.settings));
     elect(world, 'A');
-    world.pass(200);
+    world.advance(200);
   },
   /** `form {A,B,C} wall A=-3000 floor x` bootstraps new directories, with A's clock offset and x's token as floor. */
   form,
@@ -127,7 +127,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
   },
   /** Advances time by this many milliseconds. */
   run: (world, words) => {
-    world.pass(Number(words[0]));
+    world.advance(Number(words[0]));
   },
   elect: (world, words) => {
     elect(world, words[0] ?? '');
@@ -135,7 +135,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
   acquire: (world, words) => {
     const [name = '', domain = ''] = words;
     const seen = after(words, 'seen');
-    ask(world, words, {
+    startCall(world, words, {
       type: 'acquire',
       domain: domain as Domain,
       requestId: requestId(after(words, 'id') ?? name),
@@ -149,27 +149,30 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
     });
   },
   renew: (world, words) => {
-    ask(world, words, { type: 'renew', leases: [leaseIn(world, words)] });
+    startCall(world, words, { type: 'renew', leases: [leaseIn(world, words)] });
   },
   unlock: (world, words) => {
-    ask(world, words, { type: 'release', lease: leaseIn(world, words) });
+    startCall(world, words, { type: 'release', lease: leaseIn(world, words) });
   },
   withdraw: (world, words) => {
     const [, domain = '', id = ''] = words;
-    ask(world, words, { type: 'withdraw', domain: domain as Domain, requestId: requestId(id) });
+    startCall(world, words, { type: 'withdraw', domain: domain as Domain, requestId: requestId(id) });
   },
   verify: (world, words) => {
-    ask(world, words, { type: 'verify', lease: leaseIn(world, words), freshness: 'linearizable' });
+    startCall(world, words, { type: 'verify', lease: leaseIn(world, words), freshness: 'linearizable' });
   },
   get: (world, words) => {
-    ask(world, words, { type: 'get', domain: (words[1] ?? '') as Domain, freshness: 'linearizable' });
+    startCall(world, words, { type: 'get', domain: (words[1] ?? '') as Domain, freshness: 'linearizable' });
   },
   /** Disconnects the client of a call. */
   leave: (world, [name]) => {
     world.leave(world.clients.operation(name));
   },
   transfer: (world, words) => {
-    ask(world, ['transfer', ...words], { type: 'transferLeadership', to: world.node(words[0] ?? '').member.node });
+    startCall(world, ['transfer', ...words], {
+      type: 'transferLeadership',
+      to: world.node(words[0] ?? '').member.node,
+    });
     world.clients.operations.delete('transfer');
   },
   /** Delivers `late` calls, in one batch per node. */
@@ -179,7 +182,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
   /** Appends an Expire of the previous term to the leader's log, as if a deposed leader had forwarded it. */
   'old-expire': (world, words) => {
     const { domain, token } = leaseIn(world, words);
-    const node = asked(world, []);
+    const node = targetNode(world, []);
     const { raft, lease } = node.up().context;
     const version = leaseOf(lease, domain)?.version ?? 0;
     const payload = entryCodec.encode({
@@ -189,7 +192,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
       atUnixMs: START_UNIX_MS,
     });
     step(raft, { type: 'propose', payload, exempt: true });
-    world.step(node, [NOTHING]);
+    world.step(node, [NO_OP_EVENT]);
   },
   /** `disk A stall`, `disk A go`, `disk A fail EIO`, `disk A fail ENOSPC`. */
   disk: (world, [name = '', what, code]) => {
@@ -245,8 +248,8 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
   snap: (world, words) => {
     for (const name of words) {
       const { context } = world.node(name).up();
-      context.cuts.dirtySince = -Infinity;
-      world.step(world.node(name), [NOTHING]);
+      context.snapshots.dirtySince = -Infinity;
+      world.step(world.node(name), [NO_OP_EVENT]);
     }
   },
 };

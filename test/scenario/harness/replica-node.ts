@@ -24,7 +24,7 @@ export const HOLDER = 'client';
 /** The wall clock at time 0. */
 export const START_UNIX_MS = 1_800_000_000_000;
 /** The production timeouts. The snapshot interval is so long that only the `snap` command saves one. */
-const TIMES = { heartbeatMs: 100, electionMinMs: 500, electionMaxMs: 1000, tickMs: 10, cutMs: 1_000_000 };
+const TIMES = { heartbeatMs: 100, electionMinMs: 500, electionMaxMs: 1000, tickMs: 10, snapshotAfterMs: 1_000_000 };
 const LIMITS = {
   memoryQuotaBytes: 2 ** 30,
   maxPageBytes: 2 ** 20,
@@ -34,8 +34,8 @@ const LIMITS = {
   maxInflightAppends: 16,
   maxInflightBytes: 100_000,
   maxUnappliedEntries: 1_000,
-  timedPerTick: 1_000,
-  cutBytes: 1_000_000,
+  timersPerTick: 1_000,
+  snapshotAfterBytes: 1_000_000,
   logKeepTransferBytes: 1_000_000,
   maxHeldCalls: 100,
   waiterGraceMs: 5_000,
@@ -63,18 +63,18 @@ export function genesisOf(
 }
 
 /** The services that a node needs from its world. */
-export interface NodeSurroundings {
+export interface ReplicaRuntime {
   /** Virtual milliseconds. */
   readonly now: () => number;
   /** Asks the world to call {@link ReplicaNode.runTurn} before it delivers any message. */
-  readonly wanted: () => void;
+  readonly requestTurn: () => void;
   /** Performs an effect that concerns other members. */
   readonly perform: (effect: PeerEffect) => void;
   readonly answer: (id: CallId, result: CallResult) => void;
   /** Adds a line to the trace, for a snapshot or an audit record. */
-  readonly say: (line: string) => void;
+  readonly print: (line: string) => void;
   /** Reports a failed disk write, after which the process must end. */
-  readonly refused: (error: Error) => void;
+  readonly diskFailed: (error: Error) => void;
 }
 
 interface Running {
@@ -116,7 +116,7 @@ export class ReplicaNode {
   }
 
   /** Starts the process from its disk. */
-  start(world: NodeSurroundings): void {
+  start(world: ReplicaRuntime): void {
     const store = openMemoryStore(this.disk, {
       schedule: (complete) => {
         this.complete = complete;
@@ -126,7 +126,7 @@ export class ReplicaNode {
     const { loaded } = store;
     const replica = createReplica({ ...this.#options, seed: this.#options.seed + this.run }, entryCodec, loaded);
     const executor = createExecutor(replica, {
-      store: this.#announced(store, world),
+      store: this.#traced(store, world),
       peers: { perform: world.perform, chunkStaged: () => undefined },
       clients: {
         answer: (id, _header, result) => {
@@ -141,18 +141,18 @@ export class ReplicaNode {
       time: () => ({ nowMs: world.now(), unixMs: START_UNIX_MS + this.wallOffsetMs + world.now() }),
       schedule: (turn) => {
         running.turn = turn;
-        world.wanted();
+        world.requestTurn();
       },
       observer: {
         log: ({ level, message, fields: { domain, token, holder } }) => {
-          if (level === 'audit') world.say([`${this.name}: ${message}`, domain, token, holder].join(' '));
+          if (level === 'audit') world.print([`${this.name}: ${message}`, domain, token, holder].join(' '));
         },
         serving: () => undefined,
         configured: () => undefined,
         stopped: () => undefined,
         failed: (cause, error) => {
           if (cause === 'assertion') throw error;
-          world.refused(error);
+          world.diskFailed(error);
         },
       },
     });
@@ -165,7 +165,7 @@ export class ReplicaNode {
   /** Ends the process. With `lose`, the write in flight is lost too. */
   crash(lose: boolean): void {
     this.running?.executor.halt();
-    this.running?.store.crash({ lose: 'unsynced', underWay: lose ? 'lost' : 'kept' });
+    this.running?.store.crash({ lose: 'unsynced', inFlight: lose ? 'lost' : 'kept' });
     this.running = undefined;
     this.complete = undefined;
     this.inbox.length = 0;
@@ -177,7 +177,7 @@ export class ReplicaNode {
   }
 
   /** Runs the executor's scheduled turn, if there is one. */
-  take(): void {
+  runTurn(): void {
     const { running } = this;
     const turn = running?.turn;
     if (running !== undefined) running.turn = undefined;
@@ -185,7 +185,7 @@ export class ReplicaNode {
   }
 
   /** Wraps the store so that each snapshot appears in the trace. */
-  #announced(store: MemoryStore, world: NodeSurroundings): Store {
+  #traced(store: MemoryStore, world: ReplicaRuntime): Store {
     return {
       loaded: store.loaded,
       releaseLoaded: () => {
@@ -197,9 +197,9 @@ export class ReplicaNode {
       write: (write) => {
         store.write(write);
       },
-      cut: (cut) => {
-        store.cut(cut);
-        world.say(`${this.name} cuts at ${cut.meta.index}`);
+      saveSnapshot: (snapshot) => {
+        store.saveSnapshot(snapshot);
+        world.print(`${this.name} cuts at ${snapshot.meta.index}`);
       },
       stage: (chunk) => {
         store.stage(chunk);
@@ -223,13 +223,14 @@ export class ReplicaNode {
 
   /** Returns the durable state for the invariants. */
   diskView(): DiskView {
-    const { hard, anchor, entries, table } = this.disk.image;
+    const { hard, compactionPoint, entries, table } = this.disk.image;
     return {
       member: this.member,
       hard,
-      last: entries.at(-1)?.index ?? anchor.index,
-      cut: table.snapshot.index,
-      termAt: (index) => (index === anchor.index ? anchor.term : entries[index - anchor.index - 1]?.term),
+      last: entries.at(-1)?.index ?? compactionPoint.index,
+      snapshotIndex: table.snapshot.index,
+      termAt: (index) =>
+        index === compactionPoint.index ? compactionPoint.term : entries[index - compactionPoint.index - 1]?.term,
     };
   }
 }

@@ -15,11 +15,12 @@ export function commandText(entry: Entry): string {
         : 'domains' in command
           ? command.domains.map((each) => each.domain)
           : [];
-  return [command.type, ...domains].join('-');
+  // The trace language calls a ClearCheckpoint `void`.
+  return [command.type === 'clearCheckpoint' ? 'void' : command.type, ...domains].join('-');
 }
 
 /** Whether a message is a heartbeat, its reply or an empty append. These would flood the trace, so it omits them. */
-export function isDull(message: Message): boolean {
+export function isOmittedFromTrace(message: Message): boolean {
   const { type } = message;
   return type === 'heartbeat' || type === 'heartbeatReply' || (type === 'append' && message.entries.length === 0);
 }

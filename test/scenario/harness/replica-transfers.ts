@@ -1,5 +1,5 @@
 /** Snapshot transfers between the members of a lease scenario. */
-import { digestText } from '../../../src/base/digest.js';
+import { digestHex } from '../../../src/base/digest.js';
 import type { Member } from '../../../src/raft/types.js';
 import type { Effect, Event, SnapshotChunk } from '../../../src/replica/types.js';
 import { sortedRecords } from '../../../src/testing/memory-image.js';
@@ -7,8 +7,8 @@ import { decodeChunk, encodeChunk } from '../../../src/wire/peer/chunk.js';
 import { HOLDER, type ReplicaNode } from './replica-node.js';
 
 /** The services that transfers need from their world. */
-export interface TransferSurroundings {
-  readonly isCut: (from: ReplicaNode, to: ReplicaNode) => boolean;
+export interface TransferRuntime {
+  readonly isBlocked: (from: ReplicaNode, to: ReplicaNode) => boolean;
   readonly print: (line: string) => void;
   /** Queues an event for a member, after the events that are already due. */
   readonly later: (node: ReplicaNode, event: Event) => void;
@@ -37,14 +37,14 @@ interface Connection {
 export class Transfers {
   /** While set, new chunks are held until the scenario delivers them. */
   held = false;
-  readonly #world: TransferSurroundings;
+  readonly #world: TransferRuntime;
   /** Every chunk that was held. A scenario calls the first one `c1`. */
   readonly #sent: SentChunk[] = [];
   readonly #open = new Set<Connection>();
   /** The chunk that a member is processing. */
   #arriving: SentChunk | undefined;
 
-  constructor(world: TransferSurroundings) {
+  constructor(world: TransferRuntime) {
     this.#world = world;
   }
 
@@ -60,7 +60,7 @@ export class Transfers {
     this.#world.print(`${from.name}>${to.name} snapshot at ${meta.index}`);
     const connection = { from, to, request, index: meta.index };
     this.#open.add(connection);
-    if (to.running === undefined || this.#world.isCut(from, to)) {
+    if (to.running === undefined || this.#world.isBlocked(from, to)) {
       this.#end(connection, false);
       return;
     }
@@ -68,8 +68,8 @@ export class Transfers {
     let sequence = 0;
     do {
       const part = records.splice(0, chunkRecords);
-      const total = records.length === 0 ? { count, digest: digestText(sum) } : undefined;
-      this.#leave({ from, to, chunk: { term, request, sequence, meta, summary, records: part, total } });
+      const total = records.length === 0 ? { count, digest: digestHex(sum) } : undefined;
+      this.#sendChunk({ from, to, chunk: { term, request, sequence, meta, summary, records: part, total } });
       sequence++;
     } while (records.length > 0);
   }
@@ -112,7 +112,7 @@ export class Transfers {
   }
 
   /** Closes the connection that carried a chunk which `to` has rejected. */
-  refused(to: ReplicaNode, from: Member, reason: string): void {
+  rejected(to: ReplicaNode, from: Member, reason: string): void {
     this.#world.print(`${to.name} refuses a chunk: ${reason}`);
     const request = this.#arriving?.chunk.request;
     for (const connection of this.#between(from, to)) {
@@ -129,7 +129,7 @@ export class Transfers {
     }
   }
 
-  #leave(sent: SentChunk): void {
+  #sendChunk(sent: SentChunk): void {
     const { from, to, chunk } = sent;
     if (!this.held) {
       this.#world.later(to, { type: 'chunk', from: from.member, chunk });

@@ -10,11 +10,11 @@ import { Network, type Packet } from './network.js';
 import type { Carry } from './raft-world.js';
 import { type Operation, ReplicaClients } from './replica-clients.js';
 import { ReplicaNode } from './replica-node.js';
-import { commandText, isDull } from './replica-text.js';
+import { commandText, isOmittedFromTrace } from './replica-text.js';
 import { Transfers } from './replica-transfers.js';
 import { messageText } from './text.js';
 
-const MOST_EVENTS = 5000;
+const MAX_EVENTS = 5000;
 const TICK_MS = 10;
 
 /**
@@ -29,7 +29,7 @@ export class ReplicaWorld {
   invariants = new Invariants();
   readonly clients: ReplicaClients;
   /** The number of incarnations that `form` has bootstrapped. */
-  histories = 0;
+  incarnations = 0;
   now = 0;
   trace: string[] = [];
   sentBefore = 0;
@@ -56,7 +56,7 @@ export class ReplicaWorld {
       },
     );
     this.transfers = new Transfers({
-      isCut: (from, to) => this.network.isCut(from.name, to.name),
+      isBlocked: (from, to) => this.network.isBlocked(from.name, to.name),
       print: (line) => {
         this.print(line);
       },
@@ -97,13 +97,13 @@ export class ReplicaWorld {
       this.nodes.delete(name);
     }
     this.invariants = new Invariants();
-    this.clients.oracle.begunAnew();
+    this.clients.oracle.startIncarnation();
   }
 
   start(node: ReplicaNode): void {
     node.start({
       now: () => this.now,
-      wanted: () => {
+      requestTurn: () => {
         this.#soon(node, () => {
           if (!node.paused) this.#turn(node);
         });
@@ -112,12 +112,12 @@ export class ReplicaWorld {
         this.#perform(node, effect);
       },
       answer: (id, result) => {
-        this.clients.answered(id, result);
+        this.clients.handleResult(id, result);
       },
-      say: (line) => {
+      print: (line) => {
         this.print(line);
       },
-      refused: (error) => {
+      diskFailed: (error) => {
         this.print(`${node.name} ends: ${error.message}`);
         this.crash(node, true);
       },
@@ -142,7 +142,7 @@ export class ReplicaWorld {
 
   #turn(node: ReplicaNode): void {
     const before = node.up().context.leadership?.term;
-    node.take();
+    node.runTurn();
     const { leadership, lease, applied, raft } = node.up().context;
     if (leadership?.term !== before) {
       this.print(
@@ -165,19 +165,19 @@ export class ReplicaWorld {
 
   /** Runs every event that the scenario does not hold back. */
   settle(): void {
-    for (let events = 0; events < MOST_EVENTS; events++) {
+    for (let events = 0; events < MAX_EVENTS; events++) {
       const due = this.#due.shift();
       const writing = [...this.nodes.values()].find(
         (node) => node.complete !== undefined && !node.stalled && !node.paused,
       );
-      const packet = due === undefined && writing === undefined ? this.network.flying.shift() : undefined;
+      const packet = due === undefined && writing === undefined ? this.network.inFlight.shift() : undefined;
       if (due !== undefined) {
         if (due.node.run === due.run && due.node.running !== undefined) due.go();
       } else if (writing !== undefined) this.sync(writing);
       else if (packet !== undefined) this.deliver(packet);
       else return;
     }
-    throw new Error(`livelock: the cluster is still busy after ${MOST_EVENTS} events`);
+    throw new Error(`livelock: the cluster is still busy after ${MAX_EVENTS} events`);
   }
 
   /** Completes the write in flight at `node`. */
@@ -188,7 +188,7 @@ export class ReplicaWorld {
   }
 
   /** Advances time and ticks every member that is running and not paused. */
-  pass(ms: number): void {
+  advance(ms: number): void {
     for (const end = this.now + ms; this.now < end;) {
       this.now += TICK_MS;
       for (const node of this.nodes.values())
@@ -199,7 +199,7 @@ export class ReplicaWorld {
 
   deliver(packet: Packet): void {
     const node = this.node(packet.message.to.node);
-    if (!isDull(packet.message))
+    if (!isOmittedFromTrace(packet.message))
       this.print(`${messageText(packet.message, commandText)}${node.running === undefined ? ' lost' : ''}`);
     this.#arrive(node, { type: 'message', message: packet.message });
   }
@@ -265,7 +265,7 @@ export class ReplicaWorld {
         return;
       case 'forward': {
         const { to, id, term, principal, timeoutMs, holdMs, call } = effect;
-        this.#pass(
+        this.#sendPeerEvent(
           node,
           to,
           { type: 'forwarded', from: node.member.node, id, term, principal, timeoutMs, holdMs, call },
@@ -276,10 +276,10 @@ export class ReplicaWorld {
         return;
       }
       case 'forwardCancel':
-        this.#pass(node, effect.to, { type: 'forwardCancelled', from: node.member.node, id: effect.id });
+        this.#sendPeerEvent(node, effect.to, { type: 'forwardCancelled', from: node.member.node, id: effect.id });
         return;
       case 'forwardResult':
-        this.#pass(
+        this.#sendPeerEvent(
           node,
           effect.to,
           {
@@ -326,8 +326,8 @@ export class ReplicaWorld {
       case 'chunksDone':
         this.transfers.done(node, effect.from);
         return;
-      case 'refuseChunks':
-        this.transfers.refused(node, effect.from, effect.reason);
+      case 'rejectChunks':
+        this.transfers.rejected(node, effect.from, effect.reason);
         return;
     }
   }
@@ -337,14 +337,14 @@ export class ReplicaWorld {
     const fate = this.network.fate(packet);
     if (fate === 'held') {
       this.network.held.push(packet);
-      if (!isDull(message)) this.print(`${messageText(message, commandText)} held m${packet.id}`);
-    } else if (fate === 'flying') this.network.flying.push(packet);
+      if (!isOmittedFromTrace(message)) this.print(`${messageText(message, commandText)} held m${packet.id}`);
+    } else if (fate === 'flying') this.network.inFlight.push(packet);
   }
 
   /** Delivers a peer event that is not a Raft message. Calls `otherwise` if the target is unreachable. */
-  #pass(from: ReplicaNode, to: NodeId, event: Event, otherwise: () => void = () => undefined): void {
+  #sendPeerEvent(from: ReplicaNode, to: NodeId, event: Event, otherwise: () => void = () => undefined): void {
     const target = this.node(to);
-    if (target.running === undefined || this.network.isCut(from.name, to)) otherwise();
+    if (target.running === undefined || this.network.isBlocked(from.name, to)) otherwise();
     else this.#later(target, event);
   }
 

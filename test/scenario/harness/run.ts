@@ -1,12 +1,12 @@
 /** Runs a scenario file against a world and reports its failures. */
-import { judgeClaim } from './claims.js';
+import { checkClaim } from './claims.js';
 import { COMMANDS } from './commands.js';
 import { RAFT_CLAIMS } from './expect.js';
 import { type Carry, RaftWorld } from './raft-world.js';
 import { REPLICA_CLAIMS } from './replica-claims.js';
 import { REPLICA_COMMANDS } from './replica-commands.js';
 import { ReplicaWorld } from './replica-world.js';
-import { formatScript, headerFaults, parseScript, type Step } from './script.js';
+import { formatScript, headerProblems, parseScript, type Step } from './script.js';
 
 /** The cluster that a scenario runs on: either Raft cores or whole replicas. */
 export interface World {
@@ -16,13 +16,13 @@ export interface World {
   /** Returns undefined if the claim holds, and otherwise the failure message. */
   claim(words: readonly string[]): string | undefined;
   /** Returns the invariant violations so far. */
-  faults(): readonly string[];
+  failures(): readonly string[];
 }
 
 /** The result of running a file. */
 export interface Report {
   /** Failed claims, violated invariants, and errors in the file itself. */
-  readonly faults: readonly string[];
+  readonly failures: readonly string[];
   /** The file with the traces of this run. */
   readonly rewritten: string;
 }
@@ -42,8 +42,8 @@ function raftWorld(carry: Carry): World {
       world.check();
       world.settle();
     },
-    claim: (words) => judgeClaim(RAFT_CLAIMS, world, words),
-    faults: () => world.invariants.faults,
+    claim: (words) => checkClaim(RAFT_CLAIMS, world, words),
+    failures: () => world.invariants.violations,
   };
 }
 
@@ -62,38 +62,41 @@ function replicaWorld(carry: Carry): World {
       world.settle();
       world.check();
     },
-    claim: (words) => judgeClaim(REPLICA_CLAIMS, world, words),
-    faults: () => [...world.invariants.faults, ...world.clients.oracle.faults],
+    claim: (words) => checkClaim(REPLICA_CLAIMS, world, words),
+    failures: () => [...world.invariants.violations, ...world.clients.oracle.violations],
   };
 }
 
 /** The world for each folder of scenario files. */
 export const WORLDS: Readonly<Record<string, (carry: Carry) => World>> = { raft: raftWorld, lease: replicaWorld };
 
-function runStep(world: World, step: Step): { readonly fault: string | undefined; readonly trace: readonly string[] } {
+function runStep(
+  world: World,
+  step: Step,
+): { readonly failure: string | undefined; readonly trace: readonly string[] } {
   try {
-    if (step.words[0] === 'expect') return { fault: world.claim(step.words.slice(1)), trace: [] };
+    if (step.words[0] === 'expect') return { failure: world.claim(step.words.slice(1)), trace: [] };
     world.run(step.words);
-    const fault = world.faults().length > 0 ? world.faults().join('; ') : undefined;
-    return { fault, trace: [...world.trace] };
+    const failure = world.failures().length > 0 ? world.failures().join('; ') : undefined;
+    return { failure, trace: [...world.trace] };
   } catch (error) {
-    return { fault: `NOCRASH: ${error instanceof Error ? error.message : String(error)}`, trace: [...world.trace] };
+    return { failure: `NOCRASH: ${error instanceof Error ? error.message : String(error)}`, trace: [...world.trace] };
   }
 }
 
 /** Runs `text`. Stops at the first command that violates an invariant, because later results would be meaningless. */
 export function runScenario(text: string, world: World): Report {
-  const faults = headerFaults(text);
+  const failures = headerProblems(text);
   const steps = parseScript(text);
-  if (!steps.some((step) => step.words[0] === 'expect')) faults.push('the scenario has no expect line');
+  if (!steps.some((step) => step.words[0] === 'expect')) failures.push('the scenario has no expect line');
   const traces = new Map<number, readonly string[]>();
   for (const step of steps) {
     if (step.words.length === 0) continue;
-    const { fault, trace } = runStep(world, step);
+    const { failure, trace } = runStep(world, step);
     traces.set(step.line, trace);
-    if (fault === undefined) continue;
-    faults.push(`line ${step.line} "${step.source}": ${fault}`);
+    if (failure === undefined) continue;
+    failures.push(`line ${step.line} "${step.source}": ${failure}`);
     if (step.words[0] !== 'expect') break;
   }
-  return { faults, rewritten: formatScript(steps, traces) };
+  return { failures, rewritten: formatScript(steps, traces) };
 }

@@ -38,7 +38,7 @@ export function formatScript(steps: readonly Step[], traces: ReadonlyMap<number,
 }
 
 /** Checks that the header names the bug's source, the broken property and the code change that the file detects. */
-export function headerFaults(text: string): string[] {
+export function headerProblems(text: string): string[] {
   const header = text
     .split('\n')
     .filter((line) => line.startsWith('#'))

@@ -142,7 +142,7 @@ function bodyText(m: Message, content: Content): string {
     case 'append':
       return `prev ${positionText(m.prev)} ${logText(m.entries, content)} commit ${m.commit}`;
     case 'appendReply':
-      return m.result.type === 'proved' ? `proved ${m.result.index}` : `conflict hint ${positionText(m.result.hint)}`;
+      return m.result.type === 'matched' ? `proved ${m.result.index}` : `conflict hint ${positionText(m.result.hint)}`;
     case 'heartbeat':
       return `round ${m.round} commit ${m.commit}`;
     case 'heartbeatReply':

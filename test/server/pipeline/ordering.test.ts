@@ -23,7 +23,7 @@ it('whatever ends when: those of one domain begin in the order they came, one at
         if (piece !== undefined) order.leave(piece).forEach(begin);
       };
       pieces.forEach((of, at) => {
-        const piece = { at, names: of, before: 0 };
+        const piece = { at, names: of, blockers: 0 };
         if (order.enter(piece)) begin(piece);
         if ((picks.next().value ?? 0) % 2 === 0 && running.length > 0) endOne();
       });
@@ -39,11 +39,11 @@ it('whatever ends when: those of one domain begin in the order they came, one at
 
 it('one that gives up its place in the middle frees nobody who waits for another', () => {
   const order = new DomainOrder<Piece>();
-  const [first, second, third] = [0, 1, 2].map((at) => ({ at, names: ['a'], before: 0 }));
+  const [first, second, third] = [0, 1, 2].map((at) => ({ at, names: ['a'], blockers: 0 }));
   if (first === undefined || second === undefined || third === undefined) throw new Error('three are made');
   expect([order.enter(first), order.enter(second), order.enter(third)]).toEqual([true, false, false]);
   expect(order.leave(second)).toEqual([]);
   expect(order.leave(first)).toEqual([third]);
   expect(order.leave(third)).toEqual([]);
-  expect(order.enter({ at: 3, names: ['a'], before: 0 })).toBe(true);
+  expect(order.enter({ at: 3, names: ['a'], blockers: 0 })).toBe(true);
 });

@@ -1,7 +1,7 @@
 /** One stream without a connection: what it reads, when it stops reading, who gets a turn. */
 import { describe, expect, it } from 'vitest';
 import type { Call, Header } from '../../../src/base/api.js';
-import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, Shares } from '../../../src/server/pipeline/scheduler.js';
+import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, StreamScheduler } from '../../../src/server/pipeline/scheduler.js';
 import { MAX_STREAM_RUNNING, PipelineStream, STREAM_WINDOW } from '../../../src/server/pipeline/stream.js';
 import { readResults } from '../../../src/wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
@@ -26,7 +26,7 @@ class Bench {
   #id = 0;
   #sent = 0;
 
-  constructor(shares = new Shares()) {
+  constructor(shares = new StreamScheduler()) {
     const inlet = {
       write: (bytes: Buffer) => {
         this.written.push(bytes);
@@ -38,11 +38,11 @@ class Bench {
       end: () => (this.ended = true),
     };
     this.stream = new PipelineStream(inlet, {
-      shares,
+      scheduler: shares,
       parse: ({ request }) => {
         if (request === undefined) throw new Error('a request was expected');
         const parsed = parseRequest(request, LIMITS);
-        if (!('ok' in parsed)) throw new Error(parsed.faults.join());
+        if (!('ok' in parsed)) throw new Error(parsed.problems.join());
         return parsed.ok as PipelineCall;
       },
       open: (call, _timeoutMs, answered) => {
@@ -52,7 +52,7 @@ class Bench {
       cancel: () => undefined,
       isWaiting: () => false,
       header: () => HEADER,
-      watch: () => this.watched++,
+      requestPoll: () => this.watched++,
     });
   }
 
@@ -84,7 +84,7 @@ class Bench {
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 it('acquires are rejected while the operations of all streams fill their share of the heap', async () => {
-  const shares = new Shares();
+  const shares = new StreamScheduler();
   shares.reserve(MAX_NODE_FOOTPRINT - 10 * 512, false);
   const [first, second] = [new Bench(shares), new Bench(shares)];
   await first.send(10);
@@ -135,7 +135,7 @@ describe('reading', () => {
 
 describe('turns', () => {
   it('one stream has its share under way, and others begin beside it', async () => {
-    const shares = new Shares();
+    const shares = new StreamScheduler();
     const greedy = new Bench(shares);
     const modest = new Bench(shares);
     await greedy.send(10_000);
@@ -144,7 +144,7 @@ describe('turns', () => {
   });
 
   it('when the node is full, streams take turns for what comes free', async () => {
-    const shares = new Shares();
+    const shares = new StreamScheduler();
     const greedy = Array.from({ length: 5 }, () => new Bench(shares));
     for (const bench of greedy) await bench.send(10_000);
     expect(shares.running).toBe(MAX_NODE_RUNNING);
@@ -161,7 +161,7 @@ describe('turns', () => {
   });
 
   it('a stream that is gone leaves its share to the others', async () => {
-    const shares = new Shares();
+    const shares = new StreamScheduler();
     const greedy = Array.from({ length: 5 }, () => new Bench(shares));
     for (const bench of greedy) await bench.send(3_000);
     greedy[0]?.stream.drop();

@@ -6,7 +6,7 @@ import { requestId } from '../../client/world.js';
 import { judge } from '../../linearizability/judge.js';
 import { Attempts } from '../clients/attempts.js';
 import { historyOf } from './history.js';
-import { acquireOf, exchange, HISTORY } from './told.js';
+import { acquireOf, exchange, INCARNATION } from './told.js';
 
 const COUNTING: Call = { ...acquireOf(1), slots: 2, waitMs: 100 };
 const WAIT_OVER: AcquireAnswer['outcome'] = {
@@ -25,15 +25,15 @@ function verdict(outcome: AcquireAnswer['outcome'] | undefined): string {
     const answer = { type: 'acquire', requestId: requestId(1), outcome } as const;
     const judging = {
       sent: () => undefined,
-      told: (told: (typeof attempts.all)[number]) =>
-        void attempts.all.push({ ...told, answeredBy: { incarnation: HISTORY, revision: 9 as Revision } }),
+      replied: (told: (typeof attempts.all)[number]) =>
+        void attempts.all.push({ ...told, respondedWith: { incarnation: INCARNATION, revision: 9 as Revision } }),
     };
     exchange(judging, COUNTING, 1, 5, answer);
   }
   const grants = new Map([[requestId(1), SLOT]]);
   const log = { granted: new Map([[requestId(1), SLOT.token]]) };
-  const judged = judge(historyOf(HISTORY, attempts.all, grants), log);
-  return judged.type === 'violated' ? judged.faults.join() : judged.type;
+  const judged = judge(historyOf(INCARNATION, attempts.all, grants), log);
+  return judged.type === 'violated' ? judged.violations.join() : judged.type;
 }
 
 it('lets a request hold a slot for a while without any response saying so', () => {

@@ -3,9 +3,9 @@ import type { AcquireAnswer, LeaseRef } from '../../../src/base/api.js';
 import { slotOf } from '../../../src/base/domain.js';
 import type { Incarnation, RequestId } from '../../../src/base/ids.js';
 import { judge } from '../../linearizability/judge.js';
-import { eachLease, type JudgedCall, type Operation, type Outcome } from '../../linearizability/operations.js';
+import { splitRenewal, type CheckedCall, type Operation, type Outcome } from '../../linearizability/operations.js';
 import type { Attempt } from '../clients/attempts.js';
-import type { Fault } from '../observation.js';
+import type { Violation } from '../observation.js';
 import { safeHoldMs } from './holds.js';
 
 /**
@@ -21,24 +21,25 @@ export function historyOf(
   grants: ReadonlyMap<RequestId, LeaseRef> | undefined,
 ): Operation[] {
   const history: Operation[] = [];
-  const counting = new Set<RequestId>();
-  for (const { call } of attempts) if (call.type === 'acquire' && call.slots > 1) counting.add(call.requestId);
+  const semaphoreRequests = new Set<RequestId>();
+  for (const { call } of attempts) if (call.type === 'acquire' && call.slots > 1) semaphoreRequests.add(call.requestId);
   for (const attempt of attempts) {
-    const { client, node, sentAt, rate, receivedAt, answeredBy } = attempt;
-    const call = judged(attempt, counting, grants);
+    const { client, node, sentAt, rate, receivedAt, respondedWith: answeredBy } = attempt;
+    const call = callToCheck(attempt, semaphoreRequests, grants);
     if (call === undefined) continue;
     if (answeredBy !== undefined && answeredBy.incarnation !== incarnation) continue;
     // A response that names no slot is about the whole semaphore. The request may still have held its slot briefly,
     // between a handoff and the EndWait that took the slot back, so the outcome for that slot is unknown.
-    const elsewhere = call.type === 'acquire' && counting.has(call.requestId) && namesNoSlot(attempt.reply);
-    const outcome: Outcome = elsewhere ? { type: 'unknown' } : outcomeOf(attempt);
+    const aboutOtherSlots =
+      call.type === 'acquire' && semaphoreRequests.has(call.requestId) && namesNoSlot(attempt.reply);
+    const outcome: Outcome = aboutOtherSlots ? { type: 'unknown' } : outcomeOf(attempt);
     if (outcome.type !== 'answer') {
       history.push({ client, node, call, invokedAt: sentAt, returnedAt: undefined, outcome });
       continue;
     }
-    const told = { client, node, call, invokedAt: sentAt, returnedAt: receivedAt, outcome };
-    for (const operation of eachLease(told)) {
-      const ttlMs = heldMs(operation.outcome);
+    const completed = { client, node, call, invokedAt: sentAt, returnedAt: receivedAt, outcome };
+    for (const operation of splitRenewal(completed)) {
+      const ttlMs = confirmedTtlMs(operation.outcome);
       history.push(ttlMs === 0 ? operation : { safeUntil: sentAt + safeHoldMs(ttlMs) / rate, ...operation });
     }
   }
@@ -46,10 +47,10 @@ export function historyOf(
 }
 
 /** Returns the violations in a history. A history that the checker cannot decide also counts as a violation. */
-export function judgeHistory(
+export function checkHistory(
   history: readonly Operation[],
   grants: ReadonlyMap<RequestId, LeaseRef> | undefined,
-): Fault[] {
+): Violation[] {
   const granted = grants && new Map([...grants].map(([requestId, { token }]) => [requestId, token]));
   const verdict = judge(history, granted && { granted });
   switch (verdict.type) {
@@ -58,7 +59,7 @@ export function judgeHistory(
     case 'unknown':
       return [{ code: 'LINEAR', text: `the checker could not decide the history of ${verdict.domain}` }];
     case 'violated':
-      return verdict.faults.map((fault) => {
+      return verdict.violations.map((fault) => {
         const [code = 'LINEAR', ...text] = fault.split(': ');
         return { code, text: text.join(': ') };
       });
@@ -66,11 +67,11 @@ export function judgeHistory(
 }
 
 /** Returns the call as an operation on one domain or slot, or undefined if this checker skips it. */
-function judged(
+function callToCheck(
   { call, reply }: Attempt,
-  counting: ReadonlySet<RequestId>,
+  semaphoreRequests: ReadonlySet<RequestId>,
   grants: ReadonlyMap<RequestId, LeaseRef> | undefined,
-): JudgedCall | undefined {
+): CheckedCall | undefined {
   switch (call.type) {
     // A List spans many domains, so the reference model checks it instead.
     case 'list':
@@ -82,7 +83,7 @@ function judged(
       return undefined;
     case 'acquire':
     case 'withdraw': {
-      if (!counting.has(call.requestId)) return otherwise(reply) ? undefined : call;
+      if (!semaphoreRequests.has(call.requestId)) return isSlotsMismatch(reply) ? undefined : call;
       const granted = grants?.get(call.requestId);
       return granted === undefined ? undefined : { ...call, domain: granted.domain };
     }
@@ -99,24 +100,24 @@ function judged(
 }
 
 /** Whether the acquire was rejected for its slot count. Such a response says nothing about who holds a domain. */
-function otherwise(reply: Attempt['reply']): boolean {
-  const outcome = acquired(reply);
+function isSlotsMismatch(reply: Attempt['reply']): boolean {
+  const outcome = acquireOutcome(reply);
   return outcome?.type === 'notGranted' && outcome.reason === 'slots_differ';
 }
 
 /** Whether the response names no slot: the request is not granted, is queued, or has ended without a known lease. */
 function namesNoSlot(reply: Attempt['reply']): boolean {
-  const outcome = acquired(reply);
+  const outcome = acquireOutcome(reply);
   if (outcome?.type === 'ended') return outcome.ended.lease === undefined;
   return outcome?.type === 'notGranted' || outcome?.type === 'queued';
 }
 
-function acquired(reply: Attempt['reply']): AcquireAnswer['outcome'] | undefined {
+function acquireOutcome(reply: Attempt['reply']): AcquireAnswer['outcome'] | undefined {
   return reply?.type === 'answer' && reply.answer.type === 'acquire' ? reply.answer.outcome : undefined;
 }
 
 /** Returns the TTL of the lease that the response grants or renews, or 0 if it confirms no lease. */
-function heldMs(outcome: Outcome): number {
+function confirmedTtlMs(outcome: Outcome): number {
   if (outcome.type !== 'answer') return 0;
   const { answer } = outcome;
   if (answer.type === 'acquire') return answer.outcome.type === 'granted' ? answer.outcome.lease.ttlMs : 0;
@@ -124,11 +125,11 @@ function heldMs(outcome: Outcome): number {
   return result?.type === 'live' ? result.ttlMs : 0;
 }
 
-function outcomeOf({ reply, answeredBy }: Attempt): Outcome {
+function outcomeOf({ reply, respondedWith: answeredBy }: Attempt): Outcome {
   if (reply?.type === 'answer' && answeredBy !== undefined) {
     return { type: 'answer', answer: reply.answer, revision: answeredBy.revision };
   }
   if (reply?.type === 'failure' && reply.failure.outcome === 'not-done') return { type: 'not-done' };
-  if (reply?.type === 'silent' && !reply.reached) return { type: 'not-done' };
+  if (reply?.type === 'noResponse' && !reply.reached) return { type: 'not-done' };
   return { type: 'unknown' };
 }

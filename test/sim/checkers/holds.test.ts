@@ -2,20 +2,20 @@ import { describe, expect, it } from 'vitest';
 import type { Incarnation } from '../../../src/base/ids.js';
 import { requestId } from '../../client/world.js';
 import { Coverage } from '../coverage.js';
-import { Holds } from './holds.js';
-import { DOMAIN, HISTORY, attempt, grant, ref, renewal } from './told.js';
+import { HolderChecker } from './holds.js';
+import { DOMAIN, INCARNATION, attempt, grant, ref, renewal } from './told.js';
 
-function judging(): { readonly codes: string[]; readonly coverage: Coverage; readonly holds: Holds } {
+function judging(): { readonly codes: string[]; readonly coverage: Coverage; readonly holds: HolderChecker } {
   const codes: string[] = [];
   const coverage = new Coverage();
-  const holds = new Holds((fault) => {
+  const holds = new HolderChecker((fault) => {
     codes.push(fault.code);
   }, coverage);
   return { codes, coverage, holds };
 }
 
-function claim(holds: Holds, client: string, token: number, at: number, slackMs = 0): void {
-  holds.claimed({ client, incarnation: HISTORY, domain: DOMAIN, token, at, slackMs });
+function claim(holds: HolderChecker, client: string, token: number, at: number, slackMs = 0): void {
+  holds.claimed({ client, incarnation: INCARNATION, domain: DOMAIN, token, at, slackMs });
 }
 
 describe('holds', () => {
@@ -44,7 +44,7 @@ describe('holds', () => {
     const { codes, holds } = judging();
     const incarnation = 'b'.repeat(32) as Incarnation;
     grant(holds, 1, 10, 0, 5);
-    holds.begins(incarnation, holdMs);
+    holds.incarnationStarted(incarnation, holdMs);
     grant(holds, 2, 11, 930, 935, { client: 'c2', incarnation });
     expect(codes).toEqual(expected);
   });
@@ -88,10 +88,10 @@ describe('holds', () => {
     renewal(told.holds, 10, 500, 505);
     told.holds.expired(DOMAIN, 10, 1_100);
     expect(told.codes).toEqual(['EARLY']);
-    const underWay = judging();
-    grant(underWay.holds, 1, 10, 0, 5);
-    underWay.holds.expired(DOMAIN, 10, 800);
-    expect(underWay.codes).toEqual(['EARLY']);
+    const inFlight = judging();
+    grant(inFlight.holds, 1, 10, 0, 5);
+    inFlight.holds.expired(DOMAIN, 10, 800);
+    expect(inFlight.codes).toEqual(['EARLY']);
     const later = judging();
     later.holds.expired(DOMAIN, 10, 4);
     grant(later.holds, 1, 10, 0, 5);

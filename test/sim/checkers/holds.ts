@@ -1,5 +1,5 @@
 /** Checks mutual exclusion between lease holders in true time. */
-import type { AttemptObserver, Attempt, Told } from '../clients/attempts.js';
+import type { AttemptObserver, Attempt, RepliedAttempt } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
 import type { Report } from '../observation.js';
 
@@ -7,10 +7,10 @@ import type { Report } from '../observation.js';
 const ROUNDING_MS = 0.01;
 
 /** A grant freeze of this many TTLs outlasts a lease, even with clock drift. */
-const HOLD_TTLS = 1.02;
+const FREEZE_TTLS = 1.02;
 
 /** True milliseconds after a deadline at which clients are polled for claims: once for no slack, once for slack. */
-const AFTER_MS = [2, 30] as const;
+const POLL_AFTER_MS = [2, 30] as const;
 
 /**
  * Returns how long a holder may rely on a lease, in milliseconds of its own clock. The time counts from just before it
@@ -31,7 +31,7 @@ interface Hold {
   /** The safe deadline. */
   until: number;
   /** When the holder gave the lease up or learned that it had ended. */
-  over: number;
+  endedAt: number;
   /** When an operator sent a force release. From then on the lease may end without the holder's knowledge. */
   forced: number;
 }
@@ -56,48 +56,48 @@ export interface Claim {
  *
  * The checks are sound as long as every clock stays within the drift bound of docs/guarantees.md.
  */
-export class Holds implements AttemptObserver {
+export class HolderChecker implements AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
   /** The most recent holds by incarnation and domain, newest last. */
   readonly #holds = new Map<string, Hold[]>();
-  readonly #over = new Map<string, number>();
+  readonly #endedAt = new Map<string, number>();
   readonly #forced = new Map<string, number>();
   readonly #withdrawn = new Map<string, number>();
   readonly #expired = new Map<string, number>();
   readonly #ids = new Map<string, Hold>();
   /** By incarnation: the holds of earlier incarnations that its grant freeze must outlast. */
-  readonly #outwaited = new Map<string, readonly Hold[]>();
-  readonly #lookAt: (at: number) => void;
+  readonly #outlasted = new Map<string, readonly Hold[]>();
+  readonly #pollAt: (at: number) => void;
 
   /** `pollAt` schedules a poll of all clients for their claims, which exposes a claim past its deadline. */
-  constructor(report: Report, coverage: Coverage, lookAt: (at: number) => void = () => undefined) {
+  constructor(report: Report, coverage: Coverage, pollAt: (at: number) => void = () => undefined) {
     this.#report = report;
     this.#coverage = coverage;
-    this.#lookAt = lookAt;
+    this.#pollAt = pollAt;
   }
 
   /**
    * Records a new incarnation that freezes grants for `holdMs`. An earlier lease whose TTL the freeze covers must not
    * overlap any lease of the new incarnation.
    */
-  begins(incarnation: string, holdMs: number): void {
+  incarnationStarted(incarnation: string, holdMs: number): void {
     const earlier = [...this.#holds.values()].flat();
-    this.#outwaited.set(
+    this.#outlasted.set(
       incarnation,
-      earlier.filter(({ ttlMs }) => HOLD_TTLS * ttlMs <= holdMs),
+      earlier.filter(({ ttlMs }) => FREEZE_TTLS * ttlMs <= holdMs),
     );
   }
 
   sent({ call, sentAt }: Attempt): void {
     switch (call.type) {
       case 'release':
-        this.#end(this.#over, call.lease.domain, call.lease.token, sentAt);
+        this.#end(this.#endedAt, call.lease.domain, call.lease.token, sentAt);
         return;
       case 'withdraw': {
         this.#withdrawn.set(call.requestId, Math.min(sentAt, this.#withdrawn.get(call.requestId) ?? Infinity));
         const hold = this.#ids.get(call.requestId);
-        if (hold !== undefined) this.#end(this.#over, hold.domain, hold.token, sentAt);
+        if (hold !== undefined) this.#end(this.#endedAt, hold.domain, hold.token, sentAt);
         return;
       }
       case 'forceRelease':
@@ -117,7 +117,7 @@ export class Holds implements AttemptObserver {
     }
   }
 
-  told(attempt: Told): void {
+  replied(attempt: RepliedAttempt): void {
     const { call, reply } = attempt;
     if (reply.type !== 'answer' || reply.header === undefined) return;
     const { answer, header } = reply;
@@ -129,7 +129,7 @@ export class Holds implements AttemptObserver {
       for (const [at, { domain, token }] of call.leases.entries()) {
         const result = answer.results[at];
         if (result?.type === 'live') this.#confirmed(attempt, header.incarnation, domain, token, result.ttlMs, '');
-        else if (result?.type === 'ended') this.#end(this.#over, domain, token, attempt.receivedAt);
+        else if (result?.type === 'ended') this.#end(this.#endedAt, domain, token, attempt.receivedAt);
       }
     }
   }
@@ -139,8 +139,8 @@ export class Holds implements AttemptObserver {
     const key = `${domain} ${token}`;
     if (this.#expired.has(key)) return;
     this.#expired.set(key, at);
-    for (const hold of this.#named(domain, token)) {
-      if (at < hold.until - ROUNDING_MS && at < hold.over) this.#early(hold, at);
+    for (const hold of this.#holdsOf(domain, token)) {
+      if (at < hold.until - ROUNDING_MS && at < hold.endedAt) this.#early(hold, at);
     }
   }
 
@@ -150,17 +150,17 @@ export class Holds implements AttemptObserver {
     const holds = this.#holds.get(`${incarnation} ${domain}`) ?? [];
     const own = holds.find((hold) => hold.token === token);
     if (own === undefined) {
-      this.#fault('DEADLINE', at, `${client} claims ${domain} ${token}, which was never granted to it`);
+      this.#violation('DEADLINE', at, `${client} claims ${domain} ${token}, which was never granted to it`);
       return;
     }
     if (at > own.until + slackMs + ROUNDING_MS) {
       const text = `${client} claims ${domain} ${token}; its safe deadline was ${own.until.toFixed(2)}`;
-      this.#fault('DEADLINE', at, text);
+      this.#violation('DEADLINE', at, text);
     }
     if (own.forced <= at) return;
     for (const other of holds) {
       if (other.token === token || other.from > at || at >= endOf(other)) continue;
-      this.#fault('OVERLAP', at, `${client} claims ${domain} ${token}, which ${textOf(other)} holds`);
+      this.#violation('OVERLAP', at, `${client} claims ${domain} ${token}, which ${textOf(other)} holds`);
     }
   }
 
@@ -171,7 +171,7 @@ export class Holds implements AttemptObserver {
   }
 
   #confirmed(
-    { client, rate, sentAt, receivedAt }: Told,
+    { client, rate, sentAt, receivedAt }: RepliedAttempt,
     incarnation: string,
     domain: string,
     token: number,
@@ -189,29 +189,29 @@ export class Holds implements AttemptObserver {
       return;
     }
     if (hold === undefined) {
-      const over = Math.min(
-        this.#over.get(`${domain} ${token}`) ?? Infinity,
+      const endedAt = Math.min(
+        this.#endedAt.get(`${domain} ${token}`) ?? Infinity,
         this.#withdrawn.get(requestId) ?? Infinity,
       );
       const forced = this.#forced.get(`${domain} ${token}`) ?? Infinity;
-      hold = { domain, token, client, ttlMs, from: receivedAt, until, over, forced };
+      hold = { domain, token, client, ttlMs, from: receivedAt, until, endedAt, forced };
       holds.push(hold);
-      for (const afterMs of AFTER_MS) this.#lookAt(until + afterMs);
+      for (const afterMs of POLL_AFTER_MS) this.#pollAt(until + afterMs);
     } else if (until <= hold.until) return;
     else {
       // A grant that is returned again after the deadline has been reconfirmed. The hold resumes after a gap.
       if (receivedAt >= hold.until) hold.from = receivedAt;
       hold.until = until;
-      for (const afterMs of AFTER_MS) this.#lookAt(until + afterMs);
+      for (const afterMs of POLL_AFTER_MS) this.#pollAt(until + afterMs);
     }
     if (acquired) this.#ids.set(requestId, hold);
     const expiredAt = this.#expired.get(`${domain} ${token}`);
-    if (expiredAt !== undefined && expiredAt < until - ROUNDING_MS && receivedAt < hold.over)
+    if (expiredAt !== undefined && expiredAt < until - ROUNDING_MS && receivedAt < hold.endedAt)
       this.#early(hold, expiredAt);
-    const outwaited = this.#outwaited.get(incarnation)?.filter((other) => other.domain === domain) ?? [];
-    for (const other of [...holds, ...outwaited]) {
+    const outlasted = this.#outlasted.get(incarnation)?.filter((other) => other.domain === domain) ?? [];
+    for (const other of [...holds, ...outlasted]) {
       if (other === hold || Math.max(hold.from, other.from) >= Math.min(endOf(hold), endOf(other))) continue;
-      this.#fault('OVERLAP', receivedAt, `${domain} is held by ${textOf(hold)} and by ${textOf(other)}`);
+      this.#violation('OVERLAP', receivedAt, `${domain} is held by ${textOf(hold)} and by ${textOf(other)}`);
     }
     // Only holds past their deadline are dropped, because they cannot overlap a later one. Many holds can be open at
     // once, since an operator may end leases faster than their holders find out.
@@ -222,30 +222,30 @@ export class Holds implements AttemptObserver {
     const key = `${domain} ${token}`;
     const first = Math.min(at, ends.get(key) ?? Infinity);
     ends.set(key, first);
-    for (const hold of this.#named(domain, token)) {
+    for (const hold of this.#holdsOf(domain, token)) {
       if (ends === this.#forced) hold.forced = Math.min(hold.forced, at);
-      else hold.over = Math.min(hold.over, at);
+      else hold.endedAt = Math.min(hold.endedAt, at);
     }
   }
 
   /** Yields the holds of this lease in every incarnation. */
-  *#named(domain: string, token: number): Generator<Hold> {
+  *#holdsOf(domain: string, token: number): Generator<Hold> {
     for (const holds of this.#holds.values()) {
       for (const hold of holds) if (hold.domain === domain && hold.token === token) yield hold;
     }
   }
 
   #early(hold: Hold, at: number): void {
-    this.#fault('EARLY', at, `${hold.domain} ${hold.token} expired before the safe deadline of ${textOf(hold)}`);
+    this.#violation('EARLY', at, `${hold.domain} ${hold.token} expired before the safe deadline of ${textOf(hold)}`);
   }
 
-  #fault(code: string, at: number, text: string): void {
+  #violation(code: string, at: number, text: string): void {
     this.#report({ code, text: `${at.toFixed(2)}: ${text}` });
   }
 }
 
-function endOf({ until, over, forced }: Hold): number {
-  return Math.min(until, over, forced);
+function endOf({ until, endedAt, forced }: Hold): number {
+  return Math.min(until, endedAt, forced);
 }
 
 function textOf({ token, client, from, until }: Hold): string {

@@ -2,16 +2,16 @@
 import { describe, expect, it } from 'vitest';
 import type { Attempt } from '../clients/attempts.js';
 import { Coverage } from '../coverage.js';
-import type { Fault } from '../observation.js';
-import { Library } from './library.js';
-import { acquireOf, attempt, DOMAIN, exchange, grant, refusal } from './told.js';
+import type { Violation } from '../observation.js';
+import { LibraryChecker } from './library.js';
+import { acquireOf, attempt, DOMAIN, exchange, grant, rejection } from './told.js';
 
-function setUp(): { library: Library; faults: Fault[]; send: (n: number, seen?: number) => Attempt } {
-  const faults: Fault[] = [];
-  const report = (fault: Fault): void => {
+function setUp(): { library: LibraryChecker; faults: Violation[]; send: (n: number, seen?: number) => Attempt } {
+  const faults: Violation[] = [];
+  const report = (fault: Violation): void => {
     faults.push(fault);
   };
-  const library = new Library(report, new Coverage(), (client) => client === 'c1');
+  const library = new LibraryChecker(report, new Coverage(), (client) => client === 'c1');
   const send = (n: number, seen = 1): Attempt => {
     const sent = attempt(acquireOf(n, seen), 10);
     library.sent(sent);
@@ -56,7 +56,7 @@ describe('the client library checker', () => {
     const { library, faults, send } = setUp();
     library.dropped(send(1), true);
     library.sent(attempt({ type: 'withdraw', domain: DOMAIN, requestId: acquireOf(1).requestId }, 20));
-    refusal(library, acquireOf(2), 30, 'NO_LEADER');
+    rejection(library, acquireOf(2), 30, 'NO_LEADER');
     library.dropped(send(3), false);
     library.dropped(send(4), true);
     grant(library, 4, 100, 40, 41);

@@ -1,6 +1,6 @@
 /** Checks the client library's handling of each acquire request. */
 import type { AcquireAnswer } from '../../../src/base/api.js';
-import type { Attempt, AttemptObserver, Told } from '../clients/attempts.js';
+import type { Attempt, AttemptObserver, RepliedAttempt } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
 import type { Report } from '../observation.js';
 
@@ -26,18 +26,18 @@ interface Request {
  * - ORPHAN: a request with an unknown outcome was not withdrawn. Other clients could then wait for a lease that no
  *   client knows it holds. A killed process is exempt.
  */
-export class Library implements AttemptObserver {
+export class LibraryChecker implements AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
-  readonly #runsIt: (client: string) => boolean;
+  readonly #usesLibrary: (client: string) => boolean;
   readonly #requests = new Map<string, Request>();
   readonly #killed = new Set<string>();
 
   /** `usesLibrary` tells whether a client uses the library. The others send raw requests and are not checked. */
-  constructor(report: Report, coverage: Coverage, runsIt: (client: string) => boolean) {
+  constructor(report: Report, coverage: Coverage, usesLibrary: (client: string) => boolean) {
     this.#report = report;
     this.#coverage = coverage;
-    this.#runsIt = runsIt;
+    this.#usesLibrary = usesLibrary;
   }
 
   sent({ client, process, call, sentAt }: Attempt): void {
@@ -46,7 +46,7 @@ export class Library implements AttemptObserver {
       if (request !== undefined) request.withdrawn = true;
       return;
     }
-    if (call.type !== 'acquire' || !this.#runsIt(client)) return;
+    if (call.type !== 'acquire' || !this.#usesLibrary(client)) return;
     const { requestId, domain, seenRevision } = call;
     if (seenRevision === 0) {
       const text = `${sentAt.toFixed(2)}: ${client} sent an acquire for ${domain} without a seen revision`;
@@ -56,20 +56,20 @@ export class Library implements AttemptObserver {
     this.#requests.set(requestId, { process, client, domain, unknown: false, settled: false, withdrawn: false });
   }
 
-  told({ call, reply }: Told): void {
+  replied({ call, reply }: RepliedAttempt): void {
     const request = call.type === 'acquire' ? this.#requests.get(call.requestId) : undefined;
     if (request === undefined) return;
     switch (reply.type) {
       case 'answer':
-        if (reply.answer.type === 'acquire') answered(request, reply.answer.outcome);
+        if (reply.answer.type === 'acquire') recordOutcome(request, reply.answer.outcome);
         return;
       case 'failure':
         request.unknown ||= reply.failure.outcome === 'unknown';
         return;
-      case 'silent':
+      case 'noResponse':
         request.unknown ||= reply.reached;
         return;
-      case 'foreign':
+      case 'unexpected':
         request.unknown = true;
     }
   }
@@ -98,7 +98,7 @@ export class Library implements AttemptObserver {
   }
 }
 
-function answered(request: Request, outcome: AcquireAnswer['outcome']): void {
+function recordOutcome(request: Request, outcome: AcquireAnswer['outcome']): void {
   switch (outcome.type) {
     case 'queued':
       request.unknown = true;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { requestId } from '../../client/world.js';
 import type { Step } from '../observation.js';
-import { Patience } from './patience.js';
+import { LeaderTimingChecker } from './patience.js';
 import { DOMAIN, TTL_MS, acquireOf } from './told.js';
 
 const GRACE_MS = 200;
@@ -24,10 +24,10 @@ class Leader {
     largeRenewals: { waiting: [] },
     otherCalls: { waiting: [] },
     waits: { found: {} },
-    coolingFound: {},
+    inheritedCoolDowns: {},
   };
-  handover: object | undefined;
-  readonly #judge = new Patience(({ code, text }) => this.faults.push(`${code} ${text}`));
+  transfer: object | undefined;
+  readonly #judge = new LeaderTimingChecker(({ code, text }) => this.faults.push(`${code} ${text}`));
   readonly #waiters = new Map<number, { readonly domain: string }>();
   readonly #known = new Map<string, unknown>();
   readonly #leases = new Map<string, object>();
@@ -40,12 +40,12 @@ class Leader {
       leadership: this.leadership,
       lease: { queues, coolDowns: this.#coolDowns, leases: this.#leases, requests: { known: this.#known } },
       raft: {
-        role: { type: 'leader', handover: this.handover },
-        log: { anchor: { index: 0 }, entries: this.#entries },
+        role: { type: 'leader', transfer: this.transfer },
+        log: { compactionPoint: { index: 0 }, entries: this.#entries },
       },
       genesis: { history: { base: 0, start: 0 } },
       codec: { decode: (type: string) => ({ type }) },
-      options: { waiterGraceMs: GRACE_MS, timedPerTick: 2 },
+      options: { waiterGraceMs: GRACE_MS, timersPerTick: 2 },
     };
     const process = { run: 1, member: { node: 'n1' } };
     this.#judge.stepped({ process, at, time: { nowMs: at }, events, context } as unknown as Step);
@@ -133,9 +133,9 @@ describe('too late', () => {
 
     it('may end later after a hand-over', () => {
       const leader = make();
-      leader.handover = {};
+      leader.transfer = {};
       leader.step(last);
-      leader.handover = undefined;
+      leader.transfer = undefined;
       expect(leader.step(last + LATE_MS).faults).toEqual([]);
       expect(leader.step(last + LATE_MS + 1).faults).toEqual(only(fault));
     });

@@ -16,7 +16,7 @@ interface Wait {
   readonly waiter: Waiter;
   readonly from: number;
   /** The waiter was queued under an earlier leader. */
-  readonly found: boolean;
+  readonly inherited: boolean;
   /** A call for the waiter is open. */
   open: boolean;
   /** When a call for the waiter was last at this leader, and the last log index at that time. */
@@ -27,18 +27,18 @@ interface Wait {
 }
 
 /** The state of one leader term, from the step in which the leader began to serve. */
-interface Seen {
+interface TermState {
   readonly leadership: Leadership;
   readonly early: readonly RequestId[];
   readonly waits: Map<RequestId, Wait>;
   /** When this leader first saw each cool-down. */
   readonly closed: Map<CoolDown, number>;
   /** When a leadership transfer was last in progress. */
-  handoverAt: number;
+  transferAt: number;
   /** The number of steps with a tick since the step in which the leader began to serve. */
   ticks: number;
   /** How many ticks the leader may need to scan the queues and cool-downs that it inherited. */
-  readonly ticksToFind: { readonly waits: number; readonly coolDowns: number };
+  readonly ticksToScan: { readonly waits: number; readonly coolDowns: number };
 }
 
 type Fail = (code: string, text: string) => void;
@@ -52,9 +52,9 @@ type Fail = (code: string, text: string) => void;
  *   the new leader.
  * - COOL: a cool-down is shorter or longer than requested.
  */
-export class Patience implements Observer {
+export class LeaderTimingChecker implements Observer {
   readonly #report: Report;
-  readonly #seen = new Map<number, Seen>();
+  readonly #seen = new Map<number, TermState>();
   /** Requests that called before the leader began to serve. Such a call may end in the very step in which it begins. */
   readonly #early = new WeakMap<Leadership, readonly RequestId[]>();
 
@@ -75,7 +75,7 @@ export class Patience implements Observer {
     const { leadership, lease } = context;
     if (leadership === undefined) return;
     if (leadership.ready === undefined) {
-      const held = [...leadership.served.values()];
+      const held = [...leadership.request.values()];
       this.#early.set(
         leadership,
         held.flatMap(({ call }) => (call.type === 'acquire' ? [call.requestId] : [])),
@@ -88,16 +88,16 @@ export class Patience implements Observer {
     if (seen !== known) this.#seen.set(process.run, seen);
     else if (ticked) seen.ticks++;
     const { role } = context.raft;
-    if (role.type === 'leader' && role.handover !== undefined) seen.handoverAt = time.nowMs;
+    if (role.type === 'leader' && role.transfer !== undefined) seen.transferAt = time.nowMs;
     if (lease.queues.size + lease.coolDowns.size + seen.waits.size + seen.closed.size === 0) return;
     const fail: Fail = (code, text) => {
       this.#report({ code, text: `${at.toFixed(2)}: at ${process.member.node} ${text}` });
     };
     // A tick proposes all work that is due, once the leader has had enough ticks to scan the state that it inherited.
-    const due = ticked && isIdle(context) && time.nowMs > seen.handoverAt + LATE_MS;
-    followWaits(step, seen, seen !== known, fail);
-    if (due && seen.ticks > seen.ticksToFind.waits) judgeOverdue(step, seen, fail);
-    followCoolDowns(step, seen, due && seen.ticks > seen.ticksToFind.coolDowns, fail);
+    const due = ticked && isIdle(context) && time.nowMs > seen.transferAt + LATE_MS;
+    trackWaits(step, seen, seen !== known, fail);
+    if (due && seen.ticks > seen.ticksToScan.waits) checkOverdue(step, seen, fail);
+    trackCoolDowns(step, seen, due && seen.ticks > seen.ticksToScan.coolDowns, fail);
   }
 }
 
@@ -105,12 +105,12 @@ export class Patience implements Observer {
  * One tick scans `timedPerTick` cool-downs and at least one whole queue. More is not guaranteed, because a queue may
  * grow before its turn. Later queues and cool-downs are timed at once and are scanned after the inherited ones.
  */
-function begin({ context: { lease, options } }: Step, leadership: Leadership, early: Seen['early']): Seen {
-  const ticksToFind = { waits: lease.queues.size, coolDowns: Math.ceil(lease.coolDowns.size / options.timedPerTick) };
-  return { leadership, early, waits: new Map(), closed: new Map(), handoverAt: 0, ticks: 0, ticksToFind };
+function begin({ context: { lease, options } }: Step, leadership: Leadership, early: TermState['early']): TermState {
+  const ticksToScan = { waits: lease.queues.size, coolDowns: Math.ceil(lease.coolDowns.size / options.timersPerTick) };
+  return { leadership, early, waits: new Map(), closed: new Map(), transferAt: 0, ticks: 0, ticksToScan };
 }
 
-function followWaits(step: Step, { leadership, early, waits }: Seen, found: boolean, fail: Fail): void {
+function trackWaits(step: Step, { leadership, early, waits }: TermState, inherited: boolean, fail: Fail): void {
   const { time, events, context } = step;
   const { nowMs } = time;
   const { lease, raft } = context;
@@ -118,8 +118,8 @@ function followWaits(step: Step, { leadership, early, waits }: Seen, found: bool
   for (const queue of lease.queues.values()) {
     for (const waiter of queue) {
       if (waits.has(waiter.requestId)) continue;
-      const called = found && !early.includes(waiter.requestId) ? undefined : now;
-      waits.set(waiter.requestId, { waiter, from: nowMs, found, open: false, called, heldAt: nowMs, silentMs: 0 });
+      const called = inherited && !early.includes(waiter.requestId) ? undefined : now;
+      waits.set(waiter.requestId, { waiter, from: nowMs, inherited, open: false, called, heldAt: nowMs, silentMs: 0 });
     }
   }
   for (const event of events) {
@@ -132,7 +132,7 @@ function followWaits(step: Step, { leadership, early, waits }: Seen, found: bool
     wait.open = false;
     wait.silentMs = Math.max(wait.silentMs, nowMs - wait.heldAt);
   }
-  for (const { call } of leadership.served.values()) {
+  for (const { call } of leadership.request.values()) {
     const wait = call.type === 'acquire' ? waits.get(call.requestId) : undefined;
     if (wait === undefined) continue;
     wait.open = true;
@@ -142,11 +142,11 @@ function followWaits(step: Step, { leadership, early, waits }: Seen, found: bool
   for (const wait of waits.values()) {
     if (lease.requests.known.get(wait.waiter.requestId) === wait.waiter) continue;
     waits.delete(wait.waiter.requestId);
-    judgeLeaving(step, wait, waits.values(), fail);
+    checkLeaving(step, wait, waits.values(), fail);
   }
 }
 
-function judgeLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait>, fail: Fail): void {
+function checkLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait>, fail: Fail): void {
   const { lease, genesis, raft, codec, options } = context;
   const { requestId, domain, queuedAt, waitMs } = wait.waiter;
   const graceMs = options.waiterGraceMs - ROUNDING_MS;
@@ -159,7 +159,7 @@ function judgeLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
     return;
   }
   const index = (lease.leases.get(now)?.token ?? 0) - genesis.history.base + genesis.history.start;
-  if (!wait.found && index > (wait.called?.end ?? 0))
+  if (!wait.inherited && index > (wait.called?.end ?? 0))
     fail('FAIR', `${now} is handed to ${requestId}, whose last call had ended`);
   const entry = entryAt(raft.log, index);
   // This is not a handoff: the waiter's own call took a free domain.
@@ -173,20 +173,20 @@ function judgeLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
   }
 }
 
-function judgeOverdue({ time, context }: Step, { leadership, waits }: Seen, fail: Fail): void {
+function checkOverdue({ time, context }: Step, { leadership, waits }: TermState, fail: Fail): void {
   const nowMs = time.nowMs - LATE_MS;
   for (const { waiter, from, open, called } of waits.values()) {
     if (open && nowMs > from + waiter.waitMs) fail('WAIT', `${waiter.requestId} waits beyond its ${waiter.waitMs} ms`);
     if (nowMs > (called?.at ?? from) + context.options.waiterGraceMs)
       fail('WAIT', `${waiter.requestId} is still queued although it made no call within the grace period`);
   }
-  for (const { call, arrivedAt } of leadership.served.values()) {
+  for (const { call, arrivedAt } of leadership.request.values()) {
     if (call.type === 'acquire' && nowMs > arrivedAt + call.ttlMs / 2)
       fail('WAIT', `a call for ${call.requestId} is held beyond half its TTL`);
   }
 }
 
-function followCoolDowns({ time, context }: Step, { closed }: Seen, due: boolean, fail: Fail): void {
+function trackCoolDowns({ time, context }: Step, { closed }: TermState, due: boolean, fail: Fail): void {
   const { coolDowns } = context.lease;
   for (const coolDown of coolDowns.values()) if (!closed.has(coolDown)) closed.set(coolDown, time.nowMs);
   for (const [coolDown, from] of closed) {

@@ -2,15 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { requestId } from '../../client/world.js';
 import { Coverage } from '../coverage.js';
 import type { Process, Step } from '../observation.js';
-import { Queues } from './queues.js';
-import { DOMAIN, HISTORY, acquireOf } from './told.js';
+import { QueueChecker } from './queues.js';
+import { DOMAIN, INCARNATION, acquireOf } from './told.js';
 
-const PROCESS = { run: 1, genesis: { incarnation: HISTORY, history: { base: 0, start: 0 } } } as unknown as Process;
+const PROCESS = { run: 1, genesis: { incarnation: INCARNATION, history: { base: 0, start: 0 } } } as unknown as Process;
 
 /** The leader's process, of which a test says what it is handed and what its tables are after it. */
 class Leader {
   readonly faults: string[] = [];
-  readonly judge = new Queues(({ code }) => {
+  readonly judge = new QueueChecker(({ code }) => {
     this.faults.push(code);
   }, new Coverage());
   /** The nth requests that wait, in the order queued. */
@@ -18,7 +18,7 @@ class Leader {
   /** Token by domain or slot. */
   readonly leases = new Map<string, { token: number }>();
   readonly granted = new Map<number, string>();
-  readonly slots = new Map<string, { counting: { slots: number } }>();
+  readonly slots = new Map<string, { semaphore: { slots: number } }>();
   readonly coolDowns = new Map<string, unknown>();
   /** The nth requests that an EndWait on its way is about. */
   ending: number[] = [];
@@ -44,12 +44,12 @@ class Leader {
     };
     const waits = this.ending.map((n) => ({ requestId: requestId(n) }));
     const pending = new Map([[1, { command: { type: 'endWait', waits } }]]);
-    const log = { anchor: { index: this.end }, entries: [] };
+    const log = { compactionPoint: { index: this.end }, entries: [] };
     const commit = this.end - this.behind;
     const context = {
       lease,
       leadership: { ready: 1, term: 1, pending, waits: { unoffered: new Set([DOMAIN]) } },
-      raft: { role: { type: 'leader', handover: undefined }, log, commit },
+      raft: { role: { type: 'leader', transfer: undefined }, log, commit },
       applied: commit,
     };
     this.judge.stepped({ process: PROCESS, at, time: { nowMs: at }, events, effects: [], context } as unknown as Step);
@@ -158,7 +158,7 @@ describe('FREE', () => {
 });
 
 describe('SLOTS', () => {
-  const counts = (slots: number) => ({ counting: { slots } });
+  const counts = (slots: number) => ({ semaphore: { slots } });
 
   it.each<[string, (leader: Leader) => void, string[]]>([
     ['all slots held', (leader) => leader.leases.set('d#1', { token: 2 }), []],

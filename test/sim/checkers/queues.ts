@@ -11,25 +11,25 @@ import type { Observer, Process, Report, Step } from '../observation.js';
 /** A failed offer of a free domain is retried at the first tick after this many milliseconds of the leader's clock. */
 const OFFER_MS = 20;
 /** The limit while a new leader is still scanning inherited waiters: this many milliseconds plus this many ticks. */
-const FOUND_MS = 400;
-const FOUND_TICKS = 5;
+const SCAN_MS = 400;
+const SCAN_TICKS = 5;
 
 /** An open acquire call at a process. */
-interface Held {
+interface HeldCall {
   readonly requestId: string;
   /** The step since which the call is known to be held for a waiter. Undefined while the request may not be queued. */
   since: number | undefined;
 }
 
 /** The state of one process, from start to exit. */
-interface Seen {
+interface ProcessState {
   step: number;
   /** The applied index at the previous step. */
   applied: number | undefined;
   term: number | undefined;
-  readonly calls: Map<string, Held>;
+  readonly calls: Map<string, HeldCall>;
   /** The number of calls that have arrived for each request id. */
-  readonly came: Map<string, number>;
+  readonly callCounts: Map<string, number>;
   waiting: readonly Waiter[];
   /** The last log index at the end of each step, for entries that are not yet applied. */
   appended: { readonly end: number; readonly step: number }[];
@@ -47,10 +47,10 @@ interface Seen {
  * The checker uses the calls that a process received and its lease state. It does not rely on the leader's own record
  * of which waiters are connected.
  */
-export class Queues implements Observer {
+export class QueueChecker implements Observer {
   readonly #report: Report;
   readonly #coverage: Coverage;
-  readonly #seen = new Map<number, Seen>();
+  readonly #seen = new Map<number, ProcessState>();
   /** Slot counts by incarnation and semaphore name. */
   readonly #slots = new Map<string, number>();
 
@@ -60,7 +60,7 @@ export class Queues implements Observer {
   }
 
   started({ run }: Process): void {
-    const lists = { calls: new Map(), came: new Map(), waiting: [], appended: [], free: new Map() };
+    const lists = { calls: new Map(), callCounts: new Map(), waiting: [], appended: [], free: new Map() };
     this.#seen.set(run, { step: 0, applied: undefined, term: undefined, ...lists });
   }
 
@@ -78,7 +78,7 @@ export class Queues implements Observer {
     seen.applied = context.applied;
     if (changed) this.#checkSlots(process, lease, at);
     const began = leadership?.ready !== undefined && leadership.term !== seen.term;
-    for (const event of events) take(seen, event, !began && leadership?.ready !== undefined);
+    for (const event of events) trackCall(seen, event, !began && leadership?.ready !== undefined);
     if (leadership?.ready === undefined) {
       seen.term = undefined;
       seen.appended = [];
@@ -86,7 +86,7 @@ export class Queues implements Observer {
     } else {
       if (began) begin(seen, leadership.term, lease);
       const { log } = context.raft;
-      seen.appended.push({ end: log.anchor.index + log.entries.length, step: seen.step });
+      seen.appended.push({ end: log.compactionPoint.index + log.entries.length, step: seen.step });
     }
     for (const effect of effects) {
       if (effect.type === 'answer') seen.calls.delete(`own ${effect.id}`);
@@ -102,12 +102,12 @@ export class Queues implements Observer {
     for (const held of seen.calls.values()) {
       // The request is queued and this is its only call, so this call must be the one that is held.
       const waits = seen.waiting.some(({ requestId }) => requestId === held.requestId);
-      if (held.since === undefined && waits && seen.came.get(held.requestId) === 1) held.since = seen.step;
+      if (held.since === undefined && waits && seen.callCounts.get(held.requestId) === 1) held.since = seen.step;
     }
   }
 
   /** Reports a connected waiter that is still queued although a waiter behind it was granted. */
-  #checkGrants({ genesis }: Process, seen: Seen, { lease, leadership }: Readonly<Context>, at: number): void {
+  #checkGrants({ genesis }: Process, seen: ProcessState, { lease, leadership }: Readonly<Context>, at: number): void {
     for (const waiter of seen.waiting) {
       const place = lease.requests.known.get(waiter.requestId);
       if (typeof place !== 'string') continue;
@@ -119,24 +119,28 @@ export class Queues implements Observer {
       for (const other of seen.waiting) {
         if (other.domain !== waiter.domain || other.queuedAt >= waiter.queuedAt) continue;
         const waits = lease.requests.known.get(other.requestId) === other;
-        if (!waits || !isCalledFor(seen, other.requestId, proposed) || isEnding(leadership, other.requestId)) continue;
+        if (!waits || !hasHeldCall(seen, other.requestId, proposed) || isEnding(leadership, other.requestId)) continue;
         const who = `${waiter.requestId}, queued at ${waiter.queuedAt}, is granted ${place} with token ${token}`;
-        this.#fault('FAIR', at, `${who} before ${other.requestId}, queued at ${other.queuedAt}, whose call is open`);
+        this.#violation(
+          'FAIR',
+          at,
+          `${who} before ${other.requestId}, queued at ${other.queuedAt}, whose call is open`,
+        );
       }
     }
   }
 
-  #checkFree(seen: Seen, { context, at, time, events }: Step): void {
+  #checkFree(seen: ProcessState, { context, at, time, events }: Step): void {
     const { lease, leadership, raft } = context;
     if (lease.queues.size === 0 && seen.free.size === 0) return;
     const { role, log, commit } = raft;
-    const loaded = log.anchor.index + log.entries.length > commit && leadership?.waits.unoffered.size !== 0;
-    const busy = role.type !== 'leader' || role.handover !== undefined || lease.holding || loaded;
-    const limitMs = leadership?.waits.found === undefined ? OFFER_MS : FOUND_MS + FOUND_TICKS * context.options.tickMs;
+    const loaded = log.compactionPoint.index + log.entries.length > commit && leadership?.waits.unoffered.size !== 0;
+    const busy = role.type !== 'leader' || role.transfer !== undefined || lease.holding || loaded;
+    const limitMs = leadership?.waits.found === undefined ? OFFER_MS : SCAN_MS + SCAN_TICKS * context.options.tickMs;
     const names = new Set<Domain>();
     for (const { requestId, domain } of busy ? [] : waitersOf(lease)) {
       if (!isFree(lease, domain) || isEnding(leadership, requestId)) continue;
-      if (isCalledFor(seen, requestId, seen.step)) names.add(domain);
+      if (hasHeldCall(seen, requestId, seen.step)) names.add(domain);
     }
     for (const { command } of leadership?.pending.values() ?? []) {
       if (command.type === 'acquire' && lease.requests.known.has(command.requestId)) names.delete(command.domain);
@@ -146,7 +150,7 @@ export class Queues implements Observer {
       const since = seen.free.get(name);
       if (since === undefined) seen.free.set(name, time.nowMs);
       else if (time.nowMs - since > limitMs && events.some(({ type }) => type === 'tick')) {
-        this.#fault(
+        this.#violation(
           'FREE',
           at,
           `${name} has been free for ${(time.nowMs - since).toFixed(2)} ms while one of its waiters has an open call`,
@@ -156,19 +160,20 @@ export class Queues implements Observer {
   }
 
   #checkSlots({ genesis }: Process, lease: State, at: number): void {
-    for (const [name, { counting }] of lease.slots) {
+    for (const [name, { semaphore }] of lease.slots) {
       const key = `${genesis.incarnation} ${name}`;
       const known = this.#slots.get(key);
-      if (known === undefined) this.#slots.set(key, counting.slots);
-      else if (known !== counting.slots)
-        this.#fault('SLOTS', at, `the slot count of ${name} changed from ${known} to ${counting.slots}`);
-      if (lease.leases.has(name)) this.#fault('SLOTS', at, `${name} is a semaphore but is held as an exclusive lock`);
+      if (known === undefined) this.#slots.set(key, semaphore.slots);
+      else if (known !== semaphore.slots)
+        this.#violation('SLOTS', at, `the slot count of ${name} changed from ${known} to ${semaphore.slots}`);
+      if (lease.leases.has(name))
+        this.#violation('SLOTS', at, `${name} is a semaphore but is held as an exclusive lock`);
     }
     const held = new Map<Domain, number>();
     for (const domain of lease.leases.keys()) {
       const slot = slotOf(domain);
       if (slot === undefined) continue;
-      const slots = lease.slots.get(slot.name)?.counting.slots ?? 0;
+      const slots = lease.slots.get(slot.name)?.semaphore.slots ?? 0;
       held.set(slot.name, (held.get(slot.name) ?? 0) + 1);
       if (
         !Number.isInteger(slot.number) ||
@@ -176,25 +181,25 @@ export class Queues implements Observer {
         slot.number >= slots ||
         (held.get(nameOf(domain)) ?? 0) > slots
       ) {
-        this.#fault('SLOTS', at, `${domain} is held, but ${slot.name} has only ${slots} slots`);
+        this.#violation('SLOTS', at, `${domain} is held, but ${slot.name} has only ${slots} slots`);
       }
     }
   }
 
-  #fault(code: string, at: number, text: string): void {
+  #violation(code: string, at: number, text: string): void {
     this.#report({ code, text: `${at.toFixed(2)}: ${text}` });
   }
 }
 
 /** Tracks calls as they open and close. If `leads` is true, a call for a queued request is held from this step on. */
-function take(seen: Seen, event: Event, leads: boolean): void {
+function trackCall(seen: ProcessState, event: Event, leads: boolean): void {
   switch (event.type) {
     case 'call':
     case 'forwarded': {
       const { call } = event;
       if (call.type !== 'acquire') return;
       const { requestId } = call;
-      seen.came.set(requestId, (seen.came.get(requestId) ?? 0) + 1);
+      seen.callCounts.set(requestId, (seen.callCounts.get(requestId) ?? 0) + 1);
       const waits = leads && seen.waiting.some((waiter) => waiter.requestId === requestId);
       const origin = event.type === 'call' ? 'own' : event.from;
       seen.calls.set(`${origin} ${event.id}`, { requestId, since: waits ? seen.step : undefined });
@@ -211,7 +216,7 @@ function take(seen: Seen, event: Event, leads: boolean): void {
       return;
     case 'chunk':
     case 'chunksEnded':
-    case 'cutWritten':
+    case 'snapshotWritten':
     case 'diskFree':
     case 'forwardLost':
     case 'forwardResult':
@@ -233,7 +238,7 @@ function take(seen: Seen, event: Event, leads: boolean): void {
 }
 
 /** Starts a leader term. Parked calls for queued requests are held from this step on. */
-function begin(seen: Seen, term: number, lease: State): void {
+function begin(seen: ProcessState, term: number, lease: State): void {
   seen.term = term;
   seen.appended = [];
   seen.free.clear();
@@ -244,7 +249,7 @@ function begin(seen: Seen, term: number, lease: State): void {
 }
 
 /** Whether a call for the request has been held since before `step`. */
-function isCalledFor(seen: Seen, requestId: string, step: number): boolean {
+function hasHeldCall(seen: ProcessState, requestId: string, step: number): boolean {
   for (const held of seen.calls.values()) {
     if (held.requestId === requestId && held.since !== undefined && held.since < step) return true;
   }
@@ -266,9 +271,9 @@ function waitersOf({ queues }: State): Waiter[] {
 }
 
 function isFree({ slots, leases, coolDowns }: State, name: Domain): boolean {
-  const counting = slots.get(name);
-  if (counting === undefined) return !leases.has(name) && !coolDowns.has(name);
-  return Array.from({ length: counting.counting.slots }, (_, at) => `${name}#${at}` as Domain).some(
+  const semaphore = slots.get(name);
+  if (semaphore === undefined) return !leases.has(name) && !coolDowns.has(name);
+  return Array.from({ length: semaphore.semaphore.slots }, (_, at) => `${name}#${at}` as Domain).some(
     (slot) => !leases.has(slot) && !coolDowns.has(slot),
   );
 }

@@ -4,12 +4,12 @@ import type { Command } from '../../../src/lease/commands.js';
 import type { Entry } from '../../../src/raft/types.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import type { Attempt } from '../clients/attempts.js';
-import { Replay } from './replay.js';
-import { HISTORY, TTL_MS, acquireOf, attempt, ref } from './told.js';
+import { ReplayChecker } from './replay.js';
+import { INCARNATION, TTL_MS, acquireOf, attempt, ref } from './told.js';
 
 /** An empty table; the first entry has revision 101. */
 const FIRST = {
-  genesis: { incarnation: HISTORY, history: { base: 100, start: 0 } },
+  genesis: { incarnation: INCARNATION, history: { base: 100, start: 0 } },
   snapshot: { index: 0 },
   summary: { forgotten: 0, holding: false, limits: STATE_LIMITS },
   records: [],
@@ -24,18 +24,18 @@ const LOG: readonly (Command | undefined)[] = [
 ];
 
 function faults(log: typeof LOG, ...attempts: readonly Attempt[]): string[] {
-  const replay = new Replay(FIRST);
+  const replay = new ReplayChecker(FIRST);
   for (const [at, command] of log.entries()) replay.committed({ index: at + 1, term: 1 } as Entry, command);
   const found: string[] = [];
-  replay.judge(attempts, ({ code, text }) => found.push(`${code}: ${text}`));
+  replay.check(attempts, ({ code, text }) => found.push(`${code}: ${text}`));
   return found;
 }
 
 /** A client was told at `revision` that token 102 lives. */
-function lives(revision: number, incarnation: string = HISTORY): Attempt {
+function lives(revision: number, incarnation: string = INCARNATION): Attempt {
   const reply = { type: 'answer', answer: { type: 'renew', results: [{ type: 'live', ttlMs: TTL_MS }] } };
   const sent = attempt({ type: 'renew', leases: [ref(102)] }, 0);
-  return { ...sent, reply, answeredBy: { incarnation, revision } } as unknown as Attempt;
+  return { ...sent, reply, respondedWith: { incarnation, revision } } as unknown as Attempt;
 }
 
 describe('REPLAY', () => {

@@ -16,7 +16,7 @@ import { type LeaseModel, stateOnDisk } from '../reference/lease-model.js';
  * The checker reads no member's state. Its table is the reference model's, so it also rejects a response that deviates
  * harmlessly. Each incarnation has its own instance.
  */
-export class Replay {
+export class ReplayChecker {
   readonly #incarnation: string;
   readonly #table: LeaseModel;
   readonly #log = new Map<number, { readonly term: number; readonly command: Command | undefined }>();
@@ -33,20 +33,20 @@ export class Replay {
   }
 
   /** Checks all responses. Call it once, at the end of the run. */
-  judge(attempts: readonly Attempt[], report: Report): void {
+  check(attempts: readonly Attempt[], report: Report): void {
     const table = this.#table;
     // The log must contain the changes that clients requested. Otherwise the replay would prove nothing about them.
-    const asked = attempts.flatMap(({ call }) => (call.type === 'changeLimits' ? [stateChange(call.change)] : []));
+    const requested = attempts.flatMap(({ call }) => (call.type === 'changeLimits' ? [stateChange(call.change)] : []));
     for (const [index, { command }] of this.#log) {
-      if (command?.type !== 'limits' || asked.some((change) => isDeepStrictEqual(change, command.change))) continue;
+      if (command?.type !== 'limits' || requested.some((change) => isDeepStrictEqual(change, command.change))) continue;
       report({ code: 'REPLAY', text: `entry ${index} makes a change of limits that no client requested` });
     }
-    const told = attempts.flatMap(({ client, call, reply, answeredBy }) =>
+    const responses = attempts.flatMap(({ client, call, reply, respondedWith: answeredBy }) =>
       reply?.type === 'answer' && answeredBy?.incarnation === this.#incarnation
         ? [{ client, call, answer: reply.answer, revision: answeredBy.revision }]
         : [],
     );
-    for (const { client, call, answer, revision } of told.sort((left, right) => left.revision - right.revision)) {
+    for (const { client, call, answer, revision } of responses.sort((left, right) => left.revision - right.revision)) {
       const fail = (text: string): void => {
         report({ code: 'REPLAY', text: `the response to ${client} at revision ${revision} ${text}` });
       };

@@ -8,8 +8,8 @@ import type { Effect, Event, Loaded } from '../../../src/replica/types.js';
 import { requestId } from '../../client/world.js';
 import { Coverage } from '../coverage.js';
 import type { Process } from '../observation.js';
-import { Takeover } from './takeover.js';
-import { DOMAIN, HISTORY, TTL_MS, ref } from './told.js';
+import { TakeoverChecker } from './takeover.js';
+import { DOMAIN, INCARNATION, TTL_MS, ref } from './told.js';
 
 const LEASE: Lease = {
   domain: DOMAIN,
@@ -32,7 +32,7 @@ class Members {
   readonly texts: string[] = [];
   readonly coverage = new Coverage();
   readonly granted: number[] = [];
-  readonly takeover = new Takeover(
+  readonly takeover = new TakeoverChecker(
     ({ code, text }) => {
       this.codes.push(code);
       this.texts.push(text);
@@ -55,7 +55,7 @@ class Members {
   constructor() {
     for (const run of [1, 2]) {
       const member = { node: `n${run}` as NodeId, directory: 'd' as DirectoryId };
-      const genesis = { incarnation: HISTORY, history: { base: 0, start: 0 } };
+      const genesis = { incarnation: INCARNATION, history: { base: 0, start: 0 } };
       const process = { member, run, genesis, boot: 'b' as BootId } as unknown as Process;
       this.#processes.set(run, process);
       this.takeover.started(process, {} as Loaded, this.#context(undefined));
@@ -105,7 +105,7 @@ class Members {
       applied: this.#applied,
       leadership: term === undefined ? undefined : { term, ready: { since: 0 } },
       // Whatever is appended is committed at once.
-      raft: { commit: this.#applied, log: { anchor: { index: this.#applied, term: 1 }, entries: [] } },
+      raft: { commit: this.#applied, log: { compactionPoint: { index: this.#applied, term: 1 }, entries: [] } },
       lease: {
         leases: new Map(this.#leases),
         requests: { order: createFifo() },

@@ -21,7 +21,7 @@ export interface LeaseEvents {
 }
 
 /** The last time that a call that may renew a lease was at any process. It is an upper bound of the renewal time. */
-interface Touch {
+interface RenewalMark {
   at: number;
   /** The number of open calls, at any process, that may still renew the lease. */
   open: number;
@@ -31,22 +31,22 @@ interface Touch {
 }
 
 /** A live lease with its two kinds of renewal: renew calls that name it, and acquires that repeat its request id. */
-interface Followed {
+interface TrackedLease {
   readonly lease: Lease;
-  readonly byName: Touch;
-  readonly byRequest: Touch;
+  readonly byName: RenewalMark;
+  readonly byRequest: RenewalMark;
 }
 
 /** The state of one incarnation. */
-interface History {
+interface IncarnationState {
   /** The live leases by domain and token. */
-  readonly followed: Map<string, Followed>;
+  readonly tracked: Map<string, TrackedLease>;
   readonly known: Set<string>;
   /** The lease granted to each request. Becomes undefined once a grant may have been missed. */
   grants: Map<RequestId, LeaseRef> | undefined;
   /** The highest applied index. */
   applied: number;
-  readonly requests: Map<string, Touch>;
+  readonly requests: Map<string, RenewalMark>;
   /** The leader terms that began to serve, keyed by process and term. */
   readonly leaderships: Set<string>;
   ledMs: number;
@@ -55,7 +55,7 @@ interface History {
 }
 
 /** The state of one process, from start to exit. */
-interface Seen {
+interface ProcessState {
   applied: number;
   readonly leases: Map<Domain, Lease>;
   /** A leader's uncommitted appends, each with its last index and its time. */
@@ -63,7 +63,7 @@ interface Seen {
   /** The last term in which the process served as leader. */
   led: { readonly term: number; readonly name: string } | undefined;
   /** The leases that each open call may renew, by the call's origin. */
-  readonly open: Map<string, readonly Touch[]>;
+  readonly open: Map<string, readonly RenewalMark[]>;
 }
 
 /**
@@ -74,14 +74,14 @@ interface Seen {
  * The checker uses the calls that processes received and the entries that they applied, never the product's timers.
  * It also notifies the other checkers of each grant.
  */
-export class Takeover implements Observer {
+export class TakeoverChecker implements Observer {
   readonly #report: Report;
   readonly #coverage: Coverage;
   readonly #domains: readonly Domain[];
   readonly #events: LeaseEvents;
   readonly #now: () => number;
-  readonly #histories = new Map<string, History>();
-  readonly #seen = new Map<number, Seen>();
+  readonly #incarnations = new Map<string, IncarnationState>();
+  readonly #seen = new Map<number, ProcessState>();
 
   constructor(report: Report, coverage: Coverage, domains: readonly Domain[], events: LeaseEvents, now: () => number) {
     this.#report = report;
@@ -92,7 +92,13 @@ export class Takeover implements Observer {
   }
 
   started(process: Process, _loaded: Loaded, context: Readonly<Context>): void {
-    const seen: Seen = { applied: context.applied, leases: new Map(), appended: [], open: new Map(), led: undefined };
+    const seen: ProcessState = {
+      applied: context.applied,
+      leases: new Map(),
+      appended: [],
+      open: new Map(),
+      led: undefined,
+    };
     this.#seen.set(process.run, seen);
     this.#compare(process, seen, context, this.#now());
   }
@@ -100,12 +106,12 @@ export class Takeover implements Observer {
   stepped({ process, at, events, effects, context }: Step): void {
     const seen = this.#seen.get(process.run);
     if (seen === undefined) return;
-    const history = this.#history(process);
+    const history = this.#stateOf(process);
     for (const event of events) {
       if (event.type === 'call') this.#opened(history, seen, `own ${event.id}`, event.call, at);
       else if (event.type === 'forwarded') this.#opened(history, seen, `${event.from} ${event.id}`, event.call, at);
     }
-    this.#lead(history, seen, process, context, at);
+    this.#trackLeader(history, seen, process, context, at);
     if (context.applied !== seen.applied) {
       seen.applied = context.applied;
       this.#compare(process, seen, context, at);
@@ -118,21 +124,21 @@ export class Takeover implements Observer {
       if (effect.type === 'answer') this.#closed(history, seen, `own ${effect.id}`, at);
       else if (effect.type === 'forwardResult') this.#closed(history, seen, `${effect.to} ${effect.id}`, at);
     }
-    if (context.leadership?.ready !== undefined) this.#overdue(history, context, at);
+    if (context.leadership?.ready !== undefined) this.#checkOverdue(history, context, at);
   }
 
   ended(process: Process): void {
     const seen = this.#seen.get(process.run);
     if (seen === undefined) return;
-    for (const origin of [...seen.open.keys()]) this.#closed(this.#history(process), seen, origin, this.#now());
+    for (const origin of [...seen.open.keys()]) this.#closed(this.#stateOf(process), seen, origin, this.#now());
     this.#seen.delete(process.run);
   }
 
-  #history({ genesis }: Process): History {
-    let history = this.#histories.get(genesis.incarnation);
+  #stateOf({ genesis }: Process): IncarnationState {
+    let history = this.#incarnations.get(genesis.incarnation);
     if (history === undefined) {
       history = {
-        followed: new Map(),
+        tracked: new Map(),
         known: new Set(),
         grants: new Map(),
         applied: genesis.history.start,
@@ -141,25 +147,25 @@ export class Takeover implements Observer {
         ledMs: 0,
         last: undefined,
       };
-      this.#histories.set(genesis.incarnation, history);
+      this.#incarnations.set(genesis.incarnation, history);
     }
     return history;
   }
 
   /** Returns the lease granted to each request in the incarnation, or undefined if some grants may be missing. */
   grantsOf(incarnation: string): ReadonlyMap<RequestId, LeaseRef> | undefined {
-    return this.#histories.get(incarnation)?.grants;
+    return this.#incarnations.get(incarnation)?.grants;
   }
 
-  #opened(history: History, seen: Seen, origin: string, call: Call, at: number): void {
-    const named: Touch[] = [];
+  #opened(history: IncarnationState, seen: ProcessState, origin: string, call: Call, at: number): void {
+    const named: RenewalMark[] = [];
     if (call.type === 'acquire') {
       let request = history.requests.get(call.requestId);
-      if (request === undefined) history.requests.set(call.requestId, (request = newTouch(history, at)));
+      if (request === undefined) history.requests.set(call.requestId, (request = newRenewalMark(history, at)));
       named.push(request);
     } else if (call.type === 'renew') {
       for (const ref of call.leases) {
-        const byName = history.followed.get(`${ref.domain} ${ref.token}`)?.byName;
+        const byName = history.tracked.get(`${ref.domain} ${ref.token}`)?.byName;
         if (byName !== undefined && !named.includes(byName)) named.push(byName);
       }
     }
@@ -171,7 +177,7 @@ export class Takeover implements Observer {
     }
   }
 
-  #closed(history: History, seen: Seen, origin: string, at: number): void {
+  #closed(history: IncarnationState, seen: ProcessState, origin: string, at: number): void {
     const named = seen.open.get(origin);
     if (named === undefined) return;
     seen.open.delete(origin);
@@ -181,14 +187,20 @@ export class Takeover implements Observer {
     }
   }
 
-  #lead(history: History, seen: Seen, process: Process, context: Readonly<Context>, at: number): void {
+  #trackLeader(
+    history: IncarnationState,
+    seen: ProcessState,
+    process: Process,
+    context: Readonly<Context>,
+    at: number,
+  ): void {
     const { leadership } = context;
     if (leadership === undefined) {
       seen.appended = [];
       return;
     }
     const { log, commit } = context.raft;
-    const end = log.anchor.index + log.entries.length;
+    const end = log.compactionPoint.index + log.entries.length;
     if (end > (seen.appended.at(-1)?.end ?? 0)) seen.appended.push({ end, at });
     const tookMs = at - (seen.appended.find((each) => each.end >= commit)?.at ?? at);
     seen.appended = seen.appended.filter((each) => each.end > commit);
@@ -206,8 +218,8 @@ export class Takeover implements Observer {
   }
 
   /** Finds the leases that were granted or ended since the previous check of this process. */
-  #compare(process: Process, seen: Seen, context: Readonly<Context>, at: number): void {
-    const history = this.#history(process);
+  #compare(process: Process, seen: ProcessState, context: Readonly<Context>, at: number): void {
+    const history = this.#stateOf(process);
     const { limits, requests } = context.lease;
     const fresh = context.applied - history.applied;
     history.applied = Math.max(history.applied, context.applied);
@@ -223,7 +235,7 @@ export class Takeover implements Observer {
       const now = context.lease.leases.get(domain);
       const before = seen.leases.get(domain);
       if (now?.token === before?.token) continue;
-      if (before !== undefined) this.#over(history, before, at);
+      if (before !== undefined) this.#leaseEnded(history, before, at);
       if (now === undefined) seen.leases.delete(domain);
       else {
         seen.leases.set(domain, now);
@@ -232,38 +244,38 @@ export class Takeover implements Observer {
     }
   }
 
-  #granted(process: Process, history: History, lease: Lease, at: number): void {
+  #granted(process: Process, history: IncarnationState, lease: Lease, at: number): void {
     const key = `${lease.domain} ${lease.token}`;
     if (history.known.has(key)) return;
     history.known.add(key);
     history.grants?.set(lease.requestId, lease);
-    const byName = newTouch(history, at);
-    const byRequest = history.requests.get(lease.requestId) ?? newTouch(history, at);
+    const byName = newRenewalMark(history, at);
+    const byRequest = history.requests.get(lease.requestId) ?? newRenewalMark(history, at);
     history.requests.set(lease.requestId, byRequest);
-    history.followed.set(key, { lease, byName, byRequest });
+    history.tracked.set(key, { lease, byName, byRequest });
     this.#events.granted(process.genesis.incarnation, lease, at);
     this.#coverage.count('grant applied');
   }
 
-  #over(history: History, { domain, token }: Lease, at: number): void {
+  #leaseEnded(history: IncarnationState, { domain, token }: Lease, at: number): void {
     const key = `${domain} ${token}`;
-    const followed = history.followed.get(key);
-    if (followed === undefined) return;
-    this.#judge(history, followed, at, 'has ended');
-    history.followed.delete(key);
+    const tracked = history.tracked.get(key);
+    if (tracked === undefined) return;
+    this.#checkBound(history, tracked, at, 'has ended');
+    history.tracked.delete(key);
   }
 
   /** Checks the leases that a serving leader still shows as live. */
-  #overdue(history: History, context: Readonly<Context>, at: number): void {
-    for (const followed of history.followed.values()) {
-      const { domain, token, ttlMs } = followed.lease;
-      if (at - followed.byName.at <= ttlMs) continue;
-      if (context.lease.leases.get(domain)?.token === token) this.#judge(history, followed, at, 'is live');
+  #checkOverdue(history: IncarnationState, context: Readonly<Context>, at: number): void {
+    for (const tracked of history.tracked.values()) {
+      const { domain, token, ttlMs } = tracked.lease;
+      if (at - tracked.byName.at <= ttlMs) continue;
+      if (context.lease.leases.get(domain)?.token === token) this.#checkBound(history, tracked, at, 'is live');
     }
   }
 
-  #judge(history: History, followed: Followed, at: number, what: string): void {
-    const { lease, byName, byRequest } = followed;
+  #checkBound(history: IncarnationState, tracked: TrackedLease, at: number, what: string): void {
+    const { lease, byName, byRequest } = tracked;
     if (byName.open > 0 || byRequest.open > 0) return;
     const last = byName.at > byRequest.at ? byName : byRequest;
     const passedMs = at - last.at;
@@ -285,11 +297,11 @@ function sameTokens(left: Context['lease']['leases'], right: ReadonlyMap<Domain,
   return left.size === right.size;
 }
 
-function newTouch(history: History, at: number): Touch {
+function newRenewalMark(history: IncarnationState, at: number): RenewalMark {
   return { at, open: 0, changes: history.leaderships.size, ledMs: history.ledMs };
 }
 
-function touch(history: History, of: Touch, at: number): void {
+function touch(history: IncarnationState, of: RenewalMark, at: number): void {
   of.at = at;
   of.changes = history.leaderships.size;
   of.ledMs = history.ledMs;

@@ -2,23 +2,23 @@ import { describe, expect, it } from 'vitest';
 import type { Incarnation } from '../../../src/base/ids.js';
 import { requestId } from '../../client/world.js';
 import { Coverage } from '../coverage.js';
-import { Resource, judgeWrites } from '../resource.js';
-import { Tokens } from './tokens.js';
-import { DOMAIN, HISTORY, acquireOf, exchange, grant, ref, refusal, renewal } from './told.js';
+import { Resource, checkWrites } from '../resource.js';
+import { TokenChecker } from './tokens.js';
+import { DOMAIN, INCARNATION, acquireOf, exchange, grant, ref, rejection, renewal } from './told.js';
 
 const LATER = 'b'.repeat(32) as Incarnation;
 
-function judging(): { readonly codes: string[]; readonly coverage: Coverage; readonly tokens: Tokens } {
+function judging(): { readonly codes: string[]; readonly coverage: Coverage; readonly tokens: TokenChecker } {
   const codes: string[] = [];
   const coverage = new Coverage();
-  const tokens = new Tokens(
+  const tokens = new TokenChecker(
     (fault) => {
       codes.push(fault.code);
     },
     coverage,
     (client) => client !== 'library',
   );
-  tokens.begins(HISTORY, true);
+  tokens.incarnationStarted(INCARNATION, true);
   return { codes, coverage, tokens };
 }
 
@@ -29,7 +29,7 @@ describe('tokens', () => {
     grant(tokens, 1, 10, 6, 9);
     grant(tokens, 3, 12, 10, 30);
     grant(tokens, 2, 11, 10, 31);
-    tokens.begins(LATER, true);
+    tokens.incarnationStarted(LATER, true);
     grant(tokens, 4, 20, 40, 41, { incarnation: LATER });
     expect(codes).toEqual([]);
   });
@@ -44,38 +44,38 @@ describe('tokens', () => {
   it('must not fall when a cluster is formed again, unless its base is behind', () => {
     const ahead = judging();
     grant(ahead.tokens, 1, 10, 0, 5);
-    ahead.tokens.begins(LATER, true);
+    ahead.tokens.incarnationStarted(LATER, true);
     grant(ahead.tokens, 2, 9, 6, 8, { incarnation: LATER });
     expect(ahead.codes).toEqual(['TOKEN']);
     const behind = judging();
     grant(behind.tokens, 1, 10, 0, 5);
-    behind.tokens.begins(LATER, false);
+    behind.tokens.incarnationStarted(LATER, false);
     grant(behind.tokens, 2, 9, 6, 8, { incarnation: LATER });
-    behind.tokens.refused(LATER, DOMAIN, 9, 10, 9);
+    behind.tokens.rejected(LATER, DOMAIN, 9, 10, 9);
     expect(behind.codes).toEqual([]);
     expect(behind.coverage.counts.get('token fell behind an older history')).toBe(2);
   });
 
   it('must not be refused by the resource while they are held', () => {
     const { codes, tokens } = judging();
-    tokens.refused(HISTORY, DOMAIN, 10, 11, 5);
+    tokens.rejected(INCARNATION, DOMAIN, 10, 11, 5);
     expect(codes).toEqual(['TOKEN']);
   });
 
   it('belong to one request each', () => {
     const { codes, tokens } = judging();
     grant(tokens, 1, 10, 0, 5);
-    tokens.granted(HISTORY, DOMAIN, 10, requestId(2), 6);
+    tokens.granted(INCARNATION, DOMAIN, 10, requestId(2), 6);
     expect(codes).toEqual(['SHARED']);
   });
 
   it('are one for each request that knew a revision', () => {
     const { codes, coverage, tokens } = judging();
     grant(tokens, 1, 10, 0, 5);
-    tokens.granted(HISTORY, DOMAIN, 12, requestId(1), 6);
+    tokens.granted(INCARNATION, DOMAIN, 12, requestId(1), 6);
     expect(codes).toEqual(['ONCE']);
     grant(tokens, 2, 13, 7, 8, { seenRevision: 0 });
-    tokens.granted(HISTORY, DOMAIN, 14, requestId(2), 9);
+    tokens.granted(INCARNATION, DOMAIN, 14, requestId(2), 9);
     tokens.granted(LATER, DOMAIN, 15, requestId(2), 9);
     expect(codes).toEqual(['ONCE']);
     expect(coverage.counts.get('id without seen_revision granted again')).toBe(1);
@@ -84,7 +84,7 @@ describe('tokens', () => {
   it('are granted once to a request of the library, even if it sends no revision', () => {
     const { codes, tokens } = judging();
     grant(tokens, 1, 10, 0, 5, { client: 'library', seenRevision: 0 });
-    tokens.granted(HISTORY, DOMAIN, 12, requestId(1), 6);
+    tokens.granted(INCARNATION, DOMAIN, 12, requestId(1), 6);
     expect(codes).toEqual(['ONCE']);
   });
 
@@ -92,9 +92,9 @@ describe('tokens', () => {
     const { codes, tokens } = judging();
     const withdraw = { type: 'withdraw', domain: DOMAIN, requestId: requestId(1) } as const;
     exchange(tokens, withdraw, 0, 5, { type: 'withdraw' }, { revision: 20 });
-    tokens.granted(HISTORY, DOMAIN, 19, requestId(1), 6);
+    tokens.granted(INCARNATION, DOMAIN, 19, requestId(1), 6);
     expect(codes).toEqual([]);
-    tokens.granted(HISTORY, DOMAIN, 21, requestId(1), 7);
+    tokens.granted(INCARNATION, DOMAIN, 21, requestId(1), 7);
     expect(codes).toEqual(['ONCE', 'ONCE']);
   });
 
@@ -116,9 +116,9 @@ describe('tokens', () => {
 
   it('come with answers that belong to their calls', () => {
     const { codes, tokens } = judging();
-    refusal(tokens, acquireOf(1), 5, 'NO_LEADER');
+    rejection(tokens, acquireOf(1), 5, 'NO_LEADER');
     expect(codes).toEqual([]);
-    refusal(tokens, acquireOf(1), 6, 'INTERNAL');
+    rejection(tokens, acquireOf(1), 6, 'INTERNAL');
     exchange(tokens, acquireOf(1), 7, 8, { type: 'withdraw' });
     expect(codes).toEqual(['INTERNAL', 'CODEC']);
   });
@@ -128,26 +128,26 @@ describe('the resource', () => {
   it('refuses tokens below the greatest that it accepted', () => {
     const coverage = new Coverage();
     const resource = new Resource(coverage);
-    const write = { domain: 'd', client: 'c1', incarnation: HISTORY, kind: 'write' } as const;
+    const write = { domain: 'd', client: 'c1', incarnation: INCARNATION, kind: 'write' } as const;
     expect(resource.write({ ...write, token: 10 }, 1)).toBe(true);
     expect(resource.write({ ...write, token: 10 }, 2)).toBe(true);
     expect(resource.write({ ...write, token: 11, client: 'c2', kind: 'advance' }, 3)).toBe(true);
     expect(resource.write({ ...write, token: 10 }, 4)).toBe(false);
     expect(coverage.counts.get('stale write refused')).toBe(1);
-    expect(judgeWrites(resource.written)).toEqual([]);
+    expect(checkWrites(resource.written)).toEqual([]);
   });
 
   it('is found out when it accepts what it must not', () => {
-    const write = { domain: 'd', incarnation: HISTORY, kind: 'write', accepted: true, fence: 0 } as const;
+    const write = { domain: 'd', incarnation: INCARNATION, kind: 'write', accepted: true, fence: 0 } as const;
     const fell = [
       { ...write, client: 'c1', token: 11, at: 1 },
       { ...write, client: 'c2', token: 10, at: 2 },
     ];
-    expect(judgeWrites(fell).map(({ code }) => code)).toEqual(['STALE']);
+    expect(checkWrites(fell).map(({ code }) => code)).toEqual(['STALE']);
     const shared = [
       { ...write, client: 'c1', token: 10, at: 1 },
       { ...write, client: 'c2', token: 10, at: 2 },
     ];
-    expect(judgeWrites(shared).map(({ code }) => code)).toEqual(['SHARED']);
+    expect(checkWrites(shared).map(({ code }) => code)).toEqual(['SHARED']);
   });
 });

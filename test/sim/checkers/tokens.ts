@@ -1,11 +1,11 @@
 /** Checks the order and uniqueness of fencing tokens. */
 import type { LeaseRef } from '../../../src/base/api.js';
-import type { Attempt, AttemptObserver, Told } from '../clients/attempts.js';
+import type { Attempt, AttemptObserver, RepliedAttempt } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
 import type { Report } from '../observation.js';
 
 /** A grant that a client received. */
-interface ToldGrant {
+interface ReceivedGrant {
   readonly token: number;
   readonly at: number;
   readonly incarnation: string;
@@ -14,7 +14,7 @@ interface ToldGrant {
 /** The state of one request id. */
 interface Request {
   /** It was sent without a seen revision, so it is deduplicated only while the finished-request table keeps it. */
-  unseen: boolean;
+  withoutRevision: boolean;
   readonly grants: Map<string, number>;
   /** The revision in the response to its withdrawal, by incarnation. */
   readonly withdrawn: Map<string, number>;
@@ -29,16 +29,16 @@ interface Request {
  * - REVIVED: a lease is reported live after it was reported ended.
  * - CODEC, INTERNAL: a response does not match its call, or reports an internal error.
  */
-export class Tokens implements AttemptObserver {
+export class TokenChecker implements AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
   readonly #isRaw: (client: string) => boolean;
   /** The grants that clients received, by domain, in ascending token order. */
-  readonly #told = new Map<string, ToldGrant[]>();
+  readonly #received = new Map<string, ReceivedGrant[]>();
   readonly #owners = new Map<string, string>();
   readonly #requests = new Map<string, Request>();
   /** When a client first learned that each lease had ended. */
-  readonly #over = new Map<string, number>();
+  readonly #endedAt = new Map<string, number>();
   /** Incarnations whose base is behind an earlier token. Token order is not guaranteed across their start. */
   readonly #behind = new Set<string>();
 
@@ -50,51 +50,51 @@ export class Tokens implements AttemptObserver {
   }
 
   /** Records a new incarnation. `ahead` is true if its base is above every token issued under the cluster's name. */
-  begins(incarnation: string, ahead: boolean): void {
+  incarnationStarted(incarnation: string, ahead: boolean): void {
     if (!ahead) this.#behind.add(incarnation);
   }
 
   sent({ call, client }: Attempt): void {
     if (call.type === 'acquire' && call.seenRevision === 0 && this.#isRaw(client))
-      this.#request(call.requestId).unseen = true;
+      this.#request(call.requestId).withoutRevision = true;
   }
 
-  told(attempt: Told): void {
+  replied(attempt: RepliedAttempt): void {
     const { call, reply, receivedAt, sentAt } = attempt;
-    if (reply.type === 'foreign')
-      this.#fault('CODEC', receivedAt, `${attempt.node} sent an unexpected response to ${call.type}: ${reply.why}`);
+    if (reply.type === 'unexpected')
+      this.#violation('CODEC', receivedAt, `${attempt.node} sent an unexpected response to ${call.type}: ${reply.why}`);
     if (reply.type === 'failure' && reply.failure.reason === 'INTERNAL') {
-      this.#fault('INTERNAL', receivedAt, `${attempt.node} failed a ${call.type} call: ${reply.failure.message}`);
+      this.#violation('INTERNAL', receivedAt, `${attempt.node} failed a ${call.type} call: ${reply.failure.message}`);
     }
     if (reply.type !== 'answer') return;
     const { answer, header } = reply;
     if (answer.type !== call.type) {
-      this.#fault('CODEC', receivedAt, `${attempt.node} responded to ${call.type} with ${answer.type}`);
+      this.#violation('CODEC', receivedAt, `${attempt.node} responded to ${call.type} with ${answer.type}`);
       return;
     }
     if (header === undefined) return;
     const { incarnation } = header;
     if (call.type === 'acquire' && answer.type === 'acquire') {
       if (answer.requestId !== call.requestId) {
-        this.#fault('CODEC', receivedAt, `the response to ${call.requestId} names request ${answer.requestId}`);
+        this.#violation('CODEC', receivedAt, `the response to ${call.requestId} names request ${answer.requestId}`);
       }
       if (answer.outcome.type === 'granted') {
         const { lease } = answer.outcome;
         this.granted(incarnation, lease.domain, lease.token, call.requestId, receivedAt);
-        this.#inOrder(incarnation, lease, sentAt, receivedAt);
-        this.#alive(lease, sentAt, receivedAt);
+        this.#checkOrder(incarnation, lease, sentAt, receivedAt);
+        this.#checkLive(lease, sentAt, receivedAt);
       } else if (answer.outcome.type === 'ended' && answer.outcome.ended.lease !== undefined) {
-        this.#isOver(answer.outcome.ended.lease, receivedAt);
+        this.#recordEnded(answer.outcome.ended.lease, receivedAt);
       }
     }
     if (call.type === 'renew' && answer.type === 'renew') {
       for (const [at, ref] of call.leases.entries()) {
         const state = answer.results[at];
-        if (state?.type === 'live') this.#alive(ref, sentAt, receivedAt);
-        else if (state !== undefined) this.#isOver(ref, receivedAt);
+        if (state?.type === 'live') this.#checkLive(ref, sentAt, receivedAt);
+        else if (state !== undefined) this.#recordEnded(ref, receivedAt);
       }
     }
-    if (call.type === 'release') this.#isOver(call.lease, receivedAt);
+    if (call.type === 'release') this.#recordEnded(call.lease, receivedAt);
     if (call.type === 'withdraw') {
       const { withdrawn } = this.#request(call.requestId);
       const before = withdrawn.get(incarnation) ?? 0;
@@ -107,20 +107,20 @@ export class Tokens implements AttemptObserver {
   granted(incarnation: string, domain: string, token: number, requestId: string, at: number): void {
     const owner = this.#owners.get(`${domain} ${token}`);
     if (owner !== undefined && owner !== requestId) {
-      this.#fault('SHARED', at, `${domain} ${token} was granted to ${owner} and to ${requestId}`);
+      this.#violation('SHARED', at, `${domain} ${token} was granted to ${owner} and to ${requestId}`);
     }
     this.#owners.set(`${domain} ${token}`, requestId);
     const request = this.#request(requestId);
     const known = request.grants.get(incarnation);
-    if (request.unseen) {
+    if (request.withoutRevision) {
       if (known !== undefined && known !== token) this.#coverage.count('id without seen_revision granted again');
     } else {
       if (known !== undefined && known !== token) {
-        this.#fault('ONCE', at, `request ${requestId} was granted ${known} and ${token} of ${domain}`);
+        this.#violation('ONCE', at, `request ${requestId} was granted ${known} and ${token} of ${domain}`);
       }
       const withdrawn = request.withdrawn.get(incarnation);
       if (withdrawn !== undefined && token > withdrawn) {
-        this.#fault(
+        this.#violation(
           'ONCE',
           at,
           `request ${requestId}, withdrawn by revision ${withdrawn}, was granted ${token} of ${domain}`,
@@ -131,56 +131,57 @@ export class Tokens implements AttemptObserver {
   }
 
   /** Reports that the resource rejected a valid holder of a lease of the newest incarnation. */
-  refused(incarnation: string, domain: string, token: number, fence: number, at: number): void {
+  rejected(incarnation: string, domain: string, token: number, fence: number, at: number): void {
     if (this.#behind.size > 0) {
       this.#coverage.count('token fell behind an older history');
       return;
     }
     const text = `the resource rejected token ${token} of ${domain}, held in ${incarnation}; its fence is ${fence}`;
-    this.#fault('TOKEN', at, text);
+    this.#violation('TOKEN', at, text);
   }
 
-  #inOrder(incarnation: string, { domain, token }: LeaseRef, sentAt: number, at: number): void {
-    let told = this.#told.get(domain);
-    if (told === undefined) this.#told.set(domain, (told = []));
-    for (let place = told.length - 1; place >= 0; place--) {
-      const before = told[place];
+  #checkOrder(incarnation: string, { domain, token }: LeaseRef, sentAt: number, at: number): void {
+    let told = this.#received.get(domain);
+    if (told === undefined) this.#received.set(domain, (told = []));
+    for (let position = told.length - 1; position >= 0; position--) {
+      const before = told[position];
       if (before === undefined || before.token <= token) break;
       if (before.at >= sentAt) continue;
       if (before.incarnation !== incarnation && this.#behind.size > 0) {
         this.#coverage.count('token fell behind an older history');
-      } else this.#fault('TOKEN', at, `${domain} was granted token ${token} after a client received ${before.token}`);
+      } else
+        this.#violation('TOKEN', at, `${domain} was granted token ${token} after a client received ${before.token}`);
       break;
     }
     const last = told.at(-1);
     if (last === undefined || last.token < token) told.push({ token, at, incarnation });
   }
 
-  #alive(ref: LeaseRef, sentAt: number, at: number): void {
-    const over = this.#over.get(key(ref));
-    if (over !== undefined && over < sentAt) {
-      this.#fault(
+  #checkLive(ref: LeaseRef, sentAt: number, at: number): void {
+    const endedAt = this.#endedAt.get(key(ref));
+    if (endedAt !== undefined && endedAt < sentAt) {
+      this.#violation(
         'REVIVED',
         at,
-        `${ref.domain} ${ref.token} is live although it was reported as ended at ${over.toFixed(2)}`,
+        `${ref.domain} ${ref.token} is live although it was reported as ended at ${endedAt.toFixed(2)}`,
       );
     }
   }
 
-  #isOver(ref: LeaseRef, at: number): void {
-    this.#over.set(key(ref), Math.min(at, this.#over.get(key(ref)) ?? Infinity));
+  #recordEnded(ref: LeaseRef, at: number): void {
+    this.#endedAt.set(key(ref), Math.min(at, this.#endedAt.get(key(ref)) ?? Infinity));
   }
 
   #request(id: string): Request {
     let request = this.#requests.get(id);
     if (request === undefined) {
-      request = { unseen: false, grants: new Map(), withdrawn: new Map() };
+      request = { withoutRevision: false, grants: new Map(), withdrawn: new Map() };
       this.#requests.set(id, request);
     }
     return request;
   }
 
-  #fault(code: string, at: number, text: string): void {
+  #violation(code: string, at: number, text: string): void {
     this.#report({ code, text: `${at.toFixed(2)}: ${text}` });
   }
 }

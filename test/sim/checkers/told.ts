@@ -12,10 +12,10 @@ export const DOMAIN = 'd' as Domain;
 /** The TTL of every lease. It is safe for 940 ms of the holder's clock. */
 export const TTL_MS = 1_000;
 /** The incarnation that responds to a call by default. */
-export const HISTORY = 'a'.repeat(32) as Incarnation;
+export const INCARNATION = 'a'.repeat(32) as Incarnation;
 
 /** Overrides for one call. By default the client's clock is exact and {@link INCARNATION} responds. */
-export interface How {
+export interface CallOverrides {
   readonly client?: string;
   readonly rate?: number;
   readonly incarnation?: Incarnation;
@@ -26,7 +26,7 @@ export interface How {
 let numbers = 0;
 
 /** Returns a call that was sent and has no response yet. */
-export function attempt(call: Call, sentAt: number, { client = 'c1', rate = 1 }: How = {}): Attempt {
+export function attempt(call: Call, sentAt: number, { client = 'c1', rate = 1 }: CallOverrides = {}): Attempt {
   numbers++;
   return {
     number: numbers,
@@ -36,7 +36,7 @@ export function attempt(call: Call, sentAt: number, { client = 'c1', rate = 1 }:
     node: 'n1' as NodeId,
     call,
     sentAt,
-    answeredBy: undefined,
+    respondedWith: undefined,
     reply: undefined,
     receivedAt: undefined,
   };
@@ -44,16 +44,16 @@ export function attempt(call: Call, sentAt: number, { client = 'c1', rate = 1 }:
 
 /** Feeds a call and then its response to a checker. */
 export function exchange(
-  judge: AttemptObserver,
+  checker: AttemptObserver,
   call: Call,
   sentAt: number,
   receivedAt: number,
   answer: Answer,
-  how: How = {},
+  overrides: CallOverrides = {},
 ): void {
-  const { incarnation = HISTORY, revision = 1 } = how;
-  const sent = attempt(call, sentAt, how);
-  judge.sent(sent);
+  const { incarnation = INCARNATION, revision = 1 } = overrides;
+  const sent = attempt(call, sentAt, overrides);
+  checker.sent(sent);
   const header = {
     cluster: 'sim',
     incarnation,
@@ -62,7 +62,7 @@ export function exchange(
     leader: undefined,
   };
   const reply: Reply = { type: 'answer', header, answer, version: '' };
-  judge.told(Object.assign(sent, { reply, receivedAt }));
+  checker.replied(Object.assign(sent, { reply, receivedAt }));
 }
 
 /** Returns an acquire with the nth request id. */
@@ -83,14 +83,14 @@ export function acquireOf(n: number, seenRevision = 1): Extract<Call, { type: 'a
 
 /** Feeds an exchange in which the nth request is granted `token`. */
 export function grant(
-  judge: AttemptObserver,
+  checker: AttemptObserver,
   n: number,
   token: number,
   sentAt: number,
   receivedAt: number,
-  how: How & { readonly seenRevision?: number } = {},
+  overrides: CallOverrides & { readonly seenRevision?: number } = {},
 ): void {
-  const call = acquireOf(n, how.seenRevision ?? 1);
+  const call = acquireOf(n, overrides.seenRevision ?? 1);
   const lease = {
     domain: DOMAIN,
     token: token as Revision,
@@ -100,12 +100,12 @@ export function grant(
     grantedAtUnixMs: 1,
   };
   const answer: Answer = { type: 'acquire', requestId: call.requestId, outcome: { type: 'granted', lease } };
-  exchange(judge, call, sentAt, receivedAt, answer, how);
+  exchange(checker, call, sentAt, receivedAt, answer, overrides);
 }
 
 /** Feeds a renewal of `token` and its response. */
 export function renewal(
-  judge: AttemptObserver,
+  checker: AttemptObserver,
   token: number,
   sentAt: number,
   receivedAt: number,
@@ -113,7 +113,7 @@ export function renewal(
 ): void {
   const lease = ref(token);
   const ended = { lease, reason: 'expired', by: '', note: '', currentToken: 0 as Revision } as const;
-  exchange(judge, { type: 'renew', leases: [lease] }, sentAt, receivedAt, {
+  exchange(checker, { type: 'renew', leases: [lease] }, sentAt, receivedAt, {
     type: 'renew',
     results: [type === 'live' ? { type, ttlMs: TTL_MS } : { type, ended }],
   });
@@ -125,9 +125,9 @@ export function ref(token: number): { readonly domain: Domain; readonly token: R
 }
 
 /** Feeds a call that the node fails with `reason`. */
-export function refusal(judge: AttemptObserver, call: Call, at: number, reason: 'INTERNAL' | 'NO_LEADER'): void {
+export function rejection(checker: AttemptObserver, call: Call, at: number, reason: 'INTERNAL' | 'NO_LEADER'): void {
   const sent = attempt(call, at - 1);
-  judge.sent(sent);
+  checker.sent(sent);
   const reply: Reply = { type: 'failure', failure: failure(reason, 'said'), retryDelayMs: 0 };
-  judge.told(Object.assign(sent, { reply, receivedAt: at }));
+  checker.replied(Object.assign(sent, { reply, receivedAt: at }));
 }

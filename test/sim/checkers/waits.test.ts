@@ -3,22 +3,22 @@ import type { Answer } from '../../../src/base/api.js';
 import type { Incarnation } from '../../../src/base/ids.js';
 import { CLOCK_DRIFT } from '../../../src/base/limits.js';
 import { Coverage } from '../coverage.js';
-import { DOMAIN, HISTORY, acquireOf, attempt, exchange, grant } from './told.js';
-import { Waits } from './waits.js';
+import { DOMAIN, INCARNATION, acquireOf, attempt, exchange, grant } from './told.js';
+import { WaitChecker } from './waits.js';
 
 const WAIT_MS = 1_000;
 const OTHER = 'b'.repeat(32) as Incarnation;
 
 function judging() {
   const faults: string[] = [];
-  const judge = new Waits(({ code }) => {
+  const judge = new WaitChecker(({ code }) => {
     faults.push(code);
   }, new Coverage());
   return { faults, judge };
 }
 
 /** The first request, sent at 0 to wait for {@link WAIT_MS}, is told at `at`, in revision 5, that its wait is over. */
-function over(judge: Waits, at: number): void {
+function over(judge: WaitChecker, at: number): void {
   const call = { ...acquireOf(1), waitMs: WAIT_MS };
   const outcome = { type: 'notGranted', reason: 'wait_over' } as const;
   const answer = { type: 'acquire', requestId: call.requestId, outcome } as unknown as Answer;
@@ -74,19 +74,19 @@ describe('a cool-down', () => {
     ['after which it is granted, by a fast clock', OPEN_AT, []],
   ])('%s', (_, at, codes) => {
     const { faults, judge } = judging();
-    judge.granted(HISTORY, first, 0);
-    judge.expired(HISTORY, DOMAIN, 10, 1_000);
-    judge.granted(HISTORY, next, at);
+    judge.granted(INCARNATION, first, 0);
+    judge.expired(INCARNATION, DOMAIN, 10, 1_000);
+    judge.granted(INCARNATION, next, at);
     expect(faults).toEqual(codes);
   });
 
   it('follows on an expiry of a lease that asked for it alone, and in its own incarnation', () => {
     const { faults, judge } = judging();
-    judge.granted(HISTORY, first, 0);
-    judge.granted(HISTORY, next, 1_000);
-    judge.expired(HISTORY, DOMAIN, 20, 1_100);
-    judge.granted(HISTORY, { ...next, token: 30 }, 1_100);
-    judge.expired(HISTORY, DOMAIN, 10, 1_200);
+    judge.granted(INCARNATION, first, 0);
+    judge.granted(INCARNATION, next, 1_000);
+    judge.expired(INCARNATION, DOMAIN, 20, 1_100);
+    judge.granted(INCARNATION, { ...next, token: 30 }, 1_100);
+    judge.expired(INCARNATION, DOMAIN, 10, 1_200);
     judge.granted(OTHER, next, 1_201);
     expect(faults).toEqual([]);
   });

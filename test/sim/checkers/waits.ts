@@ -1,6 +1,6 @@
 /** Checks the length of waits and cool-downs in true time. */
 import { CLOCK_DRIFT } from '../../../src/base/limits.js';
-import type { Attempt, AttemptObserver, Told } from '../clients/attempts.js';
+import type { Attempt, AttemptObserver, RepliedAttempt } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
 import type { Report } from '../observation.js';
 
@@ -10,9 +10,9 @@ const ROUNDING_MS = 0.01;
 interface Wait {
   readonly sentAt: number;
   /** The shortest `waitMs` of the request's calls. */
-  leastMs: number;
+  shortestMs: number;
   /** The revision at which the client learned that the wait had ended, by incarnation. */
-  readonly over: Map<string, number>;
+  readonly endedAt: Map<string, number>;
 }
 
 /**
@@ -21,7 +21,7 @@ interface Wait {
  * - WAIT: a wait times out early, or a request is granted after its wait ended.
  * - COOL: a domain is granted during the cool-down that follows an expiry.
  */
-export class Waits implements AttemptObserver {
+export class WaitChecker implements AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
   readonly #waits = new Map<string, Wait>();
@@ -37,11 +37,11 @@ export class Waits implements AttemptObserver {
   sent({ call, sentAt }: Attempt): void {
     if (call.type !== 'acquire') return;
     const wait = this.#waits.get(call.requestId);
-    if (wait === undefined) this.#waits.set(call.requestId, { sentAt, leastMs: call.waitMs, over: new Map() });
-    else wait.leastMs = Math.min(wait.leastMs, call.waitMs);
+    if (wait === undefined) this.#waits.set(call.requestId, { sentAt, shortestMs: call.waitMs, endedAt: new Map() });
+    else wait.shortestMs = Math.min(wait.shortestMs, call.waitMs);
   }
 
-  told({ call, reply, receivedAt }: Told): void {
+  replied({ call, reply, receivedAt }: RepliedAttempt): void {
     if (call.type !== 'acquire' || reply.type !== 'answer' || reply.answer.type !== 'acquire') return;
     const { outcome } = reply.answer;
     const wait = this.#waits.get(call.requestId);
@@ -49,13 +49,13 @@ export class Waits implements AttemptObserver {
     const { incarnation, revision } = reply.header;
     if (outcome.type === 'queued') this.#coverage.count('told to be queued');
     if (outcome.type === 'granted') {
-      const over = wait.over.get(incarnation);
+      const endedAt = wait.endedAt.get(incarnation);
       // A request without a seen revision is deduplicated only while the finished-request table keeps it.
-      if (over !== undefined && outcome.lease.token > over && call.seenRevision > 0) {
-        this.#fault(
+      if (endedAt !== undefined && outcome.lease.token > endedAt && call.seenRevision > 0) {
+        this.#violation(
           'WAIT',
           receivedAt,
-          `request ${call.requestId} is granted after its wait ended at revision ${over}`,
+          `request ${call.requestId} is granted after its wait ended at revision ${endedAt}`,
         );
       }
       return;
@@ -63,11 +63,15 @@ export class Waits implements AttemptObserver {
     const left = outcome.type === 'ended' && outcome.ended.reason === 'left_queue';
     const waitOver = outcome.type === 'notGranted' && outcome.reason === 'wait_over';
     if (!left && !waitOver) return;
-    if (!wait.over.has(incarnation)) wait.over.set(incarnation, revision);
+    if (!wait.endedAt.has(incarnation)) wait.endedAt.set(incarnation, revision);
     this.#coverage.count(left ? 'told to have left the queue' : 'told that the wait is over');
     const waitedMs = receivedAt - wait.sentAt;
-    if (waitOver && waitedMs < wait.leastMs / (1 + CLOCK_DRIFT) - ROUNDING_MS) {
-      this.#fault('WAIT', receivedAt, `the wait of request ${call.requestId} timed out early, after ${waitedMs} ms`);
+    if (waitOver && waitedMs < wait.shortestMs / (1 + CLOCK_DRIFT) - ROUNDING_MS) {
+      this.#violation(
+        'WAIT',
+        receivedAt,
+        `the wait of request ${call.requestId} timed out early, after ${waitedMs} ms`,
+      );
     }
   }
 
@@ -79,7 +83,7 @@ export class Waits implements AttemptObserver {
   ): void {
     const until = this.#closedUntil.get(`${incarnation} ${domain}`) ?? 0;
     if (at < until - ROUNDING_MS) {
-      this.#fault('COOL', at, `${domain} is granted ${(until - at).toFixed(2)} ms before its cool-down ends`);
+      this.#violation('COOL', at, `${domain} is granted ${(until - at).toFixed(2)} ms before its cool-down ends`);
     }
     if (coolDownMs > 0) this.#coolDowns.set(`${incarnation} ${domain} ${token}`, coolDownMs);
   }
@@ -92,7 +96,7 @@ export class Waits implements AttemptObserver {
     this.#closedUntil.set(`${incarnation} ${domain}`, at + ms / (1 + CLOCK_DRIFT));
   }
 
-  #fault(code: string, at: number, text: string): void {
+  #violation(code: string, at: number, text: string): void {
     this.#report({ code, text: `${at.toFixed(2)}: ${text}` });
   }
 }

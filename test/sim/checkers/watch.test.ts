@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { ChangeView, WatchNews } from '../../../src/base/watch.js';
-import { WatchJudge } from './watch.js';
+import type { ChangeView, WatchUpdate } from '../../../src/base/watch.js';
+import { WatchStreamChecker } from './watch.js';
 
 function queue(revision: number, domain: string, queueLength = 1): ChangeView {
   return { revision: revision as Revision, type: 'queueChanged', domain: domain as Domain, queueLength };
@@ -20,7 +20,7 @@ const HISTORY = new Map<number, readonly ChangeView[]>(
 
 function judging(from: number, prefix = '') {
   const faults: string[] = [];
-  const judge = new WatchJudge(
+  const judge = new WatchStreamChecker(
     { name: 'w', prefix, from, at: 0 },
     (revision) => HISTORY.get(revision),
     ({ code }) => {
@@ -37,8 +37,8 @@ function between(from: number, to: number, prefix = ''): ChangeView[] {
     .filter((change) => change.type === 'queueChanged' && change.domain.startsWith(prefix));
 }
 
-const events = (...list: readonly ChangeView[]): WatchNews => ({ type: 'events', events: list });
-const PROGRESS: WatchNews = { type: 'progress' };
+const events = (...list: readonly ChangeView[]): WatchUpdate => ({ type: 'events', events: list });
+const PROGRESS: WatchUpdate = { type: 'progress' };
 
 describe('a watcher', () => {
   it('that is told everything in order is fine, in whatever batches, below any prefix, from now on too', () => {
@@ -46,11 +46,11 @@ describe('a watcher', () => {
       for (const size of [1, 2, 3, 7, 18]) {
         for (const from of [0, 3]) {
           const { faults, judge } = judging(from, prefix);
-          if (from === 0) judge.told(1, 2, PROGRESS);
+          if (from === 0) judge.received(1, 2, PROGRESS);
           for (let known = 2; known < 20; known += size) {
             const to = Math.min(20, known + size);
             const list = between(known + 1, to, prefix);
-            judge.told(2, to, list.length === 0 ? PROGRESS : events(...list));
+            judge.received(2, to, list.length === 0 ? PROGRESS : events(...list));
           }
           expect(faults, `${prefix} ${size} ${from}`).toEqual([]);
           expect(judge.known).toBe(20);
@@ -62,23 +62,23 @@ describe('a watcher', () => {
   it('may be told of a revision in parts', () => {
     const { faults, judge } = judging(5);
     const [first, second, third, fourth] = between(5, 5) as [ChangeView, ChangeView, ChangeView, ChangeView];
-    judge.told(1, 4, events(first));
-    judge.told(1, 4, events(second, third));
+    judge.received(1, 4, events(first));
+    judge.received(1, 4, events(second, third));
     expect(judge.known).toBe(4);
-    judge.told(1, 6, events(fourth));
+    judge.received(1, 6, events(fourth));
     expect(judge.known).toBe(6);
-    judge.told(1, 9, events(...between(7, 9)));
+    judge.received(1, 9, events(...between(7, 9)));
     expect(faults).toEqual([]);
   });
 
   it('from now on may begin with a change', () => {
     const { faults, judge } = judging(0);
-    judge.told(1, 8, events(...between(7, 8)));
-    judge.told(1, 11, events(...between(9, 11)));
+    judge.received(1, 8, events(...between(7, 8)));
+    judge.received(1, 11, events(...between(9, 11)));
     expect(faults).toEqual([]);
   });
 
-  it.each<[string, number, (told: WatchJudge['told'], list: ChangeView[]) => void]>([
+  it.each<[string, number, (told: WatchStreamChecker['received'], list: ChangeView[]) => void]>([
     [
       'GAP',
       3,
@@ -176,8 +176,8 @@ describe('a watcher', () => {
   ])('is wronged: %s from %d on', (code, from, tell) => {
     const { faults, judge } = judging(from);
     tell(
-      (at, revision, news) => {
-        judge.told(at, revision, news);
+      (at, revision, update) => {
+        judge.received(at, revision, update);
       },
       between(from, 20),
     );
@@ -189,28 +189,28 @@ describe('a watcher', () => {
     for (let at = 0; at + 1 < all.length; at++) {
       const { faults, judge } = judging(3);
       const [one, two] = all.slice(at, at + 2) as [ChangeView, ChangeView];
-      judge.told(1, 20, events(...all.slice(0, at), two, one, ...all.slice(at + 2)));
+      judge.received(1, 20, events(...all.slice(0, at), two, one, ...all.slice(at + 2)));
       expect(faults.length, String(at)).toBeGreaterThan(0);
     }
     const { faults, judge } = judging(5, 'a/');
-    judge.told(1, 5, events(...between(5, 5)));
+    judge.received(1, 5, events(...between(5, 5)));
     expect(faults[0]).toMatch(/WATCH_(EXTRA|GAP)/);
   });
 
   it('is wronged when nothing is said for longer than ten seconds', () => {
     const { faults, judge } = judging(3);
-    judge.waits(10_000);
-    judge.told(10_000, 2, PROGRESS);
-    judge.waits(20_000);
+    judge.checkSilence(10_000);
+    judge.received(10_000, 2, PROGRESS);
+    judge.checkSilence(20_000);
     expect(faults).toEqual([]);
-    judge.waits(20_001);
+    judge.checkSilence(20_001);
     expect(faults).toEqual(['WATCH_SILENT']);
   });
 
   it('that is told of being compacted is fine when its start is older', () => {
     const { faults, judge } = judging(3);
-    judge.told(1, 20, { type: 'compacted', oldest: 9 as Revision });
-    judge.waits(60_000);
+    judge.received(1, 20, { type: 'compacted', oldest: 9 as Revision });
+    judge.checkSilence(60_000);
     expect(faults).toEqual([]);
   });
 });

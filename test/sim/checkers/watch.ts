@@ -1,5 +1,5 @@
 /** Checks that one watch stream delivers every applied change exactly once and in order. */
-import type { ChangeView, WatchNews } from '../../../src/base/watch.js';
+import type { ChangeView, WatchUpdate } from '../../../src/base/watch.js';
 import type { Report } from '../observation.js';
 
 /** Returns the changes of a revision in API order, or undefined if no member has applied it yet. */
@@ -29,7 +29,7 @@ const PROMISED_MS = 10_000;
  * - COMPACTED: the stream reports compaction although the start is still retained, or continues after that report.
  * - SILENT: a watcher that reads from a running node gets no message within the promised interval.
  */
-export class WatchJudge {
+export class WatchStreamChecker {
   readonly #start: WatchStart;
   readonly #applied: AppliedChanges;
   readonly #report: Report;
@@ -38,7 +38,7 @@ export class WatchJudge {
   /** How many changes of the revision after `#known` have been delivered. */
   #part = 0;
   #heardAt: number;
-  #over = false;
+  #ended = false;
 
   constructor(start: WatchStart, applied: AppliedChanges, report: Report) {
     this.#start = start;
@@ -54,63 +54,63 @@ export class WatchJudge {
   }
 
   /** Checks a message. `revision` comes from its header. */
-  told(at: number, revision: number, news: WatchNews): void {
-    if (this.#over) this.#fault('COMPACTED', `received ${news.type} after the final message`);
+  received(at: number, revision: number, message: WatchUpdate): void {
+    if (this.#ended) this.#violation('COMPACTED', `received ${message.type} after the final message`);
     this.#heardAt = at;
-    if (news.type === 'compacted') {
-      this.#over = true;
-      if (this.#known !== undefined && this.#known + 1 >= news.oldest)
-        this.#fault(
+    if (message.type === 'compacted') {
+      this.#ended = true;
+      if (this.#known !== undefined && this.#known + 1 >= message.oldest)
+        this.#violation(
           'COMPACTED',
-          `revision ${this.#known + 1} is reported as compacted, but the oldest is ${news.oldest}`,
+          `revision ${this.#known + 1} is reported as compacted, but the oldest is ${message.oldest}`,
         );
       return;
     }
-    const events = news.type === 'events' ? news.events : [];
+    const events = message.type === 'events' ? message.events : [];
     this.#known ??= (events[0]?.revision ?? revision + 1) - 1;
     if (revision < this.#known) {
-      this.#fault('BACK', `went back from revision ${this.#known} to ${revision}`);
+      this.#violation('BACK', `went back from revision ${this.#known} to ${revision}`);
       return;
     }
     if (this.#applied(revision) === undefined) {
-      this.#fault('AHEAD', `revision ${revision} is reported as complete, but no member has applied it`);
+      this.#violation('AHEAD', `revision ${revision} is reported as complete, but no member has applied it`);
       return;
     }
-    const told = this.#whole(revision, events);
-    this.#partly(revision, events.slice(told));
+    const matched = this.#checkComplete(revision, events);
+    this.#checkPartial(revision, events.slice(matched));
   }
 
   /**
    * Checks for silence. Call it only if, ever since the last message, the watcher has been reading and its node has
    * been running, has known a leader and has applied the start revision.
    */
-  waits(at: number): void {
-    if (!this.#over && at - this.#heardAt > PROMISED_MS)
-      this.#fault('SILENT', `received no message for ${at - this.#heardAt} ms`);
+  checkSilence(at: number): void {
+    if (!this.#ended && at - this.#heardAt > PROMISED_MS)
+      this.#violation('SILENT', `received no message for ${at - this.#heardAt} ms`);
   }
 
   /** Compares the complete revisions, up to `revision`. Returns how many of the events belong to them. */
-  #whole(revision: number, events: readonly ChangeView[]): number {
-    let place = 0;
+  #checkComplete(revision: number, events: readonly ChangeView[]): number {
+    let position = 0;
     for (let of = (this.#known ?? 0) + 1; of <= revision; of++) {
       for (const change of this.#changes(of).slice(this.#part)) {
-        const event = events[place];
+        const event = events[position];
         if (event === undefined || textOf(event) !== textOf(change)) {
           const instead = event === undefined ? 'nothing' : textOf(event);
           const code = event !== undefined && !this.#isLater(event, change) ? 'EXTRA' : 'GAP';
-          this.#fault(code, `received ${instead} instead of ${textOf(change)}`);
+          this.#violation(code, `received ${instead} instead of ${textOf(change)}`);
           return events.length;
         }
-        place++;
+        position++;
       }
       this.#part = 0;
       this.#known = of;
     }
-    return place;
+    return position;
   }
 
   /** Compares the events of a revision that the message delivers only in part. */
-  #partly(revision: number, rest: readonly ChangeView[]): void {
+  #checkPartial(revision: number, rest: readonly ChangeView[]): void {
     const of = rest[0]?.revision;
     if (of === undefined) return;
     const changes = this.#changes(of).slice(of === revision + 1 ? this.#part : 0);
@@ -118,7 +118,10 @@ export class WatchJudge {
     const fits = of === revision + 1 && rest.length < changes.length;
     const wrong = rest.findIndex((event, at) => changes[at] === undefined || textOf(event) !== textOf(changes[at]));
     if (!fits || wrong >= 0) {
-      this.#fault('EXTRA', `received the unexpected ${textOf(rest[Math.max(0, wrong)])} after revision ${revision}`);
+      this.#violation(
+        'EXTRA',
+        `received the unexpected ${textOf(rest[Math.max(0, wrong)])} after revision ${revision}`,
+      );
       return;
     }
     this.#part += rest.length;
@@ -126,19 +129,19 @@ export class WatchJudge {
 
   #changes(revision: number): readonly ChangeView[] {
     const all = this.#applied(revision);
-    if (all === undefined) this.#fault('AHEAD', `received revision ${revision}, which no member has applied`);
+    if (all === undefined) this.#violation('AHEAD', `received revision ${revision}, which no member has applied`);
     return (all ?? []).filter((change) => domainOf(change).startsWith(this.#start.prefix));
   }
 
   /** Whether `event` really happened, but after `expected`. In that case `expected` was skipped. */
   #isLater(event: ChangeView, expected: ChangeView): boolean {
-    const place = (change: ChangeView): number =>
+    const position = (change: ChangeView): number =>
       this.#changes(change.revision).findIndex((each) => textOf(each) === textOf(change));
-    if (event.revision !== expected.revision) return event.revision > expected.revision && place(event) >= 0;
-    return place(event) > place(expected);
+    if (event.revision !== expected.revision) return event.revision > expected.revision && position(event) >= 0;
+    return position(event) > position(expected);
   }
 
-  #fault(code: string, text: string): void {
+  #violation(code: string, text: string): void {
     this.#report({ code: `WATCH_${code}`, text: `watch ${this.#start.name}: ${text}` });
   }
 }

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { ChangeView, WatchNews } from '../../../src/base/watch.js';
+import type { ChangeView, WatchUpdate } from '../../../src/base/watch.js';
 import { domainChange } from '../../../src/client/views.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { Coverage } from '../coverage.js';
 import type { Process, Step } from '../observation.js';
 import type { LeaseModel } from '../reference/lease-model.js';
-import { HISTORY } from './told.js';
-import { Watches } from './watches.js';
+import { INCARNATION } from './told.js';
+import { WatchChecker } from './watches.js';
 
 const PROCESS = {
   run: 1,
   member: { node: 'n1' },
-  genesis: { incarnation: HISTORY, history: { base: 0, start: 0 } },
+  genesis: { incarnation: INCARNATION, history: { base: 0, start: 0 } },
 } as unknown as Process;
 const TICK_MS = 10;
 const ELECTION_MS = 1_000;
@@ -34,14 +34,14 @@ function changes(from: number, to: number, prefix = ''): ChangeView[] {
 }
 
 const told = (id: number, revision: number, ...events: readonly ChangeView[]): unknown => {
-  const news: WatchNews = events.length === 0 ? { type: 'progress' } : { type: 'events', events };
-  return { type: 'watchNews', id, header: { revision }, news };
+  const update: WatchUpdate = events.length === 0 ? { type: 'progress' } : { type: 'events', events };
+  return { type: 'watchUpdate', id, header: { revision }, update };
 };
 const compacted = (id: number, revision: number, oldest: number): unknown => ({
-  type: 'watchNews',
+  type: 'watchUpdate',
   id,
   header: { revision },
-  news: { type: 'compacted', oldest },
+  update: { type: 'compacted', oldest },
 });
 const watch = (id: number, startRevision: number, prefix = ''): unknown => ({
   type: 'watch',
@@ -56,7 +56,7 @@ const TICK = { type: 'tick' };
 /** A process of which a test says what it is handed, what it sends and what it keeps. */
 class Node {
   readonly faults: string[] = [];
-  readonly judge = new Watches(({ code }) => {
+  readonly judge = new WatchChecker(({ code }) => {
     this.faults.push(code);
   }, new Coverage());
   /** The watchers that it has. */
@@ -71,7 +71,7 @@ class Node {
       const left = domains.map((domain) => ({ domain }));
       const queueOf = (): unknown[] => Array.from({ length: revision });
       const state = { revision, left, queueOf, granted: [], finished: [], waiting: [] };
-      this.judge.applied(HISTORY, state as unknown as LeaseModel);
+      this.judge.applied(INCARNATION, state as unknown as LeaseModel);
     }
   }
 
@@ -252,7 +252,7 @@ describe('what a node does for its watchers', () => {
 /** What an observer of `prefix` that knows everything up to `known` is told. */
 function observed(known: number | undefined, revision: number, list: readonly ChangeView[], prefix = 'a'): string[] {
   const { judge, faults } = new Node();
-  judge.observed('o1', HISTORY, prefix, known, { revision: BigInt(revision), changes: list.map(domainChange) });
+  judge.observed('o1', INCARNATION, prefix, known, { revision: BigInt(revision), changes: list.map(domainChange) });
   return faults;
 }
 
@@ -290,7 +290,7 @@ describe('what an observer is told', () => {
 
   it('is all when nothing of its prefix was applied behind it', () => {
     const { judge } = new Node();
-    const all = (prefix: string, known: number): boolean => judge.isAll(HISTORY, prefix, known);
+    const all = (prefix: string, known: number): boolean => judge.isCaughtUp(INCARNATION, prefix, known);
     expect([all('', 8), all('', 7), all('a', 7), all('a', 6), all('b', 7), all('none', 0)]).toEqual([
       true,
       false,
@@ -309,6 +309,6 @@ describe('without the reference tables', () => {
     node.step(1, [], [told(1, 8, ...changes(2, 8)), told(7, 8)]);
     node.judge.compacted('o1', 8, 1);
     expect(node.faults).toEqual([]);
-    expect(node.judge.isAll(HISTORY, '', 0)).toBe(true);
+    expect(node.judge.isCaughtUp(INCARNATION, '', 0)).toBe(true);
   });
 });

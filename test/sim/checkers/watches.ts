@@ -9,14 +9,14 @@ import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 import { changesOf } from '../reference/changes.js';
 import type { LeaseModel } from '../reference/lease-model.js';
-import { domainOf, WatchJudge } from './watch.js';
+import { domainOf, WatchStreamChecker } from './watch.js';
 
 /** A watch ends at the first tick after its timeout, and a step may be this many ticks late. */
 const LATE_TICKS = 3;
 
 /** One stream at a node. */
 interface Stream {
-  readonly judge: WatchJudge;
+  readonly checker: WatchStreamChecker;
   readonly from: number;
   /** The previous message has been flushed, so the stream can take another. */
   ready: boolean;
@@ -32,7 +32,7 @@ interface Node {
 }
 
 /** The applied changes of one incarnation. */
-interface History {
+interface AppliedHistory {
   readonly changes: Map<number, readonly ChangeView[]>;
   /** The revisions that have changes, in order. */
   readonly revisions: number[];
@@ -51,16 +51,16 @@ interface History {
  * - OBSERVED: across all its streams, a client does not get every change under its prefix once and in order.
  * - COMPACTED: a client is told that its revision is compacted although it is not.
  */
-export class Watches implements Observer {
+export class WatchChecker implements Observer {
   readonly #report: Report;
   readonly #coverage: Coverage;
-  readonly #histories = new Map<string, History>();
+  readonly #histories = new Map<string, AppliedHistory>();
   readonly #nodes = new Map<number, Node>();
-  #blind = false;
+  #disabled = false;
 
   constructor(report: Report, coverage: Coverage) {
     this.#report = (fault) => {
-      if (!this.#blind) report(fault);
+      if (!this.#disabled) report(fault);
     };
     this.#coverage = coverage;
   }
@@ -78,7 +78,7 @@ export class Watches implements Observer {
 
   /** Turns the checks off, because the reference model no longer supplies the expected changes. */
   referenceEnded(): void {
-    this.#blind = true;
+    this.#disabled = true;
   }
 
   started({ run, genesis }: Process, { snapshot }: Loaded): void {
@@ -106,14 +106,14 @@ export class Watches implements Observer {
     for (const effect of step.effects) {
       if (effect.type === 'watchFailed') {
         if (streams.delete(effect.id)) this.#coverage.count(`watch ended ${effect.failure.reason}`);
-      } else if (effect.type === 'watchNews') this.#told(step, streams, effect);
+      } else if (effect.type === 'watchUpdate') this.#checkSent(step, streams, effect);
     }
     const kept = step.context.watching.watchers.size;
     if (kept !== streams.size) {
       const text = `${step.process.member.node} has ${kept} watchers; expected ${streams.size}`;
       this.#report({ code: 'WATCH_KEPT', text });
     }
-    this.#look(step, node);
+    this.#checkTimers(step, node);
   }
 
   /** Checks that `observation`, made in `incarnation`, has every change under `prefix` after revision `known`. */
@@ -132,11 +132,11 @@ export class Watches implements Observer {
       for (const change of all.get(of) ?? [])
         if (domainOf(change).startsWith(prefix)) expected.push(show(domainChange(change)));
     }
-    const told = changes.map(show);
-    const wrong = expected.findIndex((each, at) => each !== told[at]);
-    if (wrong < 0 && told.length === expected.length) return;
+    const received = changes.map(show);
+    const wrong = expected.findIndex((each, at) => each !== received[at]);
+    if (wrong < 0 && received.length === expected.length) return;
     const at = wrong < 0 ? expected.length : wrong;
-    const text = `${name} received ${told[at] ?? 'nothing'} instead of ${expected[at] ?? 'nothing'}`;
+    const text = `${name} received ${received[at] ?? 'nothing'} instead of ${expected[at] ?? 'nothing'}`;
     this.#report({ code: 'WATCH_OBSERVED', text });
   }
 
@@ -150,8 +150,8 @@ export class Watches implements Observer {
   }
 
   /** Whether no change under `prefix` was applied after revision `known`. */
-  isAll(incarnation: string, prefix: string, known: number): boolean {
-    if (this.#blind) return true;
+  isCaughtUp(incarnation: string, prefix: string, known: number): boolean {
+    if (this.#disabled) return true;
     const { changes, revisions } = this.#history(incarnation);
     for (let at = revisions.length - 1; (revisions[at] ?? 0) > known; at--) {
       const list = changes.get(revisions[at] ?? 0);
@@ -166,40 +166,41 @@ export class Watches implements Observer {
     const history = this.#history(process.genesis.incarnation);
     this.#coverage.count(from === 0 ? 'watch from now on' : 'watch resumed');
     const name = `${event.id} at ${process.member.node} from ${from} of ${JSON.stringify(prefix)}`;
-    const judge = new WatchJudge(
+    const checker = new WatchStreamChecker(
       { name, prefix, from, at },
       (revision) => (revision <= history.end ? (history.changes.get(revision) ?? []) : undefined),
       this.#report,
     );
-    streams.set(event.id, { judge, from, ready: true });
+    streams.set(event.id, { checker, from, ready: true });
   }
 
-  #told(
+  #checkSent(
     step: Step,
     streams: Map<WatchId, Stream>,
-    effect: Extract<Step['effects'][number], { type: 'watchNews' }>,
+    effect: Extract<Step['effects'][number], { type: 'watchUpdate' }>,
   ): void {
     const stream = streams.get(effect.id);
     if (stream === undefined) {
-      this.#report({ code: 'WATCH_EXTRA', text: `watch ${effect.id} was sent ${effect.news.type} after it ended` });
+      this.#report({ code: 'WATCH_EXTRA', text: `watch ${effect.id} was sent ${effect.update.type} after it ended` });
       return;
     }
-    const { header, news } = effect;
+    const { header, update } = effect;
     if (!stream.ready)
       this.#report({ code: 'WATCH_EXTRA', text: `watch ${effect.id} was sent data before it was ready` });
     stream.ready = false;
-    const said = news.type === 'events' && (news.events.at(-1)?.revision ?? 0) > header.revision ? 'part' : news.type;
+    const said =
+      update.type === 'events' && (update.events.at(-1)?.revision ?? 0) > header.revision ? 'part' : update.type;
     this.#coverage.count(`watch told ${said}`);
     if (header.revision > revisionAt(step.process.genesis.history, step.context.applied))
       this.#report({
         code: 'WATCH_AHEAD',
         text: `watch ${effect.id} was sent the unapplied revision ${header.revision}`,
       });
-    stream.judge.told(step.at, header.revision, news);
-    if (news.type === 'compacted') streams.delete(effect.id);
+    stream.checker.received(step.at, header.revision, update);
+    if (update.type === 'compacted') streams.delete(effect.id);
   }
 
-  #look({ process, at, time, events, context }: Step, node: Node): void {
+  #checkTimers({ process, at, time, events, context }: Step, node: Node): void {
     const leader = leaderOf(context.raft) !== undefined;
     const ticked = events.some(({ type }) => type === 'tick');
     if (leader) node.leaderlessSince = undefined;
@@ -212,13 +213,13 @@ export class Watches implements Observer {
       this.#report({ code: 'WATCH_LEADERLESS', text });
     }
     const applied = revisionAt(process.genesis.history, context.applied);
-    for (const { judge, from, ready } of node.streams.values()) {
-      if (leader && node.led && ready && from <= applied) judge.waits(at);
+    for (const { checker, from, ready } of node.streams.values()) {
+      if (leader && node.led && ready && from <= applied) checker.checkSilence(at);
     }
     node.led = leader;
   }
 
-  #history(incarnation: string): History {
+  #history(incarnation: string): AppliedHistory {
     let history = this.#histories.get(incarnation);
     if (history === undefined)
       this.#histories.set(incarnation, (history = { changes: new Map(), revisions: [], end: 0 }));

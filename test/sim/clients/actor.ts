@@ -8,7 +8,7 @@ import type { Claim } from '../checkers/holds.js';
 import { type ChannelPorts, endpointOf, openChannel, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
-import { clientSurroundings, UPTIME_SLACK_MS } from './runtime.js';
+import { createClientRuntime, UPTIME_SLACK_MS } from './runtime.js';
 import { simWatches } from './watching.js';
 
 /** The timeout of a single call, in milliseconds. No scripted scenario delays a call for longer. */
@@ -23,26 +23,26 @@ export class Actor implements SimClient {
   readonly idle = true;
   readonly leaked = 0;
   readonly ports: ClientPorts;
-  readonly #channels: ChannelPorts;
+  readonly #channelPorts: ChannelPorts;
   readonly #client: Client;
   readonly #leases: Lease[] = [];
 
   constructor(ports: ClientPorts) {
-    const { surroundings, machine, servers, links, attempts, codecs, name, parameters } = ports;
-    const process = new ClientProcess(machine, surroundings.scheduler, surroundings.random);
+    const { runtime, machine, servers, links, attempts, codecs, name, parameters } = ports;
+    const process = new ClientProcess(machine, runtime.scheduler, runtime.random);
     this.ports = ports;
-    this.#channels = { surroundings, process, links, attempts, client: name, life: name, servers, codecs };
+    this.#channelPorts = { runtime, process, links, attempts, client: name, processName: name, servers, codecs };
     this.#client = createClient(
       { endpoints: servers().map(({ node }) => endpointOf(node)), holder: name },
-      clientSurroundings(process, surroundings.random),
-      simChannels(this.#channels),
-      simWatches(this.#channels, parameters.window),
+      createClientRuntime(process, runtime.random),
+      simChannels(this.#channelPorts),
+      simWatches(this.#channelPorts, parameters.window),
     );
   }
 
   /** Sends one call to one node, once. */
   call(node: NodeId, call: Call): Promise<Reply> {
-    return new Promise((resolve) => openChannel(this.#channels, node).send(call, CALL_MS, resolve));
+    return new Promise((resolve) => openChannel(this.#channelPorts, node).send(call, CALL_MS, resolve));
   }
 
   /** Acquires a lease, which the production client then renews. Returns undefined if the acquire fails. */
@@ -62,23 +62,23 @@ export class Actor implements SimClient {
   }
 
   stop(): void {
-    this.#channels.process.end();
+    this.#channelPorts.process.end();
     this.ports.attempts.killed(this.ports.name);
   }
 
   claims(): readonly Claim[] {
-    if (!this.#channels.process.runs) return [];
-    const now = { client: this.ports.name, at: this.ports.surroundings.scheduler.now, slackMs: UPTIME_SLACK_MS };
+    if (!this.#channelPorts.process.running) return [];
+    const now = { client: this.ports.name, at: this.ports.runtime.scheduler.now, slackMs: UPTIME_SLACK_MS };
     return this.#leases
       .filter((lease) => lease.isHeld())
       .map(({ incarnation, domain, token }) => ({ ...now, incarnation, domain, token: Number(token) }));
   }
 
   halt(why: 'stopped' | 'asleep'): void {
-    this.#channels.process.halt(why);
+    this.#channelPorts.process.halt(why);
   }
 
-  goOn(why: 'stopped' | 'asleep'): void {
-    this.#channels.process.goOn(why);
+  resume(why: 'stopped' | 'asleep'): void {
+    this.#channelPorts.process.resume(why);
   }
 }

@@ -18,7 +18,7 @@ export interface Attempt {
   /** The true time of the send. */
   readonly sentAt: number;
   /** The incarnation and revision of the node's response. Set even if the response is then lost. */
-  answeredBy: { readonly incarnation: Incarnation | ''; readonly revision: Revision } | undefined;
+  respondedWith: { readonly incarnation: Incarnation | ''; readonly revision: Revision } | undefined;
   /** The reply that the sender received. It stays undefined if the sender cancels the call or is killed. */
   reply: Reply | undefined;
   /** The true time at which the sender received the reply. */
@@ -26,12 +26,12 @@ export interface Attempt {
 }
 
 /** An attempt whose sender has received a reply. A timeout or a broken connection also counts as a reply. */
-export type Told = Attempt & { readonly reply: Reply; readonly receivedAt: number };
+export type RepliedAttempt = Attempt & { readonly reply: Reply; readonly receivedAt: number };
 
 /** Is notified of every attempt. */
 export interface AttemptObserver {
   sent(attempt: Attempt): void;
-  told(attempt: Told): void;
+  replied(attempt: RepliedAttempt): void;
   /** The sender cancelled the attempt or was killed. `reached` is true if the call may have arrived at the node. */
   dropped?(attempt: Attempt, reached: boolean): void;
   /** A client process was killed without closing its client. */
@@ -54,9 +54,9 @@ export class Attempts {
   }
 
   /** Records that a call was sent. */
-  sent(attempt: Omit<Attempt, 'number' | 'answeredBy' | 'reply' | 'receivedAt'>): Attempt {
+  sent(attempt: Omit<Attempt, 'number' | 'respondedWith' | 'reply' | 'receivedAt'>): Attempt {
     const { client, process, rate, node, call, sentAt } = attempt;
-    const made: Attempt = {
+    const recorded: Attempt = {
       client,
       process,
       rate,
@@ -64,21 +64,21 @@ export class Attempts {
       call,
       sentAt,
       number: this.all.length + 1,
-      answeredBy: undefined,
+      respondedWith: undefined,
       reply: undefined,
       receivedAt: undefined,
     };
-    this.all.push(made);
+    this.all.push(recorded);
     this.#open++;
-    for (const observer of this.#observers) observer.sent(made);
-    return made;
+    for (const observer of this.#observers) observer.sent(recorded);
+    return recorded;
   }
 
   /** Records that the sender received `reply` at the true time `at`. */
-  told(attempt: Attempt, reply: Reply, at: number): void {
+  replied(attempt: Attempt, reply: Reply, at: number): void {
     this.#open--;
-    const told: Told = Object.assign(attempt, { reply, receivedAt: at });
-    for (const observer of this.#observers) observer.told(told);
+    const replied: RepliedAttempt = Object.assign(attempt, { reply, receivedAt: at });
+    for (const observer of this.#observers) observer.replied(replied);
   }
 
   /** Records that the sender cancelled the attempt or was killed. `reached` is true if the call may have arrived. */

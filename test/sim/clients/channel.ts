@@ -3,10 +3,10 @@ import type { Call } from '../../../src/base/api.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Channel, OpenChannel, Reply } from '../../../src/client/rpc/channel.js';
 import type { Principal } from '../../../src/replica/types.js';
-import type { Server, Surroundings } from '../ports.js';
+import type { Server, SimRuntime } from '../ports.js';
 import { between, chance } from '../random.js';
 import type { Attempts } from './attempts.js';
-import { received, refusal, replyOf } from './codec.js';
+import { parseAtNode, failureReply, replyOf } from './codec.js';
 import type { ClientLinks } from './network.js';
 import type { ClientProcess } from './process.js';
 
@@ -17,14 +17,14 @@ const PORT = 7_101;
 
 /** The dependencies of one process's channels. */
 export interface ChannelPorts {
-  readonly surroundings: Surroundings;
+  readonly runtime: SimRuntime;
   readonly process: ClientProcess;
   readonly links: ClientLinks;
   readonly attempts: Attempts;
   /** The name of the machine. */
   readonly client: string;
   /** The name of the process. */
-  readonly life: string;
+  readonly processName: string;
   readonly servers: () => readonly Server[];
   /** Whether calls and responses pass through the production codecs. */
   readonly codecs: boolean;
@@ -61,121 +61,121 @@ function sendOne(
   ports: ChannelPorts,
   node: NodeId,
   connection: { connected: boolean },
-  given: Call,
+  original: Call,
   timeoutMs: number,
   done: (reply: Reply) => void,
 ): () => boolean {
-  const { surroundings, process, links, attempts, codecs } = ports;
-  const { scheduler, random } = surroundings;
-  const call = marked(given);
+  const { runtime, process, links, attempts, codecs } = ports;
+  const { scheduler, random } = runtime;
+  const call = withRequestMetadata(original);
   const attempt = attempts.sent({
     client: ports.client,
-    process: ports.life,
+    process: ports.processName,
     rate: process.machine.rate,
     node,
     call,
     sentAt: scheduler.now,
   });
   /** A call on an established connection may arrive even if the client cancels it at once. */
-  const wired = connection.connected;
-  let reached = wired;
+  const wasConnected = connection.connected;
+  let reached = wasConnected;
   let open = true;
   let cancelAtNode: () => void = () => undefined;
   const stop = (): void => {
     open = false;
-    cancelTime();
+    cancelTimeout();
     cancelConnecting();
-    forget();
+    unregister();
   };
   const finish = (reply: Reply): void => {
     if (!open) return;
     stop();
-    attempts.told(attempt, reply, scheduler.now);
+    attempts.replied(attempt, reply, scheduler.now);
     done(reply);
   };
-  const silent = (why: string): void => {
+  const noResponse = (why: string): void => {
     process.deliver(() => {
-      finish({ type: 'silent', reached, why });
+      finish({ type: 'noResponse', reached, why });
     });
   };
-  const goAway = (): void => {
-    links.pass(node, () => {
+  const notifyCancel = (): void => {
+    links.transmit(node, () => {
       cancelAtNode();
     });
   };
   // The kernel closes the connections of a process that is killed.
-  const forget = process.onEnd(() => {
+  const unregister = process.onEnd(() => {
     open = false;
     attempts.dropped(attempt, reached);
-    goAway();
+    notifyCancel();
   });
-  const cancelTime = process.after(timeoutMs, () => {
-    finish({ type: 'silent', reached, why: `no response within ${Math.ceil(timeoutMs)} ms` });
-    goAway();
+  const cancelTimeout = process.after(timeoutMs, () => {
+    finish({ type: 'noResponse', reached, why: `no response within ${Math.ceil(timeoutMs)} ms` });
+    notifyCancel();
   });
-  const cancelConnecting = wired
+  const cancelConnecting = wasConnected
     ? (): void => undefined
     : process.after(CONNECT_MS, () => {
-        if (!reached) silent(`no connection within ${CONNECT_MS} ms`);
+        if (!reached) noResponse(`no connection within ${CONNECT_MS} ms`);
       });
 
   const arrive = (): void => {
-    if (!open && !wired) return;
+    if (!open && !wasConnected) return;
     const server = ports.servers().find((candidate) => candidate.node === node);
     if (server?.listening !== true) {
       connection.connected = false;
-      links.pass(node, () => {
-        silent(wired ? 'the connection broke' : 'connection refused');
+      links.transmit(node, () => {
+        noResponse(wasConnected ? 'the connection broke' : 'connection refused');
       });
       return;
     }
     connection.connected = true;
     reached = true;
-    if (links.loses()) breakLater();
-    else cancelAtNode = handOver(server);
+    if (links.losesMessage()) breakLater();
+    else cancelAtNode = deliverToNode(server);
   };
   /** After a lost message the client usually sees the connection break. Otherwise it waits for its timeout. */
   const breakLater = (): void => {
     if (chance(random, 300)) return;
     scheduler.after(between(random, 0, 200), () => {
-      silent('the connection broke');
+      noResponse('the connection broke');
     });
   };
-  const answerWith = (reply: Reply): void => {
-    if (links.loses()) {
+  const respondWith = (reply: Reply): void => {
+    if (links.losesMessage()) {
       breakLater();
       return;
     }
-    links.pass(node, () => {
+    links.transmit(node, () => {
       process.deliver(() => {
         finish(reply);
       });
     });
   };
-  const handOver = (server: Server): (() => void) => {
-    const taken = received(call, codecs);
-    if ('reason' in taken) {
-      answerWith(refusal(taken, codecs));
+  const deliverToNode = (server: Server): (() => void) => {
+    const parsed = parseAtNode(call, codecs);
+    if ('reason' in parsed) {
+      respondWith(failureReply(parsed, codecs));
       return () => undefined;
     }
     let atNode = true;
     const cancel = server.call(
       principalOf(ports.client),
       timeoutMs,
-      taken,
+      parsed,
       (header, result) => {
         if (!atNode) return;
         atNode = false;
         if (result.type === 'answer')
-          attempt.answeredBy = { incarnation: header.incarnation, revision: result.revision };
-        answerWith(replyOf(call, header, result, codecs));
+          attempt.respondedWith = { incarnation: header.incarnation, revision: result.revision };
+        respondWith(replyOf(call, header, result, codecs));
       },
       () => {
         if (!atNode) return;
         atNode = false;
         connection.connected = false;
-        links.pass(node, () => {
-          silent('the connection broke');
+        links.transmit(node, () => {
+          noResponse('the connection broke');
         });
       },
     );
@@ -189,12 +189,12 @@ function sendOne(
     return end;
   };
 
-  links.pass(node, arrive);
+  links.transmit(node, arrive);
   return () => {
     if (!open) return reached;
     stop();
     attempts.dropped(attempt, reached);
-    goAway();
+    notifyCancel();
     return reached;
   };
 }
@@ -203,7 +203,7 @@ function sendOne(
  * Copies the request id of an Acquire into its metadata. Responses show a lease's metadata but not its request id, and
  * the checkers need to know which request a lease belongs to.
  */
-function marked(call: Call): Call {
+function withRequestMetadata(call: Call): Call {
   if (call.type !== 'acquire') return call;
   const { type, domain, requestId, holder, ttlMs, waitMs, coolDownMs, slots, seenRevision } = call;
   const metadata = [['request', requestId]] as const;

@@ -4,7 +4,7 @@ import type { Claim } from '../checkers/holds.js';
 import type { Machine } from '../machine.js';
 import type { Report } from '../observation.js';
 import type { ClientParameters } from '../parameters.js';
-import type { Server, Surroundings } from '../ports.js';
+import type { Server, SimRuntime } from '../ports.js';
 import type { Write } from '../resource.js';
 import type { Attempts } from './attempts.js';
 import type { ClientLinks } from './network.js';
@@ -13,7 +13,7 @@ import type { ClientLinks } from './network.js';
 export interface ClientPorts {
   /** The name of the machine. */
   readonly name: string;
-  readonly surroundings: Surroundings;
+  readonly runtime: SimRuntime;
   readonly machine: Machine;
   readonly links: ClientLinks;
   readonly parameters: ClientParameters;
@@ -25,9 +25,9 @@ export interface ClientPorts {
   readonly attempts: Attempts;
   readonly report: Report;
   /** Delivers a write to the fenced resource. */
-  readonly writes: (write: Write) => void;
+  readonly deliverWrite: (write: Write) => void;
   /** Asks every client which leases it claims to hold now, and checks the claims. */
-  readonly look: () => void;
+  readonly pollClaims: () => void;
   /** Suspends the machine for `ms` of true time, and sets its wall clock back by `wallBackMs` while it is suspended. */
   readonly sleep: (ms: number, wallBackMs: number) => void;
 }
@@ -44,5 +44,5 @@ export interface SimClient {
   /** Returns the leases that the client claims to hold now, by its own clocks. A halted client claims none. */
   claims(): readonly Claim[];
   halt(why: 'stopped' | 'asleep'): void;
-  goOn(why: 'stopped' | 'asleep'): void;
+  resume(why: 'stopped' | 'asleep'): void;
 }

@@ -1,17 +1,17 @@
 /** Runs the clients against a fake cluster. The checkers must accept a correct one and detect each injected bug. */
 import { describe, expect, it } from 'vitest';
 import { createRandom } from '../../../src/base/random.js';
-import { Watches } from '../checkers/watches.js';
+import { WatchChecker } from '../checkers/watches.js';
 import { Coverage } from '../coverage.js';
-import type { Fault } from '../observation.js';
+import type { Violation } from '../observation.js';
 import { stream } from '../random.js';
 import { Resource } from '../resource.js';
 import { Scheduler } from '../scheduler.js';
 import { Clients } from './clients.js';
-import { SingleCopy, type Wrong } from './single-copy.js';
+import { SingleCopy, type InjectedBug } from './single-copy.js';
 
 interface Run {
-  readonly faults: readonly Fault[];
+  readonly faults: readonly Violation[];
   readonly coverage: Coverage;
   readonly clients: Clients;
   readonly served: boolean;
@@ -19,47 +19,43 @@ interface Run {
 
 const RUN_MS = 12_000;
 
-async function run(seed: number, wrong: Wrong, codecs: boolean): Promise<Run> {
+async function run(seed: number, wrong: InjectedBug, codecs: boolean): Promise<Run> {
   const scheduler = new Scheduler();
   const coverage = new Coverage();
-  const faults: Fault[] = [];
-  const surroundings = { scheduler, coverage, trace: () => undefined };
-  const cluster = new SingleCopy(
-    { ...surroundings, random: createRandom(seed) },
-    wrong,
-    wrong === 'nothing' ? 8 : 1_000,
-  );
+  const faults: Violation[] = [];
+  const runtime = { scheduler, coverage, trace: () => undefined };
+  const cluster = new SingleCopy({ ...runtime, random: createRandom(seed) }, wrong, wrong === 'nothing' ? 8 : 1_000);
   const parameters = {
     workers: 2,
-    raws: 3,
+    rawSessions: 3,
     domains: 2,
     ttlMs: [600, 1_800],
     pauseMs: [1, 60],
     latencyMs: [0.1, 10],
     loss: 20,
     sleeps: 50,
-    toTheEnd: 100,
+    leftToExpire: 100,
     waits: 500,
     waitMs: [20, 2_000],
     coolDowns: 200,
     coolDownMs: [1, 600],
     slots: [1, 3],
     watchers: 0,
-    naps: 0,
+    readPauses: 0,
     window: 1,
     limitsEveryMs: 0,
     membersEveryMs: 0,
     codecs,
   } as const;
   const clients = new Clients(
-    { ...surroundings, random: stream(seed, 'clients') },
+    { ...runtime, random: stream(seed, 'clients') },
     parameters,
     () => cluster.servers,
     new Resource(coverage),
     (fault) => {
       faults.push(fault);
     },
-    new Watches(() => undefined, coverage),
+    new WatchChecker(() => undefined, coverage),
   );
   cluster.expired = (domain, token, at) => {
     clients.expired(domain, token, at);
@@ -80,7 +76,7 @@ async function run(seed: number, wrong: Wrong, codecs: boolean): Promise<Run> {
       clients.jumpWall(random);
     });
     scheduler.after(at + 300, () => {
-      clients.cut(random, 400);
+      clients.partition(random, 400);
     });
   }
   clients.start();
@@ -93,7 +89,7 @@ async function run(seed: number, wrong: Wrong, codecs: boolean): Promise<Run> {
   return { faults, coverage, clients, served: probe.done };
 }
 
-const WRONG: readonly (readonly [Wrong, readonly string[]])[] = [
+const WRONG: readonly (readonly [InjectedBug, readonly string[]])[] = [
   ['grants twice', ['OVERLAP']],
   ['shortens', ['EARLY']],
   ['repeats tokens', ['SHARED', 'REVIVED']],

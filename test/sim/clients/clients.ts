@@ -1,20 +1,20 @@
 import type { Call } from '../../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
 import { createRandom, nextUint32, type Random } from '../../../src/base/random.js';
-import { historyOf, judgeHistory } from '../checkers/history.js';
-import { Holds } from '../checkers/holds.js';
-import { Library } from '../checkers/library.js';
-import { Takeover } from '../checkers/takeover.js';
-import { Tokens } from '../checkers/tokens.js';
-import { Waits } from '../checkers/waits.js';
-import type { Watches } from '../checkers/watches.js';
+import { historyOf, checkHistory } from '../checkers/history.js';
+import { HolderChecker } from '../checkers/holds.js';
+import { LibraryChecker } from '../checkers/library.js';
+import { TakeoverChecker } from '../checkers/takeover.js';
+import { TokenChecker } from '../checkers/tokens.js';
+import { WaitChecker } from '../checkers/waits.js';
+import type { WatchChecker } from '../checkers/watches.js';
 import { Machine } from '../machine.js';
 import type { Observer, Report } from '../observation.js';
 import { type ClientParameters, drawRate } from '../parameters.js';
-import type { Server, Surroundings } from '../ports.js';
+import type { Server, SimRuntime } from '../ports.js';
 import { between, chance, pick, skewed } from '../random.js';
-import { judgeWrites, type Resource } from '../resource.js';
-import { Attempts, type Told } from './attempts.js';
+import { checkWrites, type Resource } from '../resource.js';
+import { Attempts, type RepliedAttempt } from './attempts.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { LimitsOperator } from './limits-operator.js';
 import { MembersOperator } from './members-operator.js';
@@ -31,10 +31,10 @@ const START_UNIX_MS = Date.UTC(2026, 11, 2, 12);
 const WALL_ERROR_MS = 60_000;
 
 /** The minimum for the upper bound of `pauseMs`, in milliseconds, before it is scaled by the number of clients. */
-const LEAST_PAUSE_MS = 8;
+const MIN_PAUSE_BOUND_MS = 8;
 
 /** One machine with its client. */
-interface Place<C extends SimClient = SimClient> {
+interface ClientHost<C extends SimClient = SimClient> {
   readonly name: string;
   readonly machine: Machine;
   readonly links: ClientLinks;
@@ -50,44 +50,44 @@ interface Place<C extends SimClient = SimClient> {
 export class Clients {
   /** Observes the members on behalf of the checkers. */
   readonly observer: Observer;
-  readonly #takeover: Takeover;
+  readonly #takeover: TakeoverChecker;
   readonly attempts: Attempts;
-  readonly #surroundings: Surroundings;
+  readonly #runtime: SimRuntime;
   readonly #parameters: ClientParameters & { readonly codecs: boolean };
   readonly #servers: () => readonly Server[];
   readonly #resource: Resource;
   readonly #report: Report;
-  readonly #holds: Holds;
-  readonly #tokens: Tokens;
-  readonly #waits: Waits;
-  readonly #library: Library;
+  readonly #holds: HolderChecker;
+  readonly #tokens: TokenChecker;
+  readonly #waits: WaitChecker;
+  readonly #library: LibraryChecker;
   readonly #paths: ClientPaths;
   readonly #domains: readonly Domain[];
   readonly #slots: ReadonlyMap<Domain, number>;
-  readonly #places: Place[];
+  readonly #hosts: ClientHost[];
   readonly #operator: RawClient | undefined;
   readonly #membersOperator: MembersOperator | undefined;
   /** All clients except the watchers, which keep running until they have seen the last change. */
-  readonly #callers: readonly Place[];
-  readonly #watchers: readonly Place<Watcher>[];
+  readonly #callers: readonly ClientHost[];
+  readonly #watchers: readonly ClientHost<Watcher>[];
   /** The incarnations of the run, oldest first. */
   readonly #incarnations: Incarnation[] = [];
-  #looking = false;
+  #polling = false;
 
   constructor(
-    surroundings: Surroundings,
+    runtime: SimRuntime,
     parameters: ClientParameters & { readonly codecs: boolean },
     servers: () => readonly Server[],
     resource: Resource,
     report: Report,
-    watches: Watches,
+    watches: WatchChecker,
   ) {
-    const { coverage, scheduler } = surroundings;
-    this.#surroundings = surroundings;
+    const { coverage, scheduler } = runtime;
+    this.#runtime = runtime;
     // Pauses grow with the number of clients, so that client calls do not crowd the members' events out of a run.
-    const [least, most] = parameters.pauseMs;
-    const rest = (parameters.workers + parameters.raws) / 2;
-    this.#parameters = { ...parameters, pauseMs: [least, Math.max(most, LEAST_PAUSE_MS) * rest] };
+    const [min, max] = parameters.pauseMs;
+    const pauseFactor = (parameters.workers + parameters.rawSessions) / 2;
+    this.#parameters = { ...parameters, pauseMs: [min, Math.max(max, MIN_PAUSE_BOUND_MS) * pauseFactor] };
     this.#servers = servers;
     this.#resource = resource;
     this.#report = report;
@@ -96,15 +96,15 @@ export class Clients {
     this.#slots = new Map(this.#domains.map((domain, at) => [domain, slots[at % slots.length] ?? 1]));
     // A raw client may ask for one slot more than the semaphore is meant to have.
     const places = this.#domains.flatMap((domain) => [domain, ...slotsOf(domain, 1 + (this.#slots.get(domain) ?? 1))]);
-    this.#holds = new Holds(report, coverage, (at) => {
+    this.#holds = new HolderChecker(report, coverage, (at) => {
       scheduler.after(at - scheduler.now, () => {
-        this.#look();
+        this.#pollClaims();
       });
     });
-    this.#tokens = new Tokens(report, coverage, (client) => rawPlaces.some(({ name }) => name === client));
-    this.#waits = new Waits(report, coverage);
+    this.#tokens = new TokenChecker(report, coverage, (client) => rawHosts.some(({ name }) => name === client));
+    this.#waits = new WaitChecker(report, coverage);
     this.#paths = new ClientPaths(coverage);
-    this.#takeover = new Takeover(
+    this.#takeover = new TakeoverChecker(
       report,
       coverage,
       [...places, ...(parameters.reserved ?? [])],
@@ -117,40 +117,40 @@ export class Clients {
       () => scheduler.now,
     );
     this.observer = this.#takeover;
-    const looks = {
+    const claimPoller = {
       sent: (): void => undefined,
-      told: (told: Told): void => {
-        this.#lookAfter(told);
+      replied: (attempt: RepliedAttempt): void => {
+        this.#pollAfterGrant(attempt);
       },
     };
-    this.#library = new Library(report, coverage, (client) => workerPlaces.some(({ name }) => name === client));
-    this.attempts = new Attempts([this.#paths, this.#holds, this.#tokens, this.#waits, this.#library, looks]);
+    this.#library = new LibraryChecker(report, coverage, (client) => workerHosts.some(({ name }) => name === client));
+    this.attempts = new Attempts([this.#paths, this.#holds, this.#tokens, this.#waits, this.#library, claimPoller]);
     resource.onWrite = ({ domain, token, incarnation, accepted, fence, at }) => {
       if (accepted || incarnation !== this.#incarnations.at(-1)) return;
       if (this.#holds.holds(incarnation, domain, token, at)) {
-        this.#tokens.refused(incarnation, domain, token, fence, at);
+        this.#tokens.rejected(incarnation, domain, token, fence, at);
       }
     };
-    const { workers, raws } = parameters;
-    const workerPlaces = Array.from({ length: workers }, (_, at) =>
-      this.#place(`w${at + 1}`, (ports) => new Worker(ports)),
+    const { workers, rawSessions: raws } = parameters;
+    const workerHosts = Array.from({ length: workers }, (_, at) =>
+      this.#createHost(`w${at + 1}`, (ports) => new Worker(ports)),
     );
-    const rawPlaces = Array.from({ length: raws }, (_, at) =>
-      this.#place(`r${at + 1}`, (ports) => new RawClient(ports)),
+    const rawHosts = Array.from({ length: raws }, (_, at) =>
+      this.#createHost(`r${at + 1}`, (ports) => new RawClient(ports)),
     );
     this.#watchers = Array.from({ length: parameters.watchers }, (_, at) =>
-      this.#place(`o${at + 1}`, (ports) => new Watcher(ports, watches)),
+      this.#createHost(`o${at + 1}`, (ports) => new Watcher(ports, watches)),
     );
     // The operators are created last, so the other clients get the same random streams with or without them.
     const { limitsEveryMs, membersEveryMs } = parameters;
     const operators =
-      limitsEveryMs === 0 ? [] : [this.#place('limits', (ports) => new LimitsOperator(ports, limitsEveryMs))];
-    const ofMembers =
-      membersEveryMs === 0 ? [] : [this.#place('members', (ports) => new MembersOperator(ports, membersEveryMs))];
-    this.#membersOperator = ofMembers[0]?.client;
-    this.#callers = [...workerPlaces, ...rawPlaces, ...operators, ...ofMembers];
-    this.#places = [...this.#callers, ...this.#watchers];
-    this.#operator = rawPlaces[0]?.client;
+      limitsEveryMs === 0 ? [] : [this.#createHost('limits', (ports) => new LimitsOperator(ports, limitsEveryMs))];
+    const membersOperators =
+      membersEveryMs === 0 ? [] : [this.#createHost('members', (ports) => new MembersOperator(ports, membersEveryMs))];
+    this.#membersOperator = membersOperators[0]?.client;
+    this.#callers = [...workerHosts, ...rawHosts, ...operators, ...membersOperators];
+    this.#hosts = [...this.#callers, ...this.#watchers];
+    this.#operator = rawHosts[0]?.client;
   }
 
   /** The number of distinct grants that clients have received. */
@@ -159,22 +159,22 @@ export class Clients {
   }
 
   start(): void {
-    for (const { client } of this.#places) client.start();
+    for (const { client } of this.#hosts) client.start();
   }
 
   /** Ends all client faults and stops new work. Workers release their leases; raw clients just stop calling. */
   stop(): void {
-    this.#calm();
+    this.#endFaults();
     // The delay lets resumed processes handle their deferred events first.
-    this.#surroundings.scheduler.after(10, () => {
-      for (const { client } of this.#places) client.stop();
+    this.#runtime.scheduler.after(10, () => {
+      for (const { client } of this.#hosts) client.stop();
     });
   }
 
   /** Ends all client faults and starts a new client. `done` is true once it has acquired, renewed and released. */
   probe(): { readonly done: boolean } {
-    this.#calm();
-    const probe = this.#place('probe', (ports) => new Probe(ports, 'probe' as Domain));
+    this.#endFaults();
+    const probe = this.#createHost('probe', (ports) => new Probe(ports, 'probe' as Domain));
     probe.client.start();
     return probe.client;
   }
@@ -184,36 +184,36 @@ export class Clients {
    * the default is random.
    */
   join<C extends SimClient>(name: string, make: (ports: ClientPorts) => C, rate?: number): C {
-    const place = this.#place(name, make, rate);
-    this.#places.push(place);
-    return place.client;
+    const host = this.#createHost(name, make, rate);
+    this.#hosts.push(host);
+    return host.client;
   }
 
   /** Pauses the process of a random client for `ms`. Its messages are deferred until it resumes. */
   pause(random: Random, ms: number): void {
-    const { client, machine } = pick(random, this.#places);
+    const { client, machine } = pick(random, this.#hosts);
     this.#halt(client, machine, ms, 'stopped');
   }
 
   /** Suspends the machine of a random client for `ms`. Its monotonic clock stops meanwhile. */
   suspend(random: Random, ms: number): void {
-    const { client, machine } = pick(random, this.#places);
+    const { client, machine } = pick(random, this.#hosts);
     this.#halt(client, machine, ms, 'asleep');
   }
 
   /** Moves the wall clock of a random client machine forwards or backwards. */
   jumpWall(random: Random): void {
     const ms = skewed(random, 1, WALL_ERROR_MS) * (chance(random, 500) ? 1 : -1);
-    this.#surroundings.coverage.count('client wall jump');
-    pick(random, this.#places).machine.jumpWall(ms);
+    this.#runtime.coverage.count('client wall jump');
+    pick(random, this.#hosts).machine.jumpWall(ms);
   }
 
   /** Partitions a random client machine from some or all of the nodes for `ms`. */
-  cut(random: Random, ms: number): void {
-    const { links } = pick(random, this.#places);
+  partition(random: Random, ms: number): void {
+    const { links } = pick(random, this.#hosts);
     const all = chance(random, 400);
-    for (const { node } of this.#servers()) if (all || chance(random, 500)) links.cut(node);
-    this.#surroundings.scheduler.after(ms, () => {
+    for (const { node } of this.#servers()) if (all || chance(random, 500)) links.partition(node);
+    this.#runtime.scheduler.after(ms, () => {
       links.heal();
     });
   }
@@ -229,8 +229,8 @@ export class Clients {
   }
 
   /** Suspends membership change requests for `ms`. Returns true if the membership operator has no call in flight. */
-  keepMembers(ms: number): boolean {
-    this.#membersOperator?.rest(ms);
+  freezeMembership(ms: number): boolean {
+    this.#membersOperator?.freeze(ms);
     return this.#membersOperator?.idle !== false;
   }
 
@@ -244,14 +244,14 @@ export class Clients {
    * `holdMs` is the length of its grant freeze.
    */
   incarnationChanged(incarnation: Incarnation, ahead: boolean, holdMs = 0): void {
-    this.#holds.begins(incarnation, holdMs);
+    this.#holds.incarnationStarted(incarnation, holdMs);
     this.#incarnations.push(incarnation);
-    this.#tokens.begins(incarnation, ahead);
+    this.#tokens.incarnationStarted(incarnation, ahead);
   }
 
   /** Reports that the first member has applied the expiry of a lease. */
   expired(domain: string, token: number, at: number): void {
-    this.#look();
+    this.#pollClaims();
     this.#holds.expired(domain, token, at);
     const incarnation = this.#incarnations.at(-1);
     if (incarnation !== undefined) this.#waits.expired(incarnation, domain, token, at);
@@ -259,14 +259,14 @@ export class Clients {
 
   /** Runs the checks that need the whole run. */
   finish(): void {
-    for (const fault of judgeWrites(this.#resource.written)) this.#report(fault);
-    for (const { name, client } of this.#places) {
+    for (const violation of checkWrites(this.#resource.written)) this.#report(violation);
+    for (const { name, client } of this.#hosts) {
       if (client.leaked > 0)
         this.#report({ code: 'LEAK', text: `${name} left ${client.leaked} timers and streams open after closing` });
     }
-    for (const what of this.#unfinished(this.#places)) this.#report({ code: 'LEAK', text: what });
+    for (const what of this.#unfinished(this.#hosts)) this.#report({ code: 'LEAK', text: what });
     this.#library.finish();
-    for (const incarnation of this.#incarnations) this.#judgeHistory(incarnation);
+    for (const incarnation of this.#incarnations) this.#checkHistory(incarnation);
   }
 
   /** True once all clients except the watchers have closed and no call is open. Valid only after {@link stop}. */
@@ -275,8 +275,8 @@ export class Clients {
   }
 
   /** True once every watcher has seen every applied change. Valid only after {@link stop}. */
-  get watchersKnowAll(): boolean {
-    return this.#watchers.every(({ client }) => client.knowsAll);
+  get watchersCaughtUp(): boolean {
+    return this.#watchers.every(({ client }) => client.caughtUp);
   }
 
   /** Closes the watchers' clients. Call it once, after {@link stop}. */
@@ -289,33 +289,33 @@ export class Clients {
     return this.#watchers.every(({ client }) => client.idle);
   }
 
-  #unfinished(places: readonly Place[]): string[] {
+  #unfinished(places: readonly ClientHost[]): string[] {
     const closing = places.filter(({ client }) => !client.idle).map(({ name }) => `${name} has not closed`);
     return this.attempts.open > 0 ? [...closing, `${this.attempts.open} calls are still open`] : closing;
   }
 
-  #judgeHistory(incarnation: Incarnation): void {
+  #checkHistory(incarnation: Incarnation): void {
     const grants = this.#takeover.grantsOf(incarnation);
     const history = historyOf(incarnation, this.attempts.all, grants);
-    this.#surroundings.coverage.count(grants === undefined ? 'history judged without its log' : 'history judged');
-    for (const fault of judgeHistory(history, grants)) this.#report(fault);
+    this.#runtime.coverage.count(grants === undefined ? 'history judged without its log' : 'history judged');
+    for (const violation of checkHistory(history, grants)) this.#report(violation);
   }
 
-  #place<C extends SimClient>(name: string, make: (ports: ClientPorts) => C, rate?: number): Place<C> {
-    const { scheduler, random, coverage, trace } = this.#surroundings;
+  #createHost<C extends SimClient>(name: string, make: (ports: ClientPorts) => C, rate?: number): ClientHost<C> {
+    const { scheduler, random, coverage, trace } = this.#runtime;
     // Each machine has its own random stream.
     const own = createRandom(nextUint32(random));
-    const surroundings = { scheduler, random: own, coverage, trace };
+    const runtime = { scheduler, random: own, coverage, trace };
     const machine = new Machine(
       scheduler,
       rate ?? drawRate(own),
       between(own, 0, 1e6),
       START_UNIX_MS + between(own, -WALL_ERROR_MS, WALL_ERROR_MS),
     );
-    const links = new ClientLinks(surroundings, this.#parameters);
+    const links = new ClientLinks(runtime, this.#parameters);
     const client: C = make({
       name,
-      surroundings,
+      runtime,
       machine,
       links,
       parameters: this.#parameters,
@@ -325,11 +325,11 @@ export class Clients {
       servers: this.#servers,
       attempts: this.attempts,
       report: this.#report,
-      writes: (write) => {
+      deliverWrite: (write) => {
         this.#resource.write(write, scheduler.now);
       },
-      look: () => {
-        this.#look();
+      pollClaims: () => {
+        this.#pollClaims();
       },
       sleep: (ms, wallBackMs) => {
         this.#halt(client, machine, ms, 'asleep', wallBackMs);
@@ -339,7 +339,7 @@ export class Clients {
   }
 
   #halt(client: SimClient, machine: Machine, ms: number, why: 'stopped' | 'asleep', wallBackMs = 0): void {
-    const { coverage, scheduler } = this.#surroundings;
+    const { coverage, scheduler } = this.#runtime;
     coverage.count(why === 'asleep' ? 'client suspend' : 'client pause');
     client.halt(why);
     if (why === 'asleep') machine.sleep();
@@ -354,14 +354,14 @@ export class Clients {
 
   #wake(client: SimClient, machine: Machine, why: 'stopped' | 'asleep'): void {
     if (why === 'asleep') machine.wake();
-    client.goOn(why);
+    client.resume(why);
     // An application may check its leases as soon as it resumes, before any timer has fired.
-    this.#look();
+    this.#pollClaims();
   }
 
   /** Heals all client links and resumes all clients. */
-  #calm(): void {
-    for (const { client, machine, links } of this.#places) {
+  #endFaults(): void {
+    for (const { client, machine, links } of this.#hosts) {
       links.heal();
       this.#wake(client, machine, 'stopped');
       this.#wake(client, machine, 'asleep');
@@ -369,19 +369,19 @@ export class Clients {
   }
 
   /** Polls all claims after each grant, when an overlap with the previous holder would show. */
-  #lookAfter({ reply }: Told): void {
+  #pollAfterGrant({ reply }: RepliedAttempt): void {
     if (reply.type !== 'answer' || reply.answer.type !== 'acquire') return;
-    if (reply.answer.outcome.type === 'granted') this.#look();
+    if (reply.answer.outcome.type === 'granted') this.#pollClaims();
   }
 
-  #look(): void {
+  #pollClaims(): void {
     // Checking a lease handle can make its client act, and that action can trigger another poll.
-    if (this.#looking) return;
-    this.#looking = true;
-    for (const { client } of this.#places) {
+    if (this.#polling) return;
+    this.#polling = true;
+    for (const { client } of this.#hosts) {
       for (const claim of client.claims()) this.#holds.claimed(claim);
     }
-    this.#looking = false;
+    this.#polling = false;
   }
 }
 

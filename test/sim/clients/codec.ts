@@ -12,10 +12,10 @@ import { failureFromTrailers, failureToStatus } from '../../../src/wire/public/s
 const LIMITS = { minTtlMs: 1, maxTtlMs: MAX_TTL_MS, defaultTtlMs: 15_000 };
 
 /** Returns the call as the node parses it, or the failure with which the node rejects an invalid request. */
-export function received(call: Call, codecs: boolean): Call | Failure {
+export function parseAtNode(call: Call, codecs: boolean): Call | Failure {
   if (!codecs) return call;
   const parsed = parseRequest(METHOD_OF[call.type].requestDeserialize(encodeCall(call)), LIMITS);
-  if ('faults' in parsed) return failure('INVALID_REQUEST', parsed.faults.join('; '));
+  if ('problems' in parsed) return failure('INVALID_REQUEST', parsed.problems.join('; '));
   const { ok } = parsed;
   if (ok.type !== 'acquire') return ok;
   if (ok.requestId === undefined) return failure('INVALID_REQUEST', 'the decoded request has no request id');
@@ -29,28 +29,30 @@ export function replyOf(call: Call, header: Header, result: CallResult, codecs: 
       if (codecs) return throughBytes(call, header, result.answer);
       return { type: 'answer', header: hasHeader(call) ? header : undefined, answer: result.answer, version: '' };
     case 'failure':
-      return refusal(result.failure, codecs);
+      return failureReply(result.failure, codecs);
     case 'notLeader':
-      return refusal(failure('INTERNAL', 'the internal result notLeader was returned to a client'), codecs);
+      return failureReply(failure('INTERNAL', 'the internal result notLeader was returned to a client'), codecs);
   }
 }
 
 /** Returns the reply that the client decodes from a failure. */
-export function refusal(fault: Failure, codecs: boolean): Reply {
-  if (!codecs) return { type: 'failure', failure: fault, retryDelayMs: ERRORS[fault.reason].retryDelayMs };
-  const { message, trailers } = failureToStatus(fault);
+export function failureReply(error: Failure, codecs: boolean): Reply {
+  if (!codecs) return { type: 'failure', failure: error, retryDelayMs: ERRORS[error.reason].retryDelayMs };
+  const { message, trailers } = failureToStatus(error);
   const found = failureFromTrailers(message, {
     get: (key) => trailers.filter(([name]) => name === key).map(([, value]) => value),
   });
-  return found === undefined ? { type: 'foreign', why: 'a failure without trailers' } : { type: 'failure', ...found };
+  return found === undefined
+    ? { type: 'unexpected', why: 'a failure without trailers' }
+    : { type: 'failure', ...found };
 }
 
-function throughBytes(call: Call, header: Header, answer: Extract<CallResult, { type: 'answer' }>['answer']): Reply {
+function throughBytes(call: Call, header: Header, response: Extract<CallResult, { type: 'answer' }>['answer']): Reply {
   try {
-    const bytes = METHOD_OF[answer.type].responseSerialize({ header, answer, version: '' });
+    const bytes = METHOD_OF[response.type].responseSerialize({ header, answer: response, version: '' });
     return { type: 'answer', ...METHOD_OF[call.type].responseDeserialize(bytes) };
   } catch (error) {
-    return { type: 'foreign', why: error instanceof Error ? error.message : String(error) };
+    return { type: 'unexpected', why: error instanceof Error ? error.message : String(error) };
   }
 }
 

@@ -12,7 +12,7 @@ import { requestId } from './runtime.js';
 type Acquire = Extract<Call, { type: 'acquire' }>;
 
 /** Calls to send to one node, back to back. */
-export interface Ending {
+export interface ExpiryRace {
   readonly kind: keyof typeof KINDS;
   /** The delay from the send of the granted Acquire, in milliseconds on the client's clock. */
   readonly afterMs: number;
@@ -28,7 +28,7 @@ const KINDS = {
 };
 
 /** Plans the calls for the end of `lease`, which was granted to `acquire`. */
-export function planEnding(random: Random, acquire: Acquire, lease: LeaseRef): Ending {
+export function planExpiryRace(random: Random, acquire: Acquire, lease: LeaseRef): ExpiryRace {
   const kind = weighted(random, Object.entries(KINDS) as [keyof typeof KINDS, number][]);
   const { ttlMs } = acquire;
   // The leader's expiry time. The factor covers the drift of both clocks; the offset covers latency and the tick.

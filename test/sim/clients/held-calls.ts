@@ -10,7 +10,7 @@ type Respond = (result: CallResult) => void;
 
 interface Waiting {
   readonly calls: Set<Respond>;
-  silentSince: number;
+  disconnectedSince: number;
 }
 
 /** The long polls that a {@link SingleCopy} holds, by request id, and the timers that end each wait. */
@@ -34,7 +34,7 @@ export class HeldCalls {
   hold({ requestId, waitMs }: AcquireCall, holdMs: number, respond: Respond, queued: () => CallResult): void {
     let waiting = this.#waiting.get(requestId);
     if (waiting === undefined) {
-      this.#waiting.set(requestId, (waiting = { calls: new Set(), silentSince: 0 }));
+      this.#waiting.set(requestId, (waiting = { calls: new Set(), disconnectedSince: 0 }));
       this.#scheduler.after(waitMs, () => {
         if (this.#waiting.has(requestId)) this.#endWait(requestId);
       });
@@ -52,16 +52,16 @@ export class HeldCalls {
     for (const [requestId, waiting] of this.#waiting) {
       if (!waiting.calls.delete(respond) || waiting.calls.size > 0) continue;
       const { now } = this.#scheduler;
-      waiting.silentSince = now;
+      waiting.disconnectedSince = now;
       this.#scheduler.after(GRACE_MS, () => {
         const still = this.#waiting.get(requestId);
-        if (still === waiting && still.calls.size === 0 && still.silentSince === now) this.#endWait(requestId);
+        if (still === waiting && still.calls.size === 0 && still.disconnectedSince === now) this.#endWait(requestId);
       });
     }
   }
 
   /** Ends the wait of a request and responds to all its calls with `result`. */
-  answer(requestId: RequestId, result: () => CallResult): void {
+  respondAll(requestId: RequestId, result: () => CallResult): void {
     const calls = this.#waiting.get(requestId)?.calls ?? [];
     this.#waiting.delete(requestId);
     for (const respond of calls) respond(result());

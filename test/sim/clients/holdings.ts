@@ -18,7 +18,7 @@ export class Holdings {
   #held: Held[] = [];
   #known: LeaseRef[] = [];
   /** The request ids that were withdrawn. */
-  readonly #given = new Set<string>();
+  readonly #withdrawn = new Set<string>();
   /** The lease that each request id was granted. */
   readonly #granted = new Map<string, string>();
   readonly #released = new Set<string>();
@@ -33,7 +33,7 @@ export class Holdings {
   }
 
   /** Returns the held leases, if any, with a probability of `perMille` / 1000. Otherwise returns the known leases. */
-  some(perMille: number): readonly LeaseRef[] {
+  sample(perMille: number): readonly LeaseRef[] {
     const from: readonly LeaseRef[] =
       this.#held.length > 0 && chance(this.#random, perMille) ? this.#held : this.#known;
     return from.map(({ domain, token }) => ({ domain, token }));
@@ -52,7 +52,7 @@ export class Holdings {
 
   /** Gives up any past or future grant to a request id. Call it before sending the Withdraw. */
   withdraw(requestId: string): void {
-    this.#given.add(requestId);
+    this.#withdrawn.add(requestId);
     const key = this.#granted.get(requestId);
     if (key !== undefined) this.#giveUp(key);
   }
@@ -63,7 +63,7 @@ export class Holdings {
   }
 
   /** Records the grant to a request id. Returns true if it is the first one that the client has seen for that id. */
-  told(requestId: string, lease: LeaseRef): boolean {
+  recordGrant(requestId: string, lease: LeaseRef): boolean {
     const fresh = !this.#granted.has(requestId);
     this.#granted.set(requestId, keyOf(lease));
     return fresh;
@@ -74,7 +74,7 @@ export class Holdings {
     const { domain, token, untilMs } = lease;
     if (!this.#known.some((ref) => keyOf(ref) === keyOf(lease))) this.#known.push({ domain, token });
     if (this.#known.length > 12) this.#known.shift();
-    if (nowMs >= untilMs || this.#given.has(requestId) || this.#released.has(keyOf(lease))) return;
+    if (nowMs >= untilMs || this.#withdrawn.has(requestId) || this.#released.has(keyOf(lease))) return;
     const held = this.#held.find((each) => keyOf(each) === keyOf(lease));
     if (held === undefined) this.#held.push(lease);
     else held.untilMs = Math.max(held.untilMs, untilMs);

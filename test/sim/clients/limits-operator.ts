@@ -33,14 +33,14 @@ export class LimitsOperator implements SimClient {
   constructor(ports: ClientPorts, everyMs: number) {
     this.#ports = ports;
     this.#everyMs = everyMs;
-    this.#random = ports.surroundings.random;
-    this.#process = new ClientProcess(ports.machine, ports.surroundings.scheduler, this.#random);
+    this.#random = ports.runtime.random;
+    this.#process = new ClientProcess(ports.machine, ports.runtime.scheduler, this.#random);
   }
 
   start(): void {
-    this.#ports.surroundings.scheduler.after(skewed(this.#random, this.#everyMs / 2, 2 * this.#everyMs), () => {
+    this.#ports.runtime.scheduler.after(skewed(this.#random, this.#everyMs / 2, 2 * this.#everyMs), () => {
       if (this.#stopped) return;
-      if (this.#process.runs) this.#send({ type: 'changeLimits', change: this.#change() });
+      if (this.#process.running) this.#send({ type: 'changeLimits', change: this.#change() });
       this.start();
     });
   }
@@ -57,22 +57,22 @@ export class LimitsOperator implements SimClient {
     this.#process.halt(why);
   }
 
-  goOn(why: 'stopped' | 'asleep'): void {
-    this.#process.goOn(why);
+  resume(why: 'stopped' | 'asleep'): void {
+    this.#process.resume(why);
   }
 
   /** Draws a change of at least one limit. The high values are never reached in a run. */
   #change(): LimitsChange {
     const random = this.#random;
-    const some = (low: number, most: number, high: number): number =>
-      chance(random, 400) ? high : skewedInt(random, low, most);
+    const drawLimit = (low: number, max: number, high: number): number =>
+      chance(random, 400) ? high : skewedInt(random, low, max);
     const all = {
       queueLimit: chance(random, 300) ? STATE_LIMITS.queue : nextInt(random, 0, 2),
-      leasesPerPrincipal: some(1, 8, STATE_LIMITS.leasesPerPrincipal),
+      leasesPerPrincipal: drawLimit(1, 8, STATE_LIMITS.leasesPerPrincipal),
       waitersPerPrincipal: chance(random, 400) ? STATE_LIMITS.waitersPerPrincipal : nextInt(random, 0, 4),
       prefixQuotas: ['d1', 'd', 'd2'].slice(0, nextInt(random, 0, 3)).map((prefix) => ({
         prefix,
-        leases: some(1, 5, 1_000),
+        leases: drawLimit(1, 5, 1_000),
         waiters: nextInt(random, 0, 4),
       })),
     };
@@ -94,8 +94,17 @@ export class LimitsOperator implements SimClient {
   #channel(node: NodeId): Channel {
     const known = this.#channels.get(node);
     if (known !== undefined) return known;
-    const { name, surroundings, links, attempts, servers, codecs } = this.#ports;
-    const ports = { surroundings, process: this.#process, links, attempts, client: name, life: name, servers, codecs };
+    const { name, runtime, links, attempts, servers, codecs } = this.#ports;
+    const ports = {
+      runtime,
+      process: this.#process,
+      links,
+      attempts,
+      client: name,
+      processName: name,
+      servers,
+      codecs,
+    };
     const channel = openChannel(ports, node);
     this.#channels.set(node, channel);
     return channel;

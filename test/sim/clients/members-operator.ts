@@ -12,7 +12,7 @@ import { ClientProcess } from './process.js';
 /** The range of call timeouts, in milliseconds. A leader holds a membership call for up to one second. */
 const TIMEOUT_MS = [50, 4_000] as const;
 /** The operator abandons a change after this many calls. */
-const MOST_CALLS = 12;
+const MAX_CALLS = 12;
 
 /**
  * An operator that changes the membership continually. It reads the status of a random node, which may be stale, and
@@ -27,16 +27,16 @@ export class MembersOperator implements SimClient {
   readonly #process: ClientProcess;
   readonly #channels = new Map<NodeId, Channel>();
   #open = 0;
-  #restsUntil = 0;
+  #frozenUntil = 0;
   #stopped = false;
-  #wanted: NodeId | undefined;
+  #nodeToAdmit: NodeId | undefined;
 
   /** The operator starts a change about every `everyMs`. */
   constructor(ports: ClientPorts, everyMs: number) {
     this.#ports = ports;
     this.#everyMs = everyMs;
-    this.#random = ports.surroundings.random;
-    this.#process = new ClientProcess(ports.machine, ports.surroundings.scheduler, this.#random);
+    this.#random = ports.runtime.random;
+    this.#process = new ClientProcess(ports.machine, ports.runtime.scheduler, this.#random);
   }
 
   /** True when the operator has no call in flight. */
@@ -46,7 +46,7 @@ export class MembersOperator implements SimClient {
 
   start(): void {
     this.#later(() => {
-      if (this.#mayCall && this.#open < 2) this.#look();
+      if (this.#mayCall && this.#open < 2) this.#startChange();
       this.start();
     });
   }
@@ -56,13 +56,13 @@ export class MembersOperator implements SimClient {
   }
 
   /** Sends no calls for `ms` of true time. */
-  rest(ms: number): void {
-    this.#restsUntil = this.#ports.surroundings.scheduler.now + ms;
+  freeze(ms: number): void {
+    this.#frozenUntil = this.#ports.runtime.scheduler.now + ms;
   }
 
   /** Adds and promotes `node` before any other change. */
   admit(node: NodeId): void {
-    this.#wanted = node;
+    this.#nodeToAdmit = node;
   }
 
   claims(): readonly Claim[] {
@@ -73,35 +73,35 @@ export class MembersOperator implements SimClient {
     this.#process.halt(why);
   }
 
-  goOn(why: 'stopped' | 'asleep'): void {
-    this.#process.goOn(why);
+  resume(why: 'stopped' | 'asleep'): void {
+    this.#process.resume(why);
   }
 
   get #mayCall(): boolean {
-    const { now } = this.#ports.surroundings.scheduler;
-    return !this.#stopped && this.#process.runs && now >= this.#restsUntil;
+    const { now } = this.#ports.runtime.scheduler;
+    return !this.#stopped && this.#process.running && now >= this.#frozenUntil;
   }
 
   #later(act: () => void): void {
-    this.#ports.surroundings.scheduler.after(skewed(this.#random, this.#everyMs / 2, 2 * this.#everyMs), () => {
+    this.#ports.runtime.scheduler.after(skewed(this.#random, this.#everyMs / 2, 2 * this.#everyMs), () => {
       if (!this.#stopped) act();
     });
   }
 
-  #look(): void {
+  #startChange(): void {
     this.#send({ type: 'getStatus' }, (reply) => {
       if (reply.type !== 'answer' || reply.answer.type !== 'getStatus' || !this.#mayCall) return;
       const { members } = reply.answer;
-      this.#ask(this.#admission(members) ?? this.#change(members), MOST_CALLS);
+      this.#request(this.#admission(members) ?? this.#change(members), MAX_CALLS);
     });
   }
 
   /** Sends a change until it is done, fails permanently or is abandoned, but at most `calls` times. */
-  #ask(change: MemberChange, calls: number): void {
+  #request(change: MemberChange, calls: number): void {
     // Only address changes are forced, because they cannot cost the cluster its quorum.
     const force = change.type === 'setAddress' && chance(this.#random, 200);
     this.#send({ type: 'changeMembers', change, force }, (reply) => {
-      const { coverage } = this.#ports.surroundings;
+      const { coverage } = this.#ports.runtime;
       if (reply.type === 'answer' && reply.answer.type === 'changeMembers' && reply.answer.done) {
         coverage.count(`member ${change.type} done`);
         return;
@@ -111,15 +111,15 @@ export class MembersOperator implements SimClient {
       this.#later(() => {
         if (!this.#mayCall) return;
         coverage.count('change of members asked for again');
-        this.#ask(change, calls - 1);
+        this.#request(change, calls - 1);
       });
     });
   }
 
   #admission(members: readonly MemberView[]): MemberChange | undefined {
-    const known = members.find(({ node }) => node === this.#wanted);
-    if (known?.voter === true) this.#wanted = undefined;
-    const node = this.#wanted;
+    const known = members.find(({ node }) => node === this.#nodeToAdmit);
+    if (known?.voter === true) this.#nodeToAdmit = undefined;
+    const node = this.#nodeToAdmit;
     if (node === undefined) return undefined;
     return known === undefined ? { type: 'add', node, peerAddress: `${node}:7201` } : { type: 'promote', node };
   }
@@ -183,8 +183,17 @@ export class MembersOperator implements SimClient {
   #channel(node: NodeId): Channel {
     const known = this.#channels.get(node);
     if (known !== undefined) return known;
-    const { name, surroundings, links, attempts, servers, codecs } = this.#ports;
-    const ports = { surroundings, process: this.#process, links, attempts, client: name, life: name, servers, codecs };
+    const { name, runtime, links, attempts, servers, codecs } = this.#ports;
+    const ports = {
+      runtime,
+      process: this.#process,
+      links,
+      attempts,
+      client: name,
+      processName: name,
+      servers,
+      codecs,
+    };
     const channel = openChannel(ports, node);
     this.#channels.set(node, channel);
     return channel;

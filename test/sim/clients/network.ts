@@ -1,7 +1,7 @@
 /** The network between clients and nodes. It models TCP connections that are slow, break, stall and recover. */
 import type { NodeId } from '../../../src/base/ids.js';
 import type { ClientParameters } from '../parameters.js';
-import type { Surroundings } from '../ports.js';
+import type { SimRuntime } from '../ports.js';
 import { between, chance } from '../random.js';
 
 /** The probability, per mille, that a message takes ten times as long. */
@@ -9,50 +9,50 @@ const SPIKE = 20;
 
 /** The links from one client machine to the nodes. Like TCP, a partitioned link keeps its messages until it heals. */
 export class ClientLinks {
-  readonly #surroundings: Surroundings;
+  readonly #runtime: SimRuntime;
   readonly #parameters: ClientParameters;
-  readonly #cut = new Map<NodeId, (() => void)[]>();
+  readonly #partitions = new Map<NodeId, (() => void)[]>();
 
-  constructor(surroundings: Surroundings, parameters: ClientParameters) {
-    this.#surroundings = surroundings;
+  constructor(runtime: SimRuntime, parameters: ClientParameters) {
+    this.#runtime = runtime;
     this.#parameters = parameters;
   }
 
   /** Blocks both directions between this machine and `node`. Neither end is notified. */
-  cut(node: NodeId): void {
-    if (this.#cut.has(node)) return;
-    this.#cut.set(node, []);
-    this.#surroundings.coverage.count('client link cut');
+  partition(node: NodeId): void {
+    if (this.#partitions.has(node)) return;
+    this.#partitions.set(node, []);
+    this.#runtime.coverage.count('client link cut');
   }
 
   /** Ends all partitions. Each blocked message is either delivered late or lost, with equal probability. */
   heal(): void {
-    for (const [node, parcels] of this.#cut) {
-      this.#cut.delete(node);
-      for (const deliver of parcels) {
-        if (chance(this.#surroundings.random, 500)) continue;
-        this.#surroundings.coverage.count('client message late by a cut');
-        this.pass(node, deliver);
+    for (const [node, blocked] of this.#partitions) {
+      this.#partitions.delete(node);
+      for (const deliver of blocked) {
+        if (chance(this.#runtime.random, 500)) continue;
+        this.#runtime.coverage.count('client message late by a cut');
+        this.transmit(node, deliver);
       }
     }
   }
 
   /** Draws whether a call or a response is lost. */
-  loses(): boolean {
-    const lost = chance(this.#surroundings.random, this.#parameters.loss);
-    if (lost) this.#surroundings.coverage.count('client message lost');
+  losesMessage(): boolean {
+    const lost = chance(this.#runtime.random, this.#parameters.loss);
+    if (lost) this.#runtime.coverage.count('client message lost');
     return lost;
   }
 
   /** Sends a message in either direction between this machine and `node`. `deliver` runs when it arrives. */
-  pass(node: NodeId, deliver: () => void): void {
-    const { scheduler, random } = this.#surroundings;
-    const [least, most] = this.#parameters.latencyMs;
+  transmit(node: NodeId, deliver: () => void): void {
+    const { scheduler, random } = this.#runtime;
+    const [min, max] = this.#parameters.latencyMs;
     const slower = chance(random, SPIKE) ? 10 : 1;
-    scheduler.after(between(random, least, most) * slower, () => {
-      const kept = this.#cut.get(node);
-      if (kept === undefined) deliver();
-      else kept.push(deliver);
+    scheduler.after(between(random, min, max) * slower, () => {
+      const blocked = this.#partitions.get(node);
+      if (blocked === undefined) deliver();
+      else blocked.push(deliver);
     });
   }
 }

@@ -1,5 +1,5 @@
 import type { Coverage } from '../coverage.js';
-import type { Attempt, AttemptObserver, Told } from './attempts.js';
+import type { Attempt, AttemptObserver, RepliedAttempt } from './attempts.js';
 
 /** Counts the clients' calls and replies for the coverage report. */
 export class ClientPaths implements AttemptObserver {
@@ -62,27 +62,30 @@ export class ClientPaths implements AttemptObserver {
     }
   }
 
-  told({ call, reply }: Told): void {
+  replied({ call, reply }: RepliedAttempt): void {
     switch (reply.type) {
       case 'answer':
-        this.#answered(call, reply.answer);
+        this.#countResponse(call, reply.answer);
         return;
       case 'failure':
         this.#coverage.count(
           reply.failure.reason === 'REQUEST_TOO_OLD' ? 'request too old' : `call failed ${reply.failure.reason}`,
         );
         return;
-      case 'silent':
+      case 'noResponse':
         this.#coverage.count(reply.reached ? 'call unanswered' : 'call never left');
         return;
-      case 'foreign':
+      case 'unexpected':
         return;
     }
   }
 
-  #answered(call: Attempt['call'], answer: Extract<Told['reply'], { type: 'answer' }>['answer']): void {
-    if (call.type === 'acquire' && answer.type === 'acquire') {
-      const { outcome } = answer;
+  #countResponse(
+    call: Attempt['call'],
+    response: Extract<RepliedAttempt['reply'], { type: 'answer' }>['answer'],
+  ): void {
+    if (call.type === 'acquire' && response.type === 'acquire') {
+      const { outcome } = response;
       if (outcome.type === 'granted') {
         if (this.#grants.has(outcome.lease.token)) this.#coverage.count('acquire granted again');
         else this.#coverage.count('acquire granted');
@@ -91,9 +94,9 @@ export class ClientPaths implements AttemptObserver {
         if (known !== undefined) known.granted = true;
       } else this.#coverage.count(`acquire ${outcome.type === 'notGranted' ? outcome.reason : outcome.type}`);
     }
-    if (answer.type === 'renew') {
-      for (const { type } of answer.results) this.#coverage.count(`renewal ${type}`);
+    if (response.type === 'renew') {
+      for (const { type } of response.results) this.#coverage.count(`renewal ${type}`);
     }
-    if (answer.type === 'forceRelease' && answer.released) this.#coverage.count('force release');
+    if (response.type === 'forceRelease' && response.released) this.#coverage.count('force release');
   }
 }

@@ -6,7 +6,7 @@ import { chance } from '../random.js';
 import { endpointOf, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
-import { clientSurroundings } from './runtime.js';
+import { createClientRuntime } from './runtime.js';
 import { simWatches } from './watching.js';
 
 /**
@@ -25,14 +25,14 @@ export class Probe implements SimClient {
   done = false;
   readonly #ports: ClientPorts;
   readonly #domain: Domain;
-  readonly #keepTtls: number;
+  readonly #holdTtls: number;
 
   constructor(ports: ClientPorts, domain: Domain) {
-    const { surroundings, machine } = ports;
+    const { runtime, machine } = ports;
     this.#ports = ports;
     this.#domain = domain;
-    this.#keepTtls = chance(surroundings.random, BEYOND_TTL) ? 1.2 : 0.5;
-    this.#process = new ClientProcess(machine, surroundings.scheduler, surroundings.random);
+    this.#holdTtls = chance(runtime.random, BEYOND_TTL) ? 1.2 : 0.5;
+    this.#process = new ClientProcess(machine, runtime.scheduler, runtime.random);
   }
 
   get idle(): boolean {
@@ -40,13 +40,13 @@ export class Probe implements SimClient {
   }
 
   start(): void {
-    const { surroundings, servers, links, attempts, codecs, name, parameters, report } = this.#ports;
+    const { runtime, servers, links, attempts, codecs, name, parameters, report } = this.#ports;
     const process = this.#process;
     const endpoints = servers().map(({ node }) => endpointOf(node));
-    const ports = { surroundings, process, links, attempts, client: name, life: name, servers, codecs };
+    const ports = { runtime, process, links, attempts, client: name, processName: name, servers, codecs };
     const client = createClient(
       { endpoints, holder: name },
-      clientSurroundings(process, surroundings.random),
+      createClientRuntime(process, runtime.random),
       simChannels(ports),
       simWatches(ports, parameters.window),
     );
@@ -67,7 +67,7 @@ export class Probe implements SimClient {
     // No faults are injected into the probe.
   }
 
-  goOn(): void {
+  resume(): void {
     // The probe is never halted.
   }
 
@@ -77,11 +77,11 @@ export class Probe implements SimClient {
       try {
         const lease = await client.acquire(this.#domain, { ttlMs: Math.ceil(ttlMs), waitMs: Math.ceil(2 * ttlMs) });
         await new Promise<void>((resolve) => {
-          this.#process.after(this.#keepTtls * ttlMs, resolve);
+          this.#process.after(this.#holdTtls * ttlMs, resolve);
         });
-        const kept = lease.isHeld();
+        const stillHeld = lease.isHeld();
         await lease.release();
-        if (!kept) continue;
+        if (!stillHeld) continue;
         const { lease: after } = await client.get(this.#domain);
         if (after?.token === lease.token) continue;
         await client.close();

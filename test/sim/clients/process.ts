@@ -4,7 +4,7 @@ import { between } from '../random.js';
 import type { Scheduler } from '../scheduler.js';
 
 /** The minimum delay of a Node.js timer, in milliseconds. */
-const LEAST_TIMER_MS = 1;
+const MIN_TIMER_MS = 1;
 /** The maximum lateness of a timer, and of a deferred event after the process resumes, in milliseconds. */
 const LATE_MS = 1;
 
@@ -18,7 +18,7 @@ export class ClientProcess {
   readonly #random: Random;
   /** The reasons why the process is halted: it was stopped (SIGSTOP), or its machine is suspended. */
   readonly #halts = new Set<'stopped' | 'asleep'>();
-  #kept: (() => void)[] = [];
+  #deferred: (() => void)[] = [];
   #ended = false;
   readonly #atEnd = new Set<() => void>();
 
@@ -29,7 +29,7 @@ export class ClientProcess {
   }
 
   /** False while the process is halted, and after it has ended. */
-  get runs(): boolean {
+  get running(): boolean {
     return !this.#ended && this.#halts.size === 0;
   }
 
@@ -40,14 +40,14 @@ export class ClientProcess {
 
   /** Calls `fire` after `ms` on the machine's monotonic clock. Returns a function that cancels the timer. */
   after(ms: number, fire: () => void): () => void {
-    const dueMs = this.machine.monotonicMs + Math.max(LEAST_TIMER_MS, ms);
+    const dueMs = this.machine.monotonicMs + Math.max(MIN_TIMER_MS, ms);
     let open = true;
     let cancel: () => void = () => undefined;
     const close = (): void => {
       open = false;
       cancel();
     };
-    const look = (): void => {
+    const fireIfDue = (): void => {
       if (!open) return;
       // The monotonic clock stops during a suspend, so the timer may not be due yet.
       if (this.machine.monotonicMs < dueMs) arm();
@@ -59,7 +59,7 @@ export class ClientProcess {
     const arm = (): void => {
       const leftMs = this.machine.trueMs(dueMs - this.machine.monotonicMs);
       cancel = this.#scheduler.after(leftMs + between(this.#random, 0, LATE_MS), () => {
-        this.deliver(look);
+        this.deliver(fireIfDue);
       });
     };
     arm();
@@ -69,7 +69,7 @@ export class ClientProcess {
   /** Handles an event now, or defers it while the process is halted. */
   deliver(run: () => void): void {
     if (this.#ended) return;
-    if (this.#halts.size > 0) this.#kept.push(run);
+    if (this.#halts.size > 0) this.#deferred.push(run);
     else run();
   }
 
@@ -79,12 +79,12 @@ export class ClientProcess {
   }
 
   /** Removes one reason to halt. If none is left, overdue timers and deferred messages run in random order. */
-  goOn(why: 'stopped' | 'asleep'): void {
+  resume(why: 'stopped' | 'asleep'): void {
     if (!this.#halts.delete(why) || this.#halts.size > 0) return;
-    const kept = this.#kept;
-    this.#kept = [];
-    for (let left = kept.length; left > 0; left--) {
-      const [next] = kept.splice(nextInt(this.#random, 0, left - 1), 1);
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    for (let left = deferred.length; left > 0; left--) {
+      const [next] = deferred.splice(nextInt(this.#random, 0, left - 1), 1);
       if (next === undefined) continue;
       this.#scheduler.after(between(this.#random, 0, LATE_MS), () => {
         this.deliver(next);
@@ -107,6 +107,6 @@ export class ClientProcess {
     for (const run of this.#atEnd) run();
     this.#atEnd.clear();
     this.#halts.clear();
-    this.#kept = [];
+    this.#deferred = [];
   }
 }

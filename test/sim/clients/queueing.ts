@@ -7,7 +7,7 @@ import type { ClientPorts } from './client-ports.js';
 const MAX_WAITING = 4;
 
 /** The ways in which a client treats a wait, with their weights. */
-const WAYS = [
+const BEHAVIOURS = [
   /** Repeats the call promptly until the wait ends. */
   ['faithful', 6],
   /** Often pauses before it repeats the call. The waiter is disconnected meanwhile, and the cluster may drop it. */
@@ -19,14 +19,14 @@ const WAYS = [
 ] as const;
 
 /** The operations that {@link Queueing} needs from its client. */
-export interface QueueingActs {
+export interface QueueingActions {
   readonly after: (ms: number, run: () => void) => void;
-  readonly again: (call: AcquireCall) => void;
+  readonly resend: (call: AcquireCall) => void;
   readonly withdraw: (call: AcquireCall) => void;
 }
 
 interface Wait {
-  readonly way: (typeof WAYS)[number][0];
+  readonly behaviour: (typeof BEHAVIOURS)[number][0];
   /** The uptime after which the client stops repeating the call. */
   readonly untilMs: number;
   calls: number;
@@ -38,51 +38,51 @@ interface Wait {
  */
 export class Queueing {
   readonly #ports: ClientPorts;
-  readonly #acts: QueueingActs;
+  readonly #actions: QueueingActions;
   readonly #waits = new Map<string, Wait>();
 
-  constructor(ports: ClientPorts, acts: QueueingActs) {
+  constructor(ports: ClientPorts, actions: QueueingActions) {
     this.#ports = ports;
-    this.#acts = acts;
+    this.#actions = actions;
   }
 
   /** Starts a wait. Call it before sending the first Acquire. */
   begin(call: AcquireCall): void {
-    const { random } = this.#ports.surroundings;
+    const { random } = this.#ports.runtime;
     const { requestId, waitMs } = call;
     if (this.#waits.size >= MAX_WAITING) return;
-    const way = weighted(random, WAYS);
-    const wait: Wait = { way, untilMs: this.#ports.machine.uptimeMs + 1.5 * waitMs + 500, calls: 1 };
+    const behaviour = weighted(random, BEHAVIOURS);
+    const wait: Wait = { behaviour, untilMs: this.#ports.machine.uptimeMs + 1.5 * waitMs + 500, calls: 1 };
     this.#waits.set(requestId, wait);
-    if (way !== 'withdrawn') return;
-    this.#acts.after(skewed(random, 1, waitMs), () => {
+    if (behaviour !== 'withdrawn') return;
+    this.#actions.after(skewed(random, 1, waitMs), () => {
       if (this.#waits.get(requestId) !== wait) return;
       this.#waits.delete(requestId);
-      this.#ports.surroundings.coverage.count('wait given up');
-      this.#acts.withdraw(call);
+      this.#ports.runtime.coverage.count('wait given up');
+      this.#actions.withdraw(call);
     });
   }
 
   /** Handles the reply to an Acquire. `reply` is undefined if the client cancelled the call. */
-  told(call: AcquireCall, reply: Reply | undefined): void {
-    const { surroundings, machine, parameters } = this.#ports;
+  onReply(call: AcquireCall, reply: Reply | undefined): void {
+    const { runtime, machine, parameters } = this.#ports;
     const { requestId } = call;
     const wait = this.#waits.get(requestId);
     if (wait === undefined) return;
-    const { random, coverage } = surroundings;
-    const over = reply?.type === 'answer' && reply.answer.type === 'acquire' && reply.answer.outcome.type !== 'queued';
-    if (over || wait.way === 'gone' || machine.uptimeMs >= wait.untilMs) {
+    const { random, coverage } = runtime;
+    const ended = reply?.type === 'answer' && reply.answer.type === 'acquire' && reply.answer.outcome.type !== 'queued';
+    if (ended || wait.behaviour === 'gone' || machine.uptimeMs >= wait.untilMs) {
       this.#waits.delete(requestId);
-      if (!over) coverage.count('wait left without a word');
+      if (!ended) coverage.count('wait left without a word');
       return;
     }
     wait.calls++;
-    const late = wait.way === 'late' && chance(random, 500);
+    const late = wait.behaviour === 'late' && chance(random, 500);
     const pauseMs = late ? skewed(random, 5, parameters.ttlMs[0]) : between(random, 0, 10);
-    this.#acts.after(pauseMs, () => {
+    this.#actions.after(pauseMs, () => {
       if (this.#waits.get(requestId) !== wait) return;
       coverage.count(late ? 'called again late' : 'called again');
-      this.#acts.again(call);
+      this.#actions.resend(call);
     });
   }
 

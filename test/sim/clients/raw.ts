@@ -7,7 +7,7 @@ import type { Claim } from '../checkers/holds.js';
 import { chance, pick, skewed, skewedInt, between, weighted } from '../random.js';
 import { openChannel } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
-import { planEnding } from './endings.js';
+import { planExpiryRace } from './endings.js';
 import { Holdings } from './holdings.js';
 import { ClientProcess } from './process.js';
 import { Queueing } from './queueing.js';
@@ -21,7 +21,7 @@ const MAX_OPEN = 6;
 type Acquire = Extract<Call, { type: 'acquire' }>;
 
 /** The actions of a raw client, with their weights. */
-const ACTS = [
+const ACTIONS = [
   ['acquire', 42],
   ['repeat acquire', 12],
   ['renew', 20],
@@ -48,7 +48,7 @@ export class RawClient implements SimClient {
   readonly #ports: ClientPorts;
   readonly #random: Random;
   #process: ClientProcess;
-  #lives = 1;
+  #boots = 1;
   #channels = new Map<NodeId, Channel>();
   readonly #holdings: Holdings;
   readonly #acquires: Acquire[] = [];
@@ -63,25 +63,25 @@ export class RawClient implements SimClient {
 
   constructor(ports: ClientPorts) {
     this.#ports = ports;
-    this.#random = ports.surroundings.random;
-    this.#process = new ClientProcess(ports.machine, ports.surroundings.scheduler, this.#random);
+    this.#random = ports.runtime.random;
+    this.#process = new ClientProcess(ports.machine, ports.runtime.scheduler, this.#random);
     this.#holdings = new Holdings(this.#random);
     this.#queue = new Queueing(ports, {
       after: (ms, run) => this.#process.after(ms, run),
-      again: (call) => {
+      resend: (call) => {
         this.#send(call);
       },
       withdraw: (call) => {
-        this.#withdrawIt(call);
+        this.#withdrawRequest(call);
       },
     });
   }
 
   start(): void {
-    const { surroundings, parameters } = this.#ports;
-    surroundings.scheduler.after(between(this.#random, ...parameters.pauseMs), () => {
+    const { runtime, parameters } = this.#ports;
+    runtime.scheduler.after(between(this.#random, ...parameters.pauseMs), () => {
       if (this.#stopped) return;
-      if (this.#process.runs && this.#open < MAX_OPEN) this.#act();
+      if (this.#process.running && this.#open < MAX_OPEN) this.#act();
       this.start();
     });
   }
@@ -93,13 +93,13 @@ export class RawClient implements SimClient {
 
   /** Sends an operator's call, unless the process is halted. */
   operate(call: Call, at?: NodeId): void {
-    if (this.#process.runs) this.#send(call, at);
+    if (this.#process.running) this.#send(call, at);
   }
 
   claims(): readonly Claim[] {
-    const { machine, name, surroundings } = this.#ports;
-    if (!this.#process.runs) return [];
-    const at = surroundings.scheduler.now;
+    const { machine, name, runtime } = this.#ports;
+    if (!this.#process.running) return [];
+    const at = runtime.scheduler.now;
     return this.#holdings
       .heldAt(machine.uptimeMs)
       .map(({ incarnation, domain, token }) => ({ client: name, at, slackMs: 0, incarnation, domain, token }));
@@ -109,13 +109,13 @@ export class RawClient implements SimClient {
     this.#process.halt(why);
   }
 
-  goOn(why: 'stopped' | 'asleep'): void {
-    this.#process.goOn(why);
+  resume(why: 'stopped' | 'asleep'): void {
+    this.#process.resume(why);
   }
 
   #act(): void {
-    const act = weighted(this.#random, ACTS);
-    switch (act) {
+    const action = weighted(this.#random, ACTIONS);
+    switch (action) {
       case 'acquire':
         this.#acquire();
         return;
@@ -142,7 +142,7 @@ export class RawClient implements SimClient {
         this.#write();
         return;
       case 'look':
-        this.#ports.look();
+        this.#ports.pollClaims();
         return;
       case 'force release': {
         const refs = [...this.#current.values()];
@@ -171,7 +171,7 @@ export class RawClient implements SimClient {
       type: 'acquire',
       domain,
       requestId: requestId(this.#random),
-      holder: `${name}.${this.#lives}`,
+      holder: `${name}.${this.#boots}`,
       ttlMs: skewedInt(this.#random, ...parameters.ttlMs),
       waitMs: waits ? skewedInt(this.#random, ...parameters.waitMs) : 0,
       metadata: [],
@@ -197,13 +197,13 @@ export class RawClient implements SimClient {
   }
 
   #renew(): void {
-    const refs = this.#holdings.some(850);
+    const refs = this.#holdings.sample(850);
     if (refs.length === 0) return;
     this.#send({ type: 'renew', leases: chance(this.#random, 500) ? refs : [pick(this.#random, refs)] });
   }
 
   #releaseOne(): void {
-    const from = this.#holdings.some(800);
+    const from = this.#holdings.sample(800);
     if (from.length > 0) this.#release(pick(this.#random, from));
   }
 
@@ -214,10 +214,10 @@ export class RawClient implements SimClient {
 
   #withdraw(): void {
     if (this.#acquires.length === 0) return;
-    this.#withdrawIt(this.#recent(this.#acquires));
+    this.#withdrawRequest(this.#recent(this.#acquires));
   }
 
-  #withdrawIt({ domain, requestId: id }: Acquire): void {
+  #withdrawRequest({ domain, requestId: id }: Acquire): void {
     this.#holdings.withdraw(id);
     this.#send({ type: 'withdraw', domain, requestId: id });
   }
@@ -256,24 +256,24 @@ export class RawClient implements SimClient {
 
   /** Sends a write under a held lease. Some writes are delayed so long that their token is stale on arrival. */
   #write(): void {
-    const { machine, name, writes, surroundings, parameters } = this.#ports;
+    const { machine, name, deliverWrite, runtime, parameters } = this.#ports;
     const [held] = this.#holdings.heldAt(machine.uptimeMs);
     if (held === undefined) return;
     const { domain, token, incarnation, ttlMs } = held;
     const delayMs = chance(this.#random, 150)
       ? between(this.#random, 0, 2 * ttlMs)
       : between(this.#random, ...parameters.latencyMs);
-    surroundings.scheduler.after(delayMs, () => {
-      writes({ domain, token, client: name, incarnation, kind: 'write' });
+    runtime.scheduler.after(delayMs, () => {
+      deliverWrite({ domain, token, client: name, incarnation, kind: 'write' });
     });
   }
 
   /** Kills the process with all its calls, and starts a new one. */
   #vanish(): void {
-    this.#ports.surroundings.coverage.count('client vanished');
+    this.#ports.runtime.coverage.count('client vanished');
     this.#process.end();
-    this.#process = new ClientProcess(this.#ports.machine, this.#ports.surroundings.scheduler, this.#random);
-    this.#lives++;
+    this.#process = new ClientProcess(this.#ports.machine, this.#ports.runtime.scheduler, this.#random);
+    this.#boots++;
     this.#channels = new Map();
     this.#holdings.forget();
     this.#queue.forget();
@@ -281,16 +281,16 @@ export class RawClient implements SimClient {
   }
 
   /** Lets `lease` run out, and sends calls that race with its expiry. */
-  #leaveToItsEnd(acquire: Acquire, lease: LeaseRef, sentMs: number): void {
-    const { surroundings, machine } = this.#ports;
-    const { kind, afterMs, calls } = planEnding(this.#random, acquire, lease);
+  #raceWithExpiry(acquire: Acquire, lease: LeaseRef, sentMs: number): void {
+    const { runtime, machine } = this.#ports;
+    const { kind, afterMs, calls } = planExpiryRace(this.#random, acquire, lease);
     // Repeating the Acquire earlier would renew the lease.
     const others = this.#acquires.filter(({ requestId: id }) => id !== acquire.requestId);
     this.#acquires.splice(0, this.#acquires.length, ...others);
     const process = this.#process;
     process.after(sentMs + afterMs - machine.uptimeMs, () => {
       if (this.#stopped) return;
-      surroundings.coverage.count(`at the end of a lease: ${kind}`);
+      runtime.coverage.count(`at the end of a lease: ${kind}`);
       const node = this.#leader ?? this.#anyNode();
       for (const call of calls) {
         if (call.type === 'release') this.#release(call.lease, node);
@@ -317,25 +317,25 @@ export class RawClient implements SimClient {
     // A waiting Acquire does not count as open, so long polls do not keep the client from acting.
     const counts = call.type !== 'acquire' || call.waitMs === 0;
     if (counts) this.#open++;
-    const giveUp = this.#channel(node).send(call, timeoutMs, (reply) => {
+    const cancel = this.#channel(node).send(call, timeoutMs, (reply) => {
       open = false;
       if (counts) this.#open--;
-      this.#take(call, sentMs, reply);
+      this.#onReply(call, sentMs, reply);
     });
     if (!chance(this.#random, 40)) return;
     process.after(skewed(this.#random, 1, timeoutMs), () => {
       if (!open || process !== this.#process) return;
       if (counts) this.#open--;
-      this.#ports.surroundings.coverage.count('call cancelled');
-      giveUp();
-      if (call.type === 'acquire') this.#queue.told(call, undefined);
+      this.#ports.runtime.coverage.count('call cancelled');
+      cancel();
+      if (call.type === 'acquire') this.#queue.onReply(call, undefined);
     });
   }
 
-  #take(call: Call, sentMs: number, reply: Reply): void {
-    if (call.type === 'acquire') this.#queue.told(call, reply);
+  #onReply(call: Call, sentMs: number, reply: Reply): void {
+    if (call.type === 'acquire') this.#queue.onReply(call, reply);
     if (reply.type !== 'answer') return;
-    const { answer, header } = reply;
+    const { answer: response, header } = reply;
     if (header !== undefined) {
       this.#leader = header.leader;
       if (header.revision > this.#seen) {
@@ -345,35 +345,44 @@ export class RawClient implements SimClient {
     }
     const nowMs = this.#ports.machine.uptimeMs;
     const incarnation = header?.incarnation ?? '';
-    if (call.type === 'acquire' && answer.type === 'acquire' && answer.outcome.type === 'granted') {
-      const { domain, token, ttlMs } = answer.outcome.lease;
-      const fresh = this.#holdings.told(call.requestId, answer.outcome.lease);
+    if (call.type === 'acquire' && response.type === 'acquire' && response.outcome.type === 'granted') {
+      const { domain, token, ttlMs } = response.outcome.lease;
+      const fresh = this.#holdings.recordGrant(call.requestId, response.outcome.lease);
       const early = call.seenRevision > 0 && (call.waitMs === 0 || sentMs + ttlMs / 4 > nowMs);
-      if (fresh && early && chance(this.#random, this.#ports.parameters.toTheEnd)) {
-        this.#leaveToItsEnd(call, { domain, token }, sentMs);
+      if (fresh && early && chance(this.#random, this.#ports.parameters.leftToExpire)) {
+        this.#raceWithExpiry(call, { domain, token }, sentMs);
         return;
       }
       const held = { domain, token, incarnation, ttlMs, untilMs: sentMs + safeMs(ttlMs) };
       this.#holdings.hold(call.requestId, held, nowMs);
     }
-    if (call.type === 'renew' && answer.type === 'renew') {
+    if (call.type === 'renew' && response.type === 'renew') {
       for (const [at, lease] of call.leases.entries()) {
-        const result = answer.results[at];
+        const result = response.results[at];
         if (result === undefined) continue;
         this.#holdings.renewed(lease, result.type === 'live' ? sentMs + safeMs(result.ttlMs) : undefined, nowMs);
       }
     }
-    if (answer.type === 'get' && answer.lease !== undefined) {
-      this.#current.set(answer.domain, { domain: answer.domain, token: answer.lease.token });
+    if (response.type === 'get' && response.lease !== undefined) {
+      this.#current.set(response.domain, { domain: response.domain, token: response.lease.token });
     }
   }
 
   #channel(node: NodeId): Channel {
     const known = this.#channels.get(node);
     if (known !== undefined) return known;
-    const { name, surroundings, links, attempts, servers, codecs } = this.#ports;
-    const life = `${name}.${this.#lives}`;
-    const ports = { surroundings, process: this.#process, links, attempts, client: name, life, servers, codecs };
+    const { name, runtime, links, attempts, servers, codecs } = this.#ports;
+    const processName = `${name}.${this.#boots}`;
+    const ports = {
+      runtime,
+      process: this.#process,
+      links,
+      attempts,
+      client: name,
+      processName,
+      servers,
+      codecs,
+    };
     const channel = openChannel(ports, node);
     this.#channels.set(node, channel);
     return channel;

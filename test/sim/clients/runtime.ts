@@ -1,6 +1,6 @@
 import { parseRequestId, type RequestId } from '../../../src/base/ids.js';
 import { nextUint32, type Random } from '../../../src/base/random.js';
-import type { Surroundings } from '../../../src/client/runtime.js';
+import type { Runtime } from '../../../src/client/runtime.js';
 import { hexId } from '../random.js';
 import type { ClientProcess } from './process.js';
 
@@ -12,13 +12,13 @@ const UPTIME_STEP_MS = 16;
 export const UPTIME_SLACK_MS = UPTIME_QUANTUM_MS + UPTIME_STEP_MS;
 
 /** A client {@link Runtime} that counts open timers, to detect leaks. */
-export interface ClientSurroundings extends Surroundings {
+export interface ClientRuntime extends Runtime {
   /** Returns the number of timers that have neither fired nor been cancelled. */
   openTimers(): number;
 }
 
 /** Creates the production client's runtime (clocks, timers and randomness) on a simulated machine. */
-export function clientSurroundings(process: ClientProcess, random: Random): ClientSurroundings {
+export function createClientRuntime(process: ClientProcess, random: Random): ClientRuntime {
   const { machine } = process;
   let timers = 0;
   return {

@@ -7,19 +7,19 @@ import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
 import { apply } from '../../../src/lease/apply.js';
 import type { Command } from '../../../src/lease/commands.js';
 import { createState } from '../../../src/lease/load.js';
-import { coolDownOf, leaseInTheWay, listNames, position, queueOf } from '../../../src/lease/lookup.js';
+import { coolDownOf, blockingLease, listNames, position, queueOf } from '../../../src/lease/lookup.js';
 import { isFinished } from '../../../src/lease/requests.js';
 import type { State } from '../../../src/lease/state.js';
 import type { Applied, Lease, Result } from '../../../src/lease/types.js';
 import { sharedLimits, stateChange } from '../../../src/replica/limits.js';
 import { endedView, leaseState, leaseView, waiterView } from '../../../src/replica/requests/views.js';
 import type { CallResult, Principal } from '../../../src/replica/types.js';
-import type { Server, Surroundings } from '../ports.js';
+import type { Server, SimRuntime } from '../ports.js';
 import { between } from '../random.js';
 import { HeldCalls } from './held-calls.js';
 
 /** The bug that a {@link SingleCopy} is told to have. */
-export type Wrong =
+export type InjectedBug =
   | 'nothing'
   /** One Acquire in five for a held domain is granted anyway. */
   | 'grants twice'
@@ -37,7 +37,7 @@ export type Wrong =
   | 'fails inside';
 
 /** The node that is reported as leader. */
-const NODE = 'n1' as NodeId;
+const LEADER = 'n1' as NodeId;
 const BASE = 1_796_000_000_000_000 as Revision;
 
 /**
@@ -49,28 +49,28 @@ export class SingleCopy {
   readonly incarnation = 'a'.repeat(32) as Incarnation;
   /** Is called for every lease that expires. */
   expired: (domain: string, token: number, at: number) => void = () => undefined;
-  readonly #surroundings: Surroundings;
+  readonly #runtime: SimRuntime;
   readonly #state: State;
-  readonly #wrong: Wrong;
-  readonly #chance = createRandom(1);
+  readonly #bug: InjectedBug;
+  readonly #random = createRandom(1);
   readonly #deadlines = new Map<string, number>();
   readonly #held: HeldCalls;
   #copies = 0;
 
-  constructor(surroundings: Surroundings, wrong: Wrong, finishedRequests: number) {
-    this.#surroundings = surroundings;
-    this.#wrong = wrong;
+  constructor(runtime: SimRuntime, bug: InjectedBug, finishedRequests: number) {
+    this.#runtime = runtime;
+    this.#bug = bug;
     const summary = { forgotten: ZERO_REVISION, holding: false, limits: { ...STATE_LIMITS, finishedRequests } };
     this.#state = createState(summary, { base: BASE, start: 0 }, BASE, []);
-    this.#held = new HeldCalls(surroundings.scheduler, (requestId) => {
-      const waits = [{ requestId, detached: this.#detached() }];
+    this.#held = new HeldCalls(runtime.scheduler, (requestId) => {
+      const waits = [{ requestId, detached: this.#disconnected() }];
       this.#apply({ type: 'endWait', term: 1, waits, atUnixMs: 1 });
     });
     this.servers = ['n1', 'n2', 'n3'].map((name) => this.#server(name as NodeId));
   }
 
   #server(node: NodeId): Server {
-    const { scheduler, random } = this.#surroundings;
+    const { scheduler, random } = this.#runtime;
     return {
       node,
       listening: true,
@@ -83,7 +83,7 @@ export class SingleCopy {
           if (!open) return;
           open = false;
           const { revision } = this.#state;
-          const header: Header = { cluster: 'sim', incarnation: this.incarnation, revision, node, leader: NODE };
+          const header: Header = { cluster: 'sim', incarnation: this.incarnation, revision, node, leader: LEADER };
           done(header, result);
         };
         scheduler.after(between(random, 0.1, 20), () => {
@@ -107,10 +107,9 @@ export class SingleCopy {
       case 'acquire': {
         const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots } = call;
         const seenRevision = call.seenRevision > 0 ? call.seenRevision : state.revision;
-        const id = this.#wrong === 'forgets requests' ? this.#renamed(call.requestId) : requestId;
+        const id = this.#bug === 'forgets requests' ? this.#renamed(call.requestId) : requestId;
         const live = state.leases.get(domain);
-        if (this.#wrong === 'grants twice' && live !== undefined && nextInt(this.#chance, 0, 4) === 0)
-          this.#end(domain);
+        if (this.#bug === 'grants twice' && live !== undefined && nextInt(this.#random, 0, 4) === 0) this.#end(domain);
         return this.#acquired(
           call,
           this.#apply({
@@ -132,18 +131,18 @@ export class SingleCopy {
         );
       }
       case 'renew':
-        return this.#answer({
+        return this.#success({
           type: 'renew',
           results: call.leases.map((ref) => {
             const found = leaseState(state, ref);
             if (found.type === 'live') this.#touch(ref, found.ttlMs);
-            return this.#wrong === 'renews what is over' ? { type: 'live', ttlMs: 1_000 } : found;
+            return this.#bug === 'renews what is over' ? { type: 'live', ttlMs: 1_000 } : found;
           }),
         });
       case 'release': {
-        const result = this.#apply({ type: 'release', ...call.lease, owner, ...this.#freeing() });
+        const result = this.#apply({ type: 'release', ...call.lease, owner, ...this.#handoffFields() });
         if (result.type !== 'released') return this.#failed();
-        return this.#answer({ type: 'release', released: result.released, ended: result.ended });
+        return this.#success({ type: 'release', released: result.released, ended: result.ended });
       }
       case 'withdraw':
         this.#apply({
@@ -151,9 +150,9 @@ export class SingleCopy {
           domain: call.domain,
           requestId: call.requestId,
           owner,
-          ...this.#freeing(),
+          ...this.#handoffFields(),
         });
-        return this.#answer({ type: 'withdraw' });
+        return this.#success({ type: 'withdraw' });
       case 'forceRelease': {
         const { domain, token, note } = call;
         const result = this.#apply({
@@ -162,42 +161,42 @@ export class SingleCopy {
           token,
           note,
           by: principal.name,
-          ...this.#freeing(),
+          ...this.#handoffFields(),
         });
         if (result.type !== 'forceReleased') return this.#failed();
-        return this.#answer({ type: 'forceRelease', released: result.released, currentToken: result.currentToken });
+        return this.#success({ type: 'forceRelease', released: result.released, currentToken: result.currentToken });
       }
       case 'verify':
-        return this.#answer({ type: 'verify', outcome: leaseState(state, call.lease) });
+        return this.#success({ type: 'verify', outcome: leaseState(state, call.lease) });
       case 'get': {
         const waiters = queueOf(state, call.domain).map(waiterView);
-        return this.#answer({ type: 'get', ...this.#view(call.domain), waiters });
+        return this.#success({ type: 'get', ...this.#view(call.domain), waiters });
       }
       case 'list': {
         const names = listNames(state, call.prefix, call.after, call.pageSize + 1);
         const domains = names.slice(0, call.pageSize).map((name) => this.#view(name));
         const next = names.length > call.pageSize ? (domains.at(-1)?.domain ?? '') : '';
-        return this.#answer({ type: 'list', domains, next });
+        return this.#success({ type: 'list', domains, next });
       }
       case 'changeLimits': {
         const result = this.#apply({ type: 'limits', change: stateChange(call.change), by: principal.name });
         if (result.type !== 'limitsChanged') return this.#failed();
         const { before, after } = result;
-        return this.#answer({ type: 'changeLimits', before: sharedLimits(before), after: sharedLimits(after) });
+        return this.#success({ type: 'changeLimits', before: sharedLimits(before), after: sharedLimits(after) });
       }
       case 'changeMembers':
-        return this.#answer({ type: 'changeMembers', done: true, progress: '', members: [] });
+        return this.#success({ type: 'changeMembers', done: true, progress: '', members: [] });
       case 'transferLeadership':
-        return this.#answer({ type: 'transferLeadership', leader: node });
+        return this.#success({ type: 'transferLeadership', leader: node });
       case 'getStateHash':
-        return this.#answer({ type: 'getStateHash', node, revision: state.revision, hash: '0'.repeat(16) });
+        return this.#success({ type: 'getStateHash', node, revision: state.revision, hash: '0'.repeat(16) });
       case 'getStatus': {
         const { revision } = state;
-        return this.#answer({
+        return this.#success({
           type: 'getStatus',
           node,
-          leader: NODE,
-          role: node === NODE ? 'leader' : 'follower',
+          leader: LEADER,
+          role: node === LEADER ? 'leader' : 'follower',
           term: 1,
           base: BASE,
           lastRevision: revision,
@@ -232,10 +231,10 @@ export class SingleCopy {
         const queueLength = queueOf(this.#state, domain).length;
         const coolDownLeftMs = coolDownOf(this.#state, domain)?.ms ?? 0;
         const outcome = { type: 'notGranted', reason, current, queueLength, coolDownLeftMs } as const;
-        return this.#answer({ type: 'acquire', requestId, outcome });
+        return this.#success({ type: 'acquire', requestId, outcome });
       }
       case 'ended':
-        return this.#answer({ type: 'acquire', requestId, outcome: result });
+        return this.#success({ type: 'acquire', requestId, outcome: result });
       case 'tooOld': {
         const { revision } = this.#state;
         return { type: 'failure', failure: failure('REQUEST_TOO_OLD', 'too old', { revision }) };
@@ -253,8 +252,8 @@ export class SingleCopy {
 
   #granted(requestId: RequestId, lease: Lease): CallResult {
     this.#touch(lease, lease.ttlMs);
-    const shown = { ...leaseView(lease), token: this.#shown(lease.token) };
-    return this.#answer({ type: 'acquire', requestId, outcome: { type: 'granted', lease: shown } });
+    const shown = { ...leaseView(lease), token: this.#reportedToken(lease.token) };
+    return this.#success({ type: 'acquire', requestId, outcome: { type: 'granted', lease: shown } });
   }
 
   /** Holds the call as a long poll. The request stays queued until its `waitMs` runs out. */
@@ -263,43 +262,43 @@ export class SingleCopy {
     this.#held.hold(call, Math.min(ttlMs / 2, Math.max(0, 0.75 * timeoutMs - 100)), respond, () => {
       const waiter = this.#state.requests.known.get(requestId);
       if (typeof waiter !== 'object' || 'finishedAt' in waiter) return this.#failed();
-      const inTheWay = leaseInTheWay(this.#state, waiter.domain);
-      const current = inTheWay === undefined ? undefined : leaseView(inTheWay);
+      const blocking = blockingLease(this.#state, waiter.domain);
+      const current = blocking === undefined ? undefined : leaseView(blocking);
       const outcome = { type: 'queued', position: position(this.#state, waiter), current } as const;
-      return this.#answer({ type: 'acquire', requestId, outcome });
+      return this.#success({ type: 'acquire', requestId, outcome });
     });
   }
 
   /** Responds to the waiters that an entry removed from a queue, with a grant or with the end of the wait. */
-  #settle({ granted, left }: Applied): void {
+  #notifyWaiters({ granted, left }: Applied): void {
     const { requests } = this.#state;
     for (const { requestId } of left) {
       const lease = granted.find((each) => each.requestId === requestId);
       if (lease !== undefined) {
         this.#touch(lease, lease.ttlMs);
-        this.#held.answer(requestId, () => this.#granted(requestId, lease));
+        this.#held.respondAll(requestId, () => this.#granted(requestId, lease));
       } else if (requests.known.has(requestId)) {
         const ended = endedView(this.#state, requestId);
-        this.#held.answer(requestId, () =>
-          this.#answer({ type: 'acquire', requestId, outcome: { type: 'ended', ended } }),
+        this.#held.respondAll(requestId, () =>
+          this.#success({ type: 'acquire', requestId, outcome: { type: 'ended', ended } }),
         );
       }
     }
   }
 
-  #freeing(): { readonly detached: readonly RequestId[]; readonly atUnixMs: number } {
-    return { detached: this.#detached(), atUnixMs: 1 };
+  #handoffFields(): { readonly detached: readonly RequestId[]; readonly atUnixMs: number } {
+    return { detached: this.#disconnected(), atUnixMs: 1 };
   }
 
   /** Returns the waiters that have no open call. */
-  #detached(): RequestId[] {
+  #disconnected(): RequestId[] {
     const waiters = [...this.#state.queues.values()].flat();
     return waiters.map(({ requestId }) => requestId).filter((id) => !this.#held.has(id));
   }
 
-  #shown(token: Revision): Revision {
-    if (this.#wrong === 'tokens fall') return (BASE + 1_000_000 - (token - BASE)) as Revision;
-    if (this.#wrong === 'repeats tokens') return (token - (token % 16) + 16) as Revision;
+  #reportedToken(token: Revision): Revision {
+    if (this.#bug === 'tokens fall') return (BASE + 1_000_000 - (token - BASE)) as Revision;
+    if (this.#bug === 'repeats tokens') return (token - (token % 16) + 16) as Revision;
     return token;
   }
 
@@ -311,8 +310,8 @@ export class SingleCopy {
   }
 
   #touch({ domain, token }: LeaseRef, ttlMs: number): void {
-    const lifeMs = this.#wrong === 'shortens' ? ttlMs / 2 : ttlMs * 1.01 + 100;
-    const { scheduler } = this.#surroundings;
+    const lifeMs = this.#bug === 'shortens' ? ttlMs / 2 : ttlMs * 1.01 + 100;
+    const { scheduler } = this.#runtime;
     const deadline = scheduler.now + lifeMs;
     this.#deadlines.set(`${domain} ${token}`, deadline);
     scheduler.after(lifeMs, () => {
@@ -328,18 +327,18 @@ export class SingleCopy {
     this.#apply({
       type: 'expire',
       term: 1,
-      leases: [{ domain, token, version, detached: this.#detached() }],
+      leases: [{ domain, token, version, detached: this.#disconnected() }],
       atUnixMs: 1,
     });
     // A lease that was ended for a double grant did not expire, so it is not reported.
-    if (this.#wrong !== 'grants twice') this.expired(domain, token, this.#surroundings.scheduler.now);
+    if (this.#bug !== 'grants twice') this.expired(domain, token, this.#runtime.scheduler.now);
   }
 
   /** Schedules the end of each cool-down that an entry started. */
   #coolDown({ closed }: Applied): void {
     for (const { domain, since, ms } of closed) {
-      this.#surroundings.scheduler.after(ms, () => {
-        const domains = [{ domain, since, detached: this.#detached() }];
+      this.#runtime.scheduler.after(ms, () => {
+        const domains = [{ domain, since, detached: this.#disconnected() }];
         this.#apply({ type: 'endCoolDown', term: 1, domains, atUnixMs: 1 });
       });
     }
@@ -348,14 +347,14 @@ export class SingleCopy {
   #apply(command: Command): Result {
     const revision = (this.#state.revision + 1) as Revision;
     const applied = apply(this.#state, { revision, term: 1 }, command);
-    this.#settle(applied);
+    this.#notifyWaiters(applied);
     this.#coolDown(applied);
     return applied.result;
   }
 
-  #answer(answer: Extract<CallResult, { type: 'answer' }>['answer']): CallResult {
-    if (this.#wrong === 'fails inside' && nextInt(this.#chance, 0, 40) === 0) return this.#failed();
-    return { type: 'answer', answer, revision: this.#state.revision };
+  #success(response: Extract<CallResult, { type: 'answer' }>['answer']): CallResult {
+    if (this.#bug === 'fails inside' && nextInt(this.#random, 0, 40) === 0) return this.#failed();
+    return { type: 'answer', answer: response, revision: this.#state.revision };
   }
 
   #failed(): CallResult {

@@ -3,18 +3,18 @@ import { type Client, createClient } from '../../../src/client/client.js';
 import { CompactedError, FencepostError } from '../../../src/client/errors.js';
 import type { OpenedWatch, OpenWatch } from '../../../src/client/watch/channel.js';
 import type { Claim } from '../checkers/holds.js';
-import type { Watches } from '../checkers/watches.js';
+import type { WatchChecker } from '../checkers/watches.js';
 import { between, chance, pick, skewed, weighted } from '../random.js';
 import { type ChannelPorts, endpointOf, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
-import { clientSurroundings, type ClientSurroundings } from './runtime.js';
+import { createClientRuntime, type ClientRuntime } from './runtime.js';
 import { simWatches } from './watching.js';
 
 /** The probability, per mille, that the watcher leaves its `observe` loop after an observation and starts a new one. */
 const BREAKS = 20;
 /** The probability, per mille, that the process is killed after an observation. */
-const DEATHS = 5;
+const KILLS = 5;
 /** The range of delays before the next process starts, in milliseconds. */
 const REBOOT_MS = [10, 1_000] as const;
 /** The range of pauses of a slow reader, in milliseconds. */
@@ -23,10 +23,10 @@ const NAP_MS = [5, 2_000] as const;
 const GIVE_UP_MS = 5_000;
 
 /** One process, from its start until it is killed or closed. */
-interface Life {
+interface ProcessInstance {
   readonly process: ClientProcess;
   readonly client: Client;
-  readonly around: ClientSurroundings;
+  readonly clientRuntime: ClientRuntime;
   /** The streams that the client has opened and not closed. */
   readonly streams: Set<OpenedWatch>;
 }
@@ -38,10 +38,10 @@ interface Life {
  */
 export class Watcher implements SimClient {
   readonly #ports: ClientPorts;
-  readonly #watches: Watches;
+  readonly #watches: WatchChecker;
   readonly #random: Random;
   readonly #prefix: string;
-  #life: Life | undefined;
+  #instance: ProcessInstance | undefined;
   /** The reasons why the machine is halted. They outlast a process. */
   readonly #halts = new Set<'stopped' | 'asleep'>();
   /** The incarnation of the latest message. */
@@ -53,10 +53,10 @@ export class Watcher implements SimClient {
   #idle = false;
   #leaked = 0;
 
-  constructor(ports: ClientPorts, watches: Watches) {
+  constructor(ports: ClientPorts, watches: WatchChecker) {
     this.#ports = ports;
     this.#watches = watches;
-    this.#random = ports.surroundings.random;
+    this.#random = ports.runtime.random;
     this.#prefix = weighted(this.#random, [
       ['', 3],
       ['d1', 2],
@@ -66,8 +66,8 @@ export class Watcher implements SimClient {
   }
 
   /** Whether the watcher has seen every change under its prefix, in the incarnation that it observes. */
-  get knowsAll(): boolean {
-    return this.#known !== undefined && this.#watches.isAll(this.#incarnation, this.#prefix, this.#known);
+  get caughtUp(): boolean {
+    return this.#known !== undefined && this.#watches.isCaughtUp(this.#incarnation, this.#prefix, this.#known);
   }
 
   /** True once the client has closed and the `observe` loop has ended. Valid only after {@link end}. */
@@ -91,9 +91,9 @@ export class Watcher implements SimClient {
   /** Closes the client once the watcher has caught up. Call it once, after {@link stop}. */
   end(): void {
     this.#ending = true;
-    const life = this.#life;
-    if (life === undefined) this.#idle = true;
-    else this.#check(life.client.close());
+    const instance = this.#instance;
+    if (instance === undefined) this.#idle = true;
+    else this.#reportErrors(instance.client.close());
   }
 
   claims(): readonly Claim[] {
@@ -102,12 +102,12 @@ export class Watcher implements SimClient {
 
   halt(why: 'stopped' | 'asleep'): void {
     this.#halts.add(why);
-    this.#life?.process.halt(why);
+    this.#instance?.process.halt(why);
   }
 
-  goOn(why: 'stopped' | 'asleep'): void {
+  resume(why: 'stopped' | 'asleep'): void {
     this.#halts.delete(why);
-    this.#life?.process.goOn(why);
+    this.#instance?.process.resume(why);
   }
 
   #boot(): void {
@@ -116,30 +116,30 @@ export class Watcher implements SimClient {
       this.#bootLater();
       return;
     }
-    const { surroundings, machine, name, codecs, servers, links, attempts } = this.#ports;
-    const process = new ClientProcess(machine, surroundings.scheduler, this.#random);
-    const ports = { surroundings, process, links, attempts, client: name, life: name, servers, codecs };
-    const around = clientSurroundings(process, this.#random);
+    const { runtime, machine, name, codecs, servers, links, attempts } = this.#ports;
+    const process = new ClientProcess(machine, runtime.scheduler, this.#random);
+    const ports = { runtime, process, links, attempts, client: name, processName: name, servers, codecs };
+    const clientRuntime = createClientRuntime(process, this.#random);
     const streams = new Set<OpenedWatch>();
     const options = {
       endpoints: servers().map(({ node }) => endpointOf(node)),
       holder: name,
       callTimeoutMs: GIVE_UP_MS,
     };
-    const client = createClient(options, around, simChannels(ports), this.#counted(ports, streams));
-    const life = { process, client, around, streams };
-    this.#life = life;
-    this.#check(this.#observeOn(life));
+    const client = createClient(options, clientRuntime, simChannels(ports), this.#trackedWatches(ports, streams));
+    const instance = { process, client, clientRuntime, streams };
+    this.#instance = instance;
+    this.#reportErrors(this.#observeUntilClosed(instance));
   }
 
   #bootLater(): void {
-    this.#ports.surroundings.scheduler.after(between(this.#random, ...REBOOT_MS), () => {
+    this.#ports.runtime.scheduler.after(between(this.#random, ...REBOOT_MS), () => {
       this.#boot();
     });
   }
 
   /** Returns a watch factory that tracks the open streams and records the incarnation of each message. */
-  #counted(ports: ChannelPorts, streams: Set<OpenedWatch>): OpenWatch {
+  #trackedWatches(ports: ChannelPorts, streams: Set<OpenedWatch>): OpenWatch {
     const open = simWatches(ports, this.#ports.parameters.window);
     return (endpoint, call, listener) => {
       const stream = open(endpoint, call, {
@@ -170,34 +170,34 @@ export class Watcher implements SimClient {
   }
 
   /** Observes until the client is closed. The promise never settles if the process is killed. */
-  async #observeOn(life: Life): Promise<void> {
+  async #observeUntilClosed(instance: ProcessInstance): Promise<void> {
     while (!this.#ending) {
       try {
-        await this.#observe(life);
+        await this.#observe(instance);
       } catch (error) {
         if (!(error instanceof FencepostError)) throw error;
-        this.#ports.surroundings.coverage.count(`observer told ${error.code}`);
-        if (error instanceof CompactedError) this.#beginAnew(error);
+        this.#ports.runtime.coverage.count(`observer told ${error.code}`);
+        if (error instanceof CompactedError) this.#startOver(error);
       }
-      await this.#pause(life, between(this.#random, 1, 50));
+      await this.#pause(instance, between(this.#random, 1, 50));
     }
-    this.#leaked = life.around.openTimers() + life.streams.size;
+    this.#leaked = instance.clientRuntime.openTimers() + instance.streams.size;
     this.#idle = true;
   }
 
-  async #observe(life: Life): Promise<void> {
-    const { name, parameters, surroundings } = this.#ports;
+  async #observe(instance: ProcessInstance): Promise<void> {
+    const { name, parameters, runtime } = this.#ports;
     const from = this.#known === undefined ? {} : { from: BigInt(this.#known + 1) };
-    for await (const observation of life.client.observe(this.#prefix, from)) {
+    for await (const observation of instance.client.observe(this.#prefix, from)) {
       this.#watches.observed(name, this.#incarnation, this.#prefix, this.#known, observation);
       this.#known = Number(observation.revision);
       if (this.#stopped) continue;
-      if (chance(this.#random, parameters.naps)) {
-        surroundings.coverage.count('slow observer');
-        await this.#pause(life, skewed(this.#random, ...NAP_MS));
+      if (chance(this.#random, parameters.readPauses)) {
+        runtime.coverage.count('slow observer');
+        await this.#pause(instance, skewed(this.#random, ...NAP_MS));
       }
-      if (chance(this.#random, DEATHS)) {
-        this.#die(life);
+      if (chance(this.#random, KILLS)) {
+        this.#die(instance);
         // A killed process must run no more code.
         await new Promise(() => undefined);
       }
@@ -206,27 +206,27 @@ export class Watcher implements SimClient {
   }
 
   /** Kills the process. The next one resumes from the same revision. */
-  #die({ process }: Life): void {
-    this.#ports.surroundings.coverage.count('observer killed');
+  #die({ process }: ProcessInstance): void {
+    this.#ports.runtime.coverage.count('observer killed');
     process.end();
-    this.#life = undefined;
+    this.#instance = undefined;
     this.#bootLater();
   }
 
   /** Starts over, either at the oldest retained revision or from the current state. */
-  #beginAnew({ oldestRevision }: CompactedError): void {
+  #startOver({ oldestRevision }: CompactedError): void {
     const oldest = Number(oldestRevision);
     this.#watches.compacted(this.#ports.name, this.#known, oldest);
     this.#known = chance(this.#random, 500) ? oldest - 1 : undefined;
   }
 
-  #pause({ process }: Life, ms: number): Promise<void> {
+  #pause({ process }: ProcessInstance, ms: number): Promise<void> {
     return new Promise((resolve) => {
       process.after(ms, resolve);
     });
   }
 
-  #check(work: Promise<void>): void {
+  #reportErrors(work: Promise<void>): void {
     work.catch((error: unknown) => {
       this.#ports.report({ code: 'CLIENT', text: String(error) });
     });

@@ -6,9 +6,14 @@ import { type Failure, failure } from '../../../src/base/errors.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { WatchCall } from '../../../src/base/watch.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from '../../../src/client/watch/channel.js';
-import { parseWatch, type ReadWatchMessage, WATCH_METHOD, type WatchMessage } from '../../../src/wire/public/watch.js';
+import {
+  parseWatch,
+  type DecodedWatchMessage,
+  WATCH_METHOD,
+  type WatchMessage,
+} from '../../../src/wire/public/watch.js';
 import { type ChannelPorts, principalOf } from './channel.js';
-import { refusal } from './codec.js';
+import { failureReply } from './codec.js';
 
 /** The connect timeout in milliseconds, as in `src/client/rpc/connection.ts`. */
 const CONNECT_MS = 1_000;
@@ -29,19 +34,19 @@ class Stream implements OpenedWatch {
   readonly #window: number;
   readonly #listener: WatchListener;
   /** The events that are travelling to the client, in order. Only the first one is on the link. */
-  readonly #lane: (() => void)[] = [];
+  readonly #inFlight: (() => void)[] = [];
   /** The events that have arrived but have not been read. */
   readonly #arrived: (() => void)[] = [];
   /** The number of messages that the node has sent and the client has not read. */
-  #held = 0;
+  #unread = 0;
   /** The `sent` callback of the message that exceeded the window. It runs when the client reads a message. */
-  #left: (() => void) | undefined;
+  #blockedSent: (() => void) | undefined;
   #paused = false;
   #open = true;
   #reached = false;
   #closeAtNode: () => void = () => undefined;
   readonly #cancelConnecting: () => void;
-  readonly #forget: () => void;
+  readonly #unregister: () => void;
 
   constructor(ports: ChannelPorts, node: NodeId, window: number, call: WatchCall, listener: WatchListener) {
     this.#ports = ports;
@@ -49,13 +54,14 @@ class Stream implements OpenedWatch {
     this.#window = window;
     this.#listener = listener;
     // The kernel closes the connections of a process that is killed.
-    this.#forget = ports.process.onEnd(() => {
+    this.#unregister = ports.process.onEnd(() => {
       this.close();
     });
     this.#cancelConnecting = ports.process.after(CONNECT_MS, () => {
-      if (!this.#reached) this.#end({ type: 'silent', reached: false, why: `no connection within ${CONNECT_MS} ms` });
+      if (!this.#reached)
+        this.#end({ type: 'noResponse', reached: false, why: `no connection within ${CONNECT_MS} ms` });
     });
-    ports.links.pass(node, () => {
+    ports.links.transmit(node, () => {
       this.#arrive(call);
     });
   }
@@ -66,11 +72,11 @@ class Stream implements OpenedWatch {
 
   resume(): void {
     this.#paused = false;
-    this.#readOn();
+    this.#drain();
   }
 
   /** Delivers the arrived events until the stream is paused. */
-  #readOn(): void {
+  #drain(): void {
     while (!this.#paused) {
       const next = this.#arrived.shift();
       if (next === undefined) return;
@@ -82,14 +88,14 @@ class Stream implements OpenedWatch {
     if (!this.#open) return;
     this.#open = false;
     this.#cancelConnecting();
-    this.#forget();
-    const { links, surroundings } = this.#ports;
+    this.#unregister();
+    const { links, runtime } = this.#ports;
     const gone = (): void => {
       this.#closeAtNode();
     };
-    links.pass(this.#node, gone);
+    links.transmit(this.#node, gone);
     // The close may be lost with the connection. The node's keepalive then ends the stream.
-    surroundings.scheduler.after(KEEP_ALIVE_MS, gone);
+    runtime.scheduler.after(KEEP_ALIVE_MS, gone);
   }
 
   #end(end: WatchEnd): void {
@@ -103,47 +109,47 @@ class Stream implements OpenedWatch {
     if (!this.#open) return;
     const server = servers().find(({ node }) => node === this.#node);
     if (server?.listening !== true) {
-      this.#breaks('connection refused');
+      this.#breakConnection('connection refused');
       return;
     }
     this.#reached = true;
-    if (links.loses()) {
-      this.#breaks('the connection broke');
+    if (links.losesMessage()) {
+      this.#breakConnection('the connection broke');
       return;
     }
-    const taken = received(call, codecs);
-    if ('reason' in taken) {
-      this.#endsAtNode(taken);
+    const request = parseAtNode(call, codecs);
+    if ('reason' in request) {
+      this.#endFromNode(request);
       return;
     }
     const sink = {
       send: (message: WatchMessage, sent: () => void): void => {
         this.#send(message, sent);
       },
-      end: (fault: Failure | undefined): void => {
-        this.#endsAtNode(fault);
+      end: (error: Failure | undefined): void => {
+        this.#endFromNode(error);
       },
     };
-    this.#closeAtNode = server.watch(principalOf(client), taken, sink, () => {
-      this.#breaks('the connection broke');
+    this.#closeAtNode = server.watch(principalOf(client), request, sink, () => {
+      this.#breakConnection('the connection broke');
     });
   }
 
   #send(message: WatchMessage, sent: () => void): void {
-    const { links, codecs, surroundings } = this.#ports;
-    if (links.loses()) {
-      surroundings.coverage.count('watch broke');
+    const { links, codecs, runtime } = this.#ports;
+    if (links.losesMessage()) {
+      runtime.coverage.count('watch broke');
       this.#closeAtNode();
-      this.#breaks('the connection broke');
+      this.#breakConnection('the connection broke');
       return;
     }
-    this.#held++;
-    if (this.#held <= this.#window) surroundings.scheduler.soon(sent);
+    this.#unread++;
+    if (this.#unread <= this.#window) runtime.scheduler.soon(sent);
     else {
-      surroundings.coverage.count('watch waits for its reader');
-      this.#left = sent;
+      runtime.coverage.count('watch waits for its reader');
+      this.#blockedSent = sent;
     }
-    this.#carry(() => {
+    this.#transmit(() => {
       this.#arrived.push(() => {
         this.#read(message, codecs);
       });
@@ -151,58 +157,58 @@ class Stream implements OpenedWatch {
   }
 
   #read(message: WatchMessage, codecs: boolean): void {
-    this.#held--;
-    const left = this.#left;
-    this.#left = undefined;
-    left?.();
+    this.#unread--;
+    const blockedSent = this.#blockedSent;
+    this.#blockedSent = undefined;
+    blockedSent?.();
     if (this.#open) this.#listener.message(codecs ? throughBytes(message) : message);
   }
 
   /** Ends the stream from the node's side. The client sees the end after the messages that were already sent. */
-  #endsAtNode(fault: Failure | undefined): void {
+  #endFromNode(error: Failure | undefined): void {
     this.#closeAtNode();
-    const reply = fault && refusal(fault, this.#ports.codecs);
+    const reply = error && failureReply(error, this.#ports.codecs);
     if (reply?.type === 'answer') throw new Error('a failure was decoded as a successful response');
-    this.#carry(() => {
+    this.#transmit(() => {
       this.#arrived.push(() => {
         this.#end(reply ?? { type: 'ended' });
       });
     });
   }
 
-  #breaks(why: string): void {
-    this.#carry(() => {
+  #breakConnection(why: string): void {
+    this.#transmit(() => {
       this.#arrived.push(() => {
-        this.#end({ type: 'silent', reached: this.#reached, why });
+        this.#end({ type: 'noResponse', reached: this.#reached, why });
       });
     });
   }
 
   /** Sends an event to the client, after all earlier ones. */
-  #carry(arrive: () => void): void {
-    this.#lane.push(arrive);
-    if (this.#lane.length === 1) this.#carryFirst();
+  #transmit(arrive: () => void): void {
+    this.#inFlight.push(arrive);
+    if (this.#inFlight.length === 1) this.#transmitFirst();
   }
 
-  #carryFirst(): void {
+  #transmitFirst(): void {
     const { links, process } = this.#ports;
-    links.pass(this.#node, () => {
+    links.transmit(this.#node, () => {
       process.deliver(() => {
-        this.#lane.shift()?.();
-        if (this.#lane.length > 0) this.#carryFirst();
-        this.#readOn();
+        this.#inFlight.shift()?.();
+        if (this.#inFlight.length > 0) this.#transmitFirst();
+        this.#drain();
       });
     });
   }
 }
 
 /** Returns the request as the node parses it, or the failure with which the node rejects it. */
-function received(call: WatchCall, codecs: boolean): WatchCall | Failure {
+function parseAtNode(call: WatchCall, codecs: boolean): WatchCall | Failure {
   if (!codecs) return call;
   const parsed = parseWatch(WATCH_METHOD.requestDeserialize(WATCH_METHOD.requestSerialize(call)));
-  return 'faults' in parsed ? failure('INVALID_REQUEST', parsed.faults.join('; ')) : parsed.ok;
+  return 'problems' in parsed ? failure('INVALID_REQUEST', parsed.problems.join('; ')) : parsed.ok;
 }
 
-function throughBytes(message: WatchMessage): ReadWatchMessage {
+function throughBytes(message: WatchMessage): DecodedWatchMessage {
   return WATCH_METHOD.responseDeserialize(WATCH_METHOD.responseSerialize(message));
 }

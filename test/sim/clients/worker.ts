@@ -8,7 +8,7 @@ import { between, chance, pick, skewed, skewedInt, weighted } from '../random.js
 import { endpointOf, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
-import { clientSurroundings, type ClientSurroundings, UPTIME_SLACK_MS } from './runtime.js';
+import { createClientRuntime, type ClientRuntime, UPTIME_SLACK_MS } from './runtime.js';
 import { simWatches } from './watching.js';
 
 /** The maximum number of jobs that a worker runs at a time. */
@@ -17,11 +17,11 @@ const MAX_BUSY = 3;
 const MAX_LOST = 8;
 
 /** One process, from its start until it is killed or closed. */
-interface Life {
+interface ProcessInstance {
   readonly name: string;
   readonly process: ClientProcess;
   readonly client: Client;
-  readonly around: ClientSurroundings;
+  readonly clientRuntime: ClientRuntime;
   /** The handles of the leases that the process is working under. */
   readonly leases: Set<Lease>;
   /** The handles of lost leases, oldest first. They must never report the lease as held again. */
@@ -35,20 +35,20 @@ interface Life {
 export class Worker implements SimClient {
   readonly #ports: ClientPorts;
   readonly #random: Random;
-  #life: Life | undefined;
-  #lives = 0;
+  #instance: ProcessInstance | undefined;
+  #boots = 0;
   #busy = 0;
   #stopped = false;
   #asleep = false;
   /** The true time at which the last suspend ended. */
   #wokenAt = -Infinity;
-  #stoodSince: number | undefined;
+  #haltedSince: number | undefined;
   #leaked = 0;
-  readonly #closing = new Set<Life>();
+  readonly #closing = new Set<ProcessInstance>();
 
   constructor(ports: ClientPorts) {
     this.#ports = ports;
-    this.#random = ports.surroundings.random;
+    this.#random = ports.runtime.random;
   }
 
   start(): void {
@@ -59,8 +59,8 @@ export class Worker implements SimClient {
   /** Stops new work and closes the client, which releases its leases. */
   stop(): void {
     this.#stopped = true;
-    const life = this.#life;
-    if (life !== undefined) this.#close(life);
+    const instance = this.#instance;
+    if (instance !== undefined) this.#close(instance);
   }
 
   /** True when no client is still closing. */
@@ -73,15 +73,15 @@ export class Worker implements SimClient {
   }
 
   claims(): readonly Claim[] {
-    const life = this.#life;
-    if (life?.process.runs !== true) return [];
-    const { name, surroundings } = this.#ports;
+    const instance = this.#instance;
+    if (instance?.process.running !== true) return [];
+    const { name, runtime } = this.#ports;
     const claims: Claim[] = [];
-    for (const lease of [...life.leases, ...life.lost]) {
+    for (const lease of [...instance.leases, ...instance.lost]) {
       const { state, domain, token, incarnation } = lease;
-      if (state === 'jeopardy') surroundings.coverage.count('lease in jeopardy');
+      if (state === 'jeopardy') runtime.coverage.count('lease in jeopardy');
       if (!lease.isHeld()) continue;
-      const at = surroundings.scheduler.now;
+      const at = runtime.scheduler.now;
       const slackMs = at - this.#wokenAt < 2 * lease.ttlMs ? UPTIME_SLACK_MS : 0;
       claims.push({ client: name, incarnation, domain, token: Number(token), at, slackMs });
     }
@@ -90,58 +90,67 @@ export class Worker implements SimClient {
 
   halt(why: 'stopped' | 'asleep'): void {
     if (why === 'asleep') this.#asleep = true;
-    if (this.#life?.process.runs === true) this.#stoodSince = this.#ports.surroundings.scheduler.now;
-    this.#life?.process.halt(why);
+    if (this.#instance?.process.running === true) this.#haltedSince = this.#ports.runtime.scheduler.now;
+    this.#instance?.process.halt(why);
   }
 
-  goOn(why: 'stopped' | 'asleep'): void {
+  resume(why: 'stopped' | 'asleep'): void {
     if (why === 'asleep' && this.#asleep) {
       this.#asleep = false;
-      this.#wokenAt = this.#ports.surroundings.scheduler.now;
+      this.#wokenAt = this.#ports.runtime.scheduler.now;
     }
-    const process = this.#life?.process;
+    const process = this.#instance?.process;
     if (process === undefined) return;
-    process.goOn(why);
-    if (!process.runs || this.#stoodSince === undefined) return;
-    const stoodMs = this.#ports.surroundings.scheduler.now - this.#stoodSince;
-    this.#stoodSince = undefined;
-    for (const lease of this.#life?.leases ?? []) {
-      if (stoodMs > lease.ttlMs) this.#ports.surroundings.coverage.count('client paused past its TTL');
+    process.resume(why);
+    if (!process.running || this.#haltedSince === undefined) return;
+    const haltedMs = this.#ports.runtime.scheduler.now - this.#haltedSince;
+    this.#haltedSince = undefined;
+    for (const lease of this.#instance?.leases ?? []) {
+      if (haltedMs > lease.ttlMs) this.#ports.runtime.coverage.count('client paused past its TTL');
     }
   }
 
   #boot(): void {
-    const { surroundings, machine, name, codecs, servers, links, attempts } = this.#ports;
-    const process = new ClientProcess(machine, surroundings.scheduler, this.#random);
-    this.#lives++;
-    const life = `${name}.${this.#lives}`;
-    const ports = { surroundings, process, links, attempts, client: name, life, servers, codecs };
+    const { runtime, machine, name, codecs, servers, links, attempts } = this.#ports;
+    const process = new ClientProcess(machine, runtime.scheduler, this.#random);
+    this.#boots++;
+    const instance = `${name}.${this.#boots}`;
+    const ports = {
+      runtime,
+      process,
+      links,
+      attempts,
+      client: name,
+      processName: instance,
+      servers,
+      codecs,
+    };
     const nodes: readonly NodeId[] = servers().map(({ node }) => node);
     const options = {
       endpoints: nodes.map(endpointOf),
-      holder: life,
+      holder: instance,
       callTimeoutMs: skewedInt(this.#random, 300, 6_000),
     };
-    const around = clientSurroundings(process, this.#random);
+    const clientRuntime = createClientRuntime(process, this.#random);
     const watches = simWatches(ports, this.#ports.parameters.window);
-    const client = createClient(options, around, simChannels(ports), watches);
-    this.#life = { name: life, process, client, around, leases: new Set(), lost: [] };
+    const client = createClient(options, clientRuntime, simChannels(ports), watches);
+    this.#instance = { name: instance, process, client, clientRuntime, leases: new Set(), lost: [] };
   }
 
   /** Schedules the next action. The timer belongs to the world, not the process, so it can replace a dead process. */
   #later(): void {
-    const { surroundings, parameters } = this.#ports;
-    surroundings.scheduler.after(between(this.#random, ...parameters.pauseMs), () => {
+    const { runtime, parameters } = this.#ports;
+    runtime.scheduler.after(between(this.#random, ...parameters.pauseMs), () => {
       if (this.#stopped) return;
-      const life = this.#life;
-      if (life === undefined) {
+      const instance = this.#instance;
+      if (instance === undefined) {
         if (!this.#asleep && chance(this.#random, 300)) this.#boot();
-      } else if (life.process.runs && this.#busy < MAX_BUSY) this.#act(life);
+      } else if (instance.process.running && this.#busy < MAX_BUSY) this.#act(instance);
       this.#later();
     });
   }
 
-  #act(life: Life): void {
+  #act(instance: ProcessInstance): void {
     const kind = weighted(this.#random, [
       ['acquire', 60],
       ['look', 20],
@@ -150,26 +159,26 @@ export class Worker implements SimClient {
     ] as const);
     switch (kind) {
       case 'acquire':
-        this.#own(life);
+        this.#startJob(instance);
         return;
       case 'look':
-        this.#ports.look();
+        this.#ports.pollClaims();
         return;
       case 'close':
-        this.#ports.surroundings.coverage.count('client closed');
-        this.#life = undefined;
-        this.#close(life);
+        this.#ports.runtime.coverage.count('client closed');
+        this.#instance = undefined;
+        this.#close(instance);
         return;
       case 'die':
-        this.#die(life);
+        this.#die(instance);
         return;
     }
   }
 
   /** Starts a job under a lease, with `acquire`, `tryAcquire` or `withLease`. */
-  #own(life: Life): void {
+  #startJob(instance: ProcessInstance): void {
     const { parameters, domains, slotsOf } = this.#ports;
-    const { client } = life;
+    const { client } = instance;
     const domain = pick(this.#random, domains);
     const ttlMs = skewedInt(this.#random, ...parameters.ttlMs);
     const waitMs = chance(this.#random, parameters.waits) ? skewedInt(this.#random, ...parameters.waitMs) : 0;
@@ -178,43 +187,43 @@ export class Worker implements SimClient {
     const slots = slotsOf(domain);
     const abort = new AbortController();
     if (chance(this.#random, 150)) {
-      life.process.after(skewed(this.#random, 1, 500), () => {
+      instance.process.after(skewed(this.#random, 1, 500), () => {
         abort.abort();
       });
     }
     const options = { ttlMs, waitMs, coolDownMs, slots, signal: abort.signal };
-    const way = weighted(this.#random, [
+    const method = weighted(this.#random, [
       ['acquire', 4],
       ['try', 2],
       ['with', 3],
     ] as const);
     this.#busy++;
     const work = async (): Promise<void> => {
-      switch (way) {
+      switch (method) {
         case 'with':
-          await client.withLease(domain, options, (lease) => this.#work(life, lease));
+          await client.withLease(domain, options, (lease) => this.#work(instance, lease));
           return;
         case 'acquire':
         case 'try': {
           const lease =
-            way === 'acquire' ? await client.acquire(domain, options) : await client.tryAcquire(domain, options);
+            method === 'acquire' ? await client.acquire(domain, options) : await client.tryAcquire(domain, options);
           if (lease === undefined) return;
-          await this.#work(life, lease);
+          await this.#work(instance, lease);
           // A lease that is not released here is renewed until its client ends.
           if (chance(this.#random, 970)) {
-            life.leases.delete(lease);
+            instance.leases.delete(lease);
             await lease.release();
           }
         }
       }
     };
-    this.#finish(life, work());
+    this.#finish(instance, work());
   }
 
-  #finish(life: Life, work: Promise<void>): void {
-    const { coverage } = this.#ports.surroundings;
+  #finish(instance: ProcessInstance, work: Promise<void>): void {
+    const { coverage } = this.#ports.runtime;
     const end = (): void => {
-      if (this.#life === life) this.#busy--;
+      if (this.#instance === instance) this.#busy--;
     };
     work.then(end, (error: unknown) => {
       end();
@@ -224,21 +233,21 @@ export class Worker implements SimClient {
   }
 
   /** Holds the lease for a random time and writes to the resource at intervals. */
-  async #work(life: Life, lease: Lease): Promise<void> {
-    const { surroundings, parameters } = this.#ports;
-    const { process } = life;
-    life.leases.add(lease);
-    surroundings.coverage.count('handle handed out');
+  async #work(instance: ProcessInstance, lease: Lease): Promise<void> {
+    const { runtime, parameters } = this.#ports;
+    const { process } = instance;
+    instance.leases.add(lease);
+    runtime.coverage.count('handle handed out');
     lease.signal.addEventListener('abort', () => {
       const reason: unknown = lease.signal.reason;
       const byDeadline = reason instanceof LeaseLostError && reason.ended === undefined;
-      surroundings.coverage.count(byDeadline ? 'lease lost by deadline' : 'lease lost by an answer');
-      life.leases.delete(lease);
-      life.lost.push(lease);
-      if (life.lost.length > MAX_LOST) life.lost.shift();
+      runtime.coverage.count(byDeadline ? 'lease lost by deadline' : 'lease lost by an answer');
+      instance.leases.delete(lease);
+      instance.lost.push(lease);
+      if (instance.lost.length > MAX_LOST) instance.lost.shift();
     });
     this.#write(lease, 'advance');
-    if (chance(this.#random, 80)) this.#cutOff(lease.ttlMs);
+    if (chance(this.#random, 80)) this.#isolate(lease.ttlMs);
     else if (chance(this.#random, parameters.sleeps)) this.#sleep(lease.ttlMs);
     let leftMs = skewed(this.#random, 5, 1.5 * lease.ttlMs);
     while (leftMs > 0) {
@@ -251,23 +260,23 @@ export class Worker implements SimClient {
       if (lease.signal.aborted && chance(this.#random, 700)) break;
       if (lease.isHeld() || chance(this.#random, 300)) this.#write(lease, 'write');
     }
-    life.leases.delete(lease);
+    instance.leases.delete(lease);
     if (!chance(this.#random, 60) || process.ended) return;
-    this.#die(life);
+    this.#die(instance);
     // A killed process must run no more code.
     await new Promise(() => undefined);
   }
 
   /** Partitions the holder from all nodes for about one TTL, so it has to stop by its own clocks. */
-  #cutOff(ttlMs: number): void {
-    const { surroundings, links, servers } = this.#ports;
-    surroundings.coverage.count('holder cut off');
-    for (const { node } of servers()) links.cut(node);
+  #isolate(ttlMs: number): void {
+    const { runtime, links, servers } = this.#ports;
+    runtime.coverage.count('holder cut off');
+    for (const { node } of servers()) links.partition(node);
     // Half of the partitions end near the safe deadline. A response can then arrive late while the lease is still live.
     const ms = chance(this.#random, 500)
       ? safeHoldMs(ttlMs) + between(this.#random, -60, 0.06 * ttlMs + 100)
       : between(this.#random, 0.7, 1.6) * ttlMs;
-    surroundings.scheduler.after(ms, () => {
+    runtime.scheduler.after(ms, () => {
       links.heal();
     });
   }
@@ -277,44 +286,42 @@ export class Worker implements SimClient {
    * that only the uptime reveals the suspend.
    */
   #sleep(ttlMs: number): void {
-    this.#ports.surroundings.coverage.count('holder asleep');
+    this.#ports.runtime.coverage.count('holder asleep');
     const ms = between(this.#random, 0.7, 1.4) * ttlMs;
     this.#ports.sleep(ms, chance(this.#random, 500) ? between(this.#random, 0.75, 1.2) * ms : 0);
   }
 
   #write({ domain, token, incarnation, ttlMs }: Lease, kind: 'advance' | 'write'): void {
-    const { surroundings, parameters, name, writes } = this.#ports;
-    const [least, most] = parameters.latencyMs;
+    const { runtime, parameters, name, deliverWrite } = this.#ports;
+    const [min, max] = parameters.latencyMs;
     // Some writes are delayed beyond the end of the lease.
-    const delayMs = chance(this.#random, 100)
-      ? between(this.#random, 0, 2 * ttlMs)
-      : between(this.#random, least, most);
-    surroundings.scheduler.after(delayMs, () => {
-      writes({ domain, token: Number(token), client: name, incarnation, kind });
+    const delayMs = chance(this.#random, 100) ? between(this.#random, 0, 2 * ttlMs) : between(this.#random, min, max);
+    runtime.scheduler.after(delayMs, () => {
+      deliverWrite({ domain, token: Number(token), client: name, incarnation, kind });
     });
   }
 
-  #die(life: Life): void {
-    this.#ports.surroundings.coverage.count('client killed');
-    life.process.end();
-    this.#ports.attempts.killed(life.name);
-    this.#closing.delete(life);
-    if (this.#life !== life) return;
-    this.#life = undefined;
+  #die(instance: ProcessInstance): void {
+    this.#ports.runtime.coverage.count('client killed');
+    instance.process.end();
+    this.#ports.attempts.killed(instance.name);
+    this.#closing.delete(instance);
+    if (this.#instance !== instance) return;
+    this.#instance = undefined;
     this.#busy = 0;
-    this.#stoodSince = undefined;
+    this.#haltedSince = undefined;
   }
 
-  #close(life: Life): void {
+  #close(instance: ProcessInstance): void {
     this.#busy = 0;
-    life.leases.clear();
-    life.lost.length = 0;
-    this.#closing.add(life);
+    instance.leases.clear();
+    instance.lost.length = 0;
+    this.#closing.add(instance);
     const end = (): void => {
-      this.#closing.delete(life);
-      this.#leaked += life.around.openTimers();
+      this.#closing.delete(instance);
+      this.#leaked += instance.clientRuntime.openTimers();
     };
-    life.client.close().then(end, (error: unknown) => {
+    instance.client.close().then(end, (error: unknown) => {
       end();
       this.#ports.report({ code: 'CLIENT', text: String(error) });
     });

@@ -31,7 +31,7 @@ describe('store on a simulated disk', () => {
       genesis,
       open: () => disk.open(),
       kill() {
-        disk.crash({ lose: 'none', underWay: 'kept' });
+        disk.crash({ lose: 'none', inFlight: 'kept' });
         return Promise.resolve();
       },
       breakNextWrite() {

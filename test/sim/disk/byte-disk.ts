@@ -1,12 +1,12 @@
 import type { DirectoryId } from '../../../src/base/ids.js';
 import type { Store } from '../../../src/replica/ports.js';
 import type { Genesis } from '../../../src/replica/types.js';
-import { DATABASE, inspectDirectory, prepareDirectory, type Expected } from '../../../src/storage/directory.js';
+import { DATABASE, inspectDirectory, prepareDirectory, type ExpectedOwner } from '../../../src/storage/directory.js';
 import { storeGenesis } from '../../../src/storage/initialize.js';
 import { openStore } from '../../../src/storage/open.js';
 import type { StoragePorts } from '../../../src/storage/ports.js';
-import type { CrashHow, Disk, Found, Surroundings } from '../ports.js';
-import { flipByte, placeOf } from './damage.js';
+import type { CrashOptions, Disk, DirectoryState, SimRuntime } from '../ports.js';
+import { flipByte, dataDirectoryOf } from './damage.js';
 import { Device, type DiskLatency } from './device.js';
 import { DirectoryNode } from './file-tree.js';
 import { leftOver } from './left-over.js';
@@ -20,11 +20,11 @@ const PATH = '/data';
 /** A disk that runs the production storage code over simulated files and a simulated database. */
 export class ByteDisk implements Disk {
   readonly #device: Device;
-  readonly #expected: Expected;
+  readonly #expected: ExpectedOwner;
   readonly #trials: Trials | undefined;
   #root = new DirectoryNode();
   /** True while `prepare` or `storeGenesis` is running. */
-  #forming = false;
+  #bootstrapping = false;
   /** The directory id that the current process has read or created. */
   #directory = '' as DirectoryId;
 
@@ -32,43 +32,45 @@ export class ByteDisk implements Disk {
    * `expected` holds the cluster and node names from the configuration of every process that uses the disk. `trials`
    * enables trial starts on copies of the disk; see {@link Trials}.
    */
-  constructor(surroundings: Surroundings, expected: Expected, latency: DiskLatency, trials?: TrialOptions) {
-    this.#device = new Device(expected.node, surroundings, latency);
+  constructor(runtime: SimRuntime, expected: ExpectedOwner, latency: DiskLatency, trials?: TrialOptions) {
+    this.#device = new Device(expected.node, runtime, latency);
     this.#expected = expected;
     this.#trials = trials && new Trials(trials, PATH, expected, () => this.#root);
     this.#device.beforeWrite = () => this.#trials?.beforeWrite();
   }
 
-  async inspect(): Promise<Found> {
+  async inspect(): Promise<DirectoryState> {
     const { files } = this.#ports();
-    const found = await this.#counting(inspectDirectory(PATH, this.#expected, files));
+    const found = await this.#recordingErrors(inspectDirectory(PATH, this.#expected, files));
     if (found.type === 'empty') return found;
     this.#directory = found.type === 'member' ? found.identity.directory : found.directory;
     return { type: found.type, directory: this.#directory };
   }
 
   async prepare(): Promise<DirectoryId> {
-    this.#forming = true;
-    this.#directory = await this.#counting(prepareDirectory(PATH, this.#expected, this.#ports()));
-    this.#forming = false;
+    this.#bootstrapping = true;
+    this.#directory = await this.#recordingErrors(prepareDirectory(PATH, this.#expected, this.#ports()));
+    this.#bootstrapping = false;
     return this.#directory;
   }
 
   async storeGenesis(genesis: Genesis): Promise<void> {
     const ports = this.#ports();
-    this.#forming = true;
-    this.#trials?.watchClosely();
-    await this.#counting(storeGenesis(PATH, genesis, { node: this.#expected.node, directory: this.#directory }, ports));
-    this.#forming = false;
+    this.#bootstrapping = true;
+    this.#trials?.tryEveryOperation();
+    await this.#recordingErrors(
+      storeGenesis(PATH, genesis, { node: this.#expected.node, directory: this.#directory }, ports),
+    );
+    this.#bootstrapping = false;
   }
 
   async open(): Promise<Store> {
     const { process } = this.#device;
-    const store = await this.#counting(openStore(PATH, this.#expected, this.#ports()));
+    const store = await this.#recordingErrors(openStore(PATH, this.#expected, this.#ports()));
     return new ProcessStore(store, process, {
-      handing: (rare) => {
-        if (process.exact) this.#trials?.atRest();
-        if (rare) this.#trials?.watchClosely();
+      beforeSubmit: (rare) => {
+        if (process.markIsCurrent) this.#trials?.atRest();
+        if (rare) this.#trials?.tryEveryOperation();
       },
       closed: () => {
         this.#device.closed(process);
@@ -76,9 +78,9 @@ export class ByteDisk implements Disk {
     });
   }
 
-  crash(how: CrashHow): void {
-    if (this.#forming && this.#device.process.busy) this.#device.count('crash while forming files');
-    this.#forming = false;
+  crash(how: CrashOptions): void {
+    if (this.#bootstrapping && this.#device.process.busy) this.#device.count('crash while forming files');
+    this.#bootstrapping = false;
     this.#directory = '' as DirectoryId;
     this.#device.crash(how);
     if (how.lose === 'unsynced') this.#root.losePower(this.#device);
@@ -100,7 +102,7 @@ export class ByteDisk implements Disk {
     this.#device.countdown.set(count, run);
   }
 
-  atNoOperation(): void {
+  cancelAtOperation(): void {
     this.#device.countdown.clear();
   }
 
@@ -116,20 +118,20 @@ export class ByteDisk implements Disk {
   restore(copy: unknown): void {
     if (!(copy instanceof DirectoryNode)) throw new Error('the value is not a copy of a ByteDisk');
     this.#device.count('directory restored');
-    this.#device.renew();
+    this.#device.replaced();
     this.#root = copy.copy();
   }
 
   wipe(): void {
     this.#device.count('directory wiped');
-    this.#device.renew();
+    this.#device.replaced();
     this.#root = new DirectoryNode();
   }
 
-  flip(): boolean {
+  corruptByte(): boolean {
     const directory = find(this.#root, PATH);
-    const place = directory instanceof DirectoryNode ? placeOf(directory) : undefined;
-    const where = place && flipByte(place, this.#device.random);
+    const dataDirectory = directory instanceof DirectoryNode ? dataDirectoryOf(directory) : undefined;
+    const where = dataDirectory && flipByte(dataDirectory, this.#device.random);
     if (where === undefined) return false;
     this.#device.count('byte flipped');
     this.#device.trace(`${where} flips`);
@@ -148,11 +150,11 @@ export class ByteDisk implements Disk {
     };
   }
 
-  async #counting<T>(opening: Promise<T>): Promise<T> {
+  async #recordingErrors<T>(opening: Promise<T>): Promise<T> {
     try {
       return await opening;
     } catch (error) {
-      this.#device.refused(error);
+      this.#device.startFailed(error);
       throw error;
     }
   }

@@ -3,7 +3,17 @@ import { describe, expect, it } from 'vitest';
 import type { Store } from '../../../src/replica/ports.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { DirectoryRefused } from '../../../src/storage/refused.js';
-import { B, cutAt, domainRecord, entries, hard, logWrite, meta, readChunks, Reports } from '../../storage/fixtures.js';
+import {
+  B,
+  snapshotAt,
+  domainRecord,
+  entries,
+  hard,
+  logWrite,
+  meta,
+  readChunks,
+  Reports,
+} from '../../storage/fixtures.js';
 import { ByteDisk } from './byte-disk.js';
 import { DiskWorld, KINDS } from './fixtures.js';
 import { ObjectDisk } from './object-disk.js';
@@ -13,28 +23,28 @@ async function fill(world: DiskWorld, store: Store): Promise<void> {
   const reports = new Reports();
   store.listen(reports);
   store.write(logWrite(1, 1, entries(1, 6, 1), { hard: hard(1, B) }));
-  store.cut(cutAt(4, 1, { put: [domainRecord('x', 2), domainRecord('y', 3)] }));
+  store.saveSnapshot(snapshotAt(4, 1, { put: [domainRecord('x', 2), domainRecord('y', 3)] }));
   await world.until(reports.until('cut 4'));
   for (const chunk of await readChunks(store.openSnapshot(), 200)) store.stage({ ...chunk, meta: meta(9, 1) });
   store.write(logWrite(2, 2, entries(10, 14, 2), { install: meta(9, 1) }));
   await world.until(reports.until('written 2'));
-  store.write(logWrite(3, 3, entries(13, 15, 3), { cutFrom: 13, hard: hard(3, B) }));
-  store.cut(cutAt(11, 2, { put: [domainRecord('z', 11)], keepFrom: 8 }));
+  store.write(logWrite(3, 3, entries(13, 15, 3), { truncateFrom: 13, hard: hard(3, B) }));
+  store.saveSnapshot(snapshotAt(11, 2, { put: [domainRecord('z', 11)], keepFrom: 8 }));
   store.write(logWrite(4, 3, entries(16, 16, 3), { hard: hard(3, B) }));
   await world.until(reports.until('written 4'));
 }
 
 async function filled(kind: (typeof KINDS)[number][1], seed = 1): Promise<{ world: DiskWorld; loaded: Loaded }> {
   const world = new DiskWorld(kind, seed);
-  await world.form();
+  await world.bootstrap();
   await fill(world, await world.open());
-  world.disk.crash({ lose: 'none', underWay: 'kept' });
+  world.disk.crash({ lose: 'none', inFlight: 'kept' });
   return { world, loaded: await loadedOf(world) };
 }
 
 async function loadedOf(world: DiskWorld, disk = world.disk): Promise<Loaded> {
   const { loaded } = await world.until(disk.open());
-  disk.crash({ lose: 'none', underWay: 'kept' });
+  disk.crash({ lose: 'none', inFlight: 'kept' });
   return loaded;
 }
 
@@ -48,15 +58,15 @@ describe.each(KINDS)('%s', (_, kind) => {
       const store = await world.open();
       const reports = new Reports();
       store.listen(reports);
-      store.write(logWrite(1, 4, entries(15, 20, 4), { cutFrom: 15 }));
-      store.cut(cutAt(14, 3, { put: [domainRecord('x', 14)] }));
+      store.write(logWrite(1, 4, entries(15, 20, 4), { truncateFrom: 15 }));
+      store.saveSnapshot(snapshotAt(14, 3, { put: [domainRecord('x', 14)] }));
       store.write(logWrite(2, 5, []));
       await world.until(reports.until('written 2'));
-      disk.crash({ lose: 'unsynced', underWay: 'lost' });
+      disk.crash({ lose: 'unsynced', inFlight: 'lost' });
       expect((await loadedOf(world)).hard).toEqual(hard(5));
       disk.restore(copy);
       // What is brought back is on the medium.
-      disk.crash({ lose: 'unsynced', underWay: 'lost' });
+      disk.crash({ lose: 'unsynced', inFlight: 'lost' });
       expect(await loadedOf(world)).toEqual(loaded);
     }
     const clone = world.another(kind);
@@ -95,7 +105,7 @@ describe('ByteDisk', () => {
     let harmless = 0;
     for (let flips = 0; flips < 800; flips++) {
       disk.restore(copy);
-      expect(disk.flip()).toBe(true);
+      expect(disk.corruptByte()).toBe(true);
       const place = /of (.*) flips/.exec(world.lines.at(-1) ?? '')?.[1] ?? '';
       const opened = await world.until(disk.open().catch((error: unknown) => error));
       if (opened instanceof Error) {
@@ -105,7 +115,7 @@ describe('ByteDisk', () => {
         expect((opened as Store).loaded).toEqual(loaded);
         harmless++;
       }
-      disk.crash({ lose: 'none', underWay: 'lost' });
+      disk.crash({ lose: 'none', inFlight: 'lost' });
     }
     // Every kind of record was hit: hard state, Genesis, log, pointer, meta and state; the mark has two slots.
     expect([...places].map((place) => place.replace(/^(record 0\d).*/, '$1')).sort()).toEqual(
@@ -117,6 +127,6 @@ describe('ByteDisk', () => {
   });
 
   it('has no bytes while it is empty', () => {
-    expect(new DiskWorld(ByteDisk, 1).disk.flip()).toBe(false);
+    expect(new DiskWorld(ByteDisk, 1).disk.corruptByte()).toBe(false);
   });
 });

@@ -9,14 +9,14 @@ it.each(KINDS)('%s loses power at the operation that was asked for, once', async
   // The second one gives the directory its identity: without it there is none.
   disk.atOperation(2, () => {
     lost++;
-    disk.crash({ lose: 'unsynced', underWay: 'lost' });
+    disk.crash({ lose: 'unsynced', inFlight: 'lost' });
   });
   const first = disk.prepare();
   first.catch(() => undefined);
   await world.steps(1_000);
   expect(lost).toBe(1);
   expect(await world.until(disk.inspect())).toEqual({ type: 'empty' });
-  await world.form();
+  await world.bootstrap();
   await world.open();
   expect(lost).toBe(1);
 });
@@ -26,7 +26,7 @@ it('is called off', async () => {
   world.disk.atOperation(1, () => {
     throw new Error('was called off');
   });
-  world.disk.atNoOperation();
-  await world.form();
+  world.disk.cancelAtOperation();
+  await world.bootstrap();
   await world.open();
 });

@@ -4,13 +4,13 @@ import { genesisFor } from '../../storage/fixtures.js';
 import { Coverage } from '../coverage.js';
 import { ByteDisk } from './byte-disk.js';
 import { DiskWorld, KINDS } from './fixtures.js';
-import { Life } from './life.js';
-import { HOW, live } from './lives.js';
+import { StoreWorkload } from './life.js';
+import { CRASH_KINDS, runCrashLoop } from './lives.js';
 
 describe.each(KINDS)('%s', (_, kind) => {
   it('gives back what was reported after any crash at any time, failures and stalls included', async () => {
     const coverage = new Coverage();
-    for (let seed = 0; seed < 25; seed++) await live(kind, seed, coverage);
+    for (let seed = 0; seed < 25; seed++) await runCrashLoop(kind, seed, coverage);
     const wanted = [
       'crash while a write was under way',
       'write torn',
@@ -26,21 +26,21 @@ describe.each(KINDS)('%s', (_, kind) => {
   it('is empty, new or a member after a crash at any step of its first start, and goes on from there', async () => {
     const coverage = new Coverage();
     const found = new Set<string>();
-    for (const how of HOW) {
+    for (const how of CRASH_KINDS) {
       for (let seed = 0; seed < 2; seed++) {
         const formed: boolean[] = [];
         for (let steps = 0; !formed.includes(true); steps++) {
           const world = new DiskWorld(kind, seed, coverage);
           const { disk } = world;
           let prepared = undefined as string | undefined;
-          const forming = (async () => {
+          const bootstrapping = (async () => {
             await disk.inspect();
             const directory = await disk.prepare();
             prepared = directory;
             await disk.storeGenesis(genesisFor(directory));
             return true;
           })();
-          void forming.then(
+          void bootstrapping.then(
             () => formed.push(true),
             () => undefined,
           );
@@ -50,10 +50,10 @@ describe.each(KINDS)('%s', (_, kind) => {
           found.add(left.type);
           if (formed.includes(true)) expect(left.type).toBe('member');
           if (prepared !== undefined) expect(left).toMatchObject({ directory: prepared });
-          if (left.type !== 'member') await world.form();
+          if (left.type !== 'member') await world.bootstrap();
           await world.open();
           // What a member promises from its first start on must not be forgotten by a power loss.
-          disk.crash({ lose: 'unsynced', underWay: 'lost' });
+          disk.crash({ lose: 'unsynced', inFlight: 'lost' });
           const store = await world.open();
           expect(store.loaded.entries).toEqual([]);
           expect(store.loaded.genesis.members[0]).toEqual(
@@ -70,35 +70,39 @@ describe.each(KINDS)('%s', (_, kind) => {
   it('tells the old process nothing more', async () => {
     const world = new DiskWorld(kind, 1);
     const { disk } = world;
-    await world.form();
+    await world.bootstrap();
     const settled: string[] = [];
     const note = (what: string) => () => settled.push(what);
-    for (const underWay of ['lost', 'kept'] as const) {
+    for (const inFlight of ['lost', 'kept'] as const) {
       const store = await world.open();
-      const life = new Life(world.surroundings.random);
+      const workload = new StoreWorkload(world.runtime.random);
       let reports = 0;
       store.listen({
         written: () => reports++,
-        cutWritten: () => reports++,
+        snapshotWritten: () => reports++,
         staged: () => reports++,
         failed: () => reports++,
       });
-      for (let i = 0; i < 5; i++) await life.act(store).catch(() => undefined);
+      for (let i = 0; i < 5; i++) await workload.act(store).catch(() => undefined);
       store.close().then(note('close'), note('close failed'));
       await world.steps(1);
       const before = reports;
-      disk.crash({ lose: 'unsynced', underWay });
+      disk.crash({ lose: 'unsynced', inFlight });
       await world.steps(1_000);
       expect(reports).toBe(before);
     }
     disk.prepare().then(note('prepare'), note('prepare failed'));
-    disk.crash({ lose: 'none', underWay: 'lost' });
+    disk.crash({ lose: 'none', inFlight: 'lost' });
     await world.steps(1_000);
     expect(settled).toEqual([]);
   });
 
   it('runs the same way for the same seed', async () => {
-    const [first, second, other] = [await live(kind, 5), await live(kind, 5), await live(kind, 6)];
+    const [first, second, other] = [
+      await runCrashLoop(kind, 5),
+      await runCrashLoop(kind, 5),
+      await runCrashLoop(kind, 6),
+    ];
     expect(first.length).toBeGreaterThan(8);
     expect(second).toEqual(first);
     expect(other).not.toEqual(first);

@@ -14,7 +14,7 @@ import { bytesOf, type Change, type KeyText, type Records } from './records.js';
 import { DatabaseNode } from './sim-database.js';
 
 /** A member's data directory that no process has open. */
-export interface Place {
+export interface DataDirectory {
   readonly directory: DirectoryNode;
   readonly records: Records;
 }
@@ -27,18 +27,18 @@ const PART_OFFSET = 9;
 const MAX_LOST = 3;
 
 /** Returns `directory` with its database records, or undefined if it does not hold a member's data. */
-export function placeOf(directory: DirectoryNode | undefined): Place | undefined {
+export function dataDirectoryOf(directory: DirectoryNode | undefined): DataDirectory | undefined {
   const database = directory?.names.get(DATABASE);
   if (directory === undefined || !(database instanceof DatabaseNode)) return undefined;
-  const whole = [IDENTITY_FILE, MARK_FILE].every((name) => directory.names.get(name) instanceof FileNode);
-  return whole ? { directory, records: database.records } : undefined;
+  const complete = [IDENTITY_FILE, MARK_FILE].every((name) => directory.names.get(name) instanceof FileNode);
+  return complete ? { directory, records: database.records } : undefined;
 }
 
 /**
  * Changes one byte. Every file and every kind of record is equally likely to be hit. Returns a description of the
  * position, or undefined if the chosen file or record is empty.
  */
-export function flipByte({ directory, records }: Place, random: Random): string | undefined {
+export function flipByte({ directory, records }: DataDirectory, random: Random): string | undefined {
   const keys = [...records.view.keys()].sort();
   const area = pick(random, [IDENTITY_FILE, MARK_FILE, ...new Set(keys.map((key) => key.charAt(0)))]);
   const file = directory.names.get(area);
@@ -59,23 +59,25 @@ export function flipByte({ directory, records }: Place, random: Random): string 
  * cannot detect the loss of a write that the MARK does not cover. `loaded` is the result of a start without damage.
  * Returns a description of the damage, or undefined if there was nothing to lose.
  */
-export function loseWrites(place: Place, loaded: Loaded, random: Random): string | undefined {
+export function loseWrites(dataDirectory: DataDirectory, loaded: Loaded, random: Random): string | undefined {
   switch (nextInt(random, 0, 2)) {
     case 0: {
       const count = nextInt(random, 1, MAX_LOST);
-      place.records.takeBack(count);
+      dataDirectory.records.undo(count);
       return `the last ${count} writes lost`;
     }
     case 1:
-      return loseOne(place.records, random);
+      return loseOne(dataDirectory.records, random);
     default:
-      return replaceBlock(place.records, loaded, random);
+      return replaceBlock(dataDirectory.records, loaded, random);
   }
 }
 
 /** Reverts one record to its value before the last write. */
 function loseOne(records: Records, random: Random): string | undefined {
-  const older = [...records.older()].filter(([key, value]) => isMissed(key, value, records.get(key))).sort();
+  const older = [...records.previousValues()]
+    .filter(([key, value]) => mustBeDetected(key, value, records.get(key)))
+    .sort();
   if (older.length === 0) return undefined;
   const [key, value] = pick(random, older);
   records.damage([{ key, value }]);
@@ -87,7 +89,7 @@ function loseOne(records: Records, random: Random): string | undefined {
  * its meta record, which leaves the same state at an earlier index. An empty block that only truncated the log holds
  * nothing that was acknowledged.
  */
-function isMissed(key: KeyText, older: Uint8Array | undefined, newer: Uint8Array | undefined): boolean {
+function mustBeDetected(key: KeyText, older: Uint8Array | undefined, newer: Uint8Array | undefined): boolean {
   if (older !== undefined && newer !== undefined && Buffer.compare(older, newer) === 0) return false;
   if (key === HARD) return true;
   if (key.startsWith(LOG)) return newer === undefined || decodeBlock(newer, 'a block').entries.length > 0;
@@ -95,19 +97,23 @@ function isMissed(key: KeyText, older: Uint8Array | undefined, newer: Uint8Array
 }
 
 /** Replaces a log block with a valid one that follows the same entry but holds another term's entries. */
-function replaceBlock(records: Records, { anchor, entries, hard }: Loaded, random: Random): string | undefined {
+function replaceBlock(
+  records: Records,
+  { compactionPoint, entries, hard }: Loaded,
+  random: Random,
+): string | undefined {
   const termAt = (index: number): number | undefined =>
-    index === anchor.index ? anchor.term : entries[index - anchor.index - 1]?.term;
+    index === compactionPoint.index ? compactionPoint.term : entries[index - compactionPoint.index - 1]?.term;
   const others: Change[] = [];
   for (const [key, value] of records.view) {
     const first = firstOfBlockKey(bytesOf(key));
-    if (first === undefined || first <= anchor.index) continue;
+    if (first === undefined || first <= compactionPoint.index) continue;
     const block = decodeBlock(value, 'a block');
     const own = block.entries.map(({ term }) => term);
-    const least = termAt(first - 1) ?? 0;
+    const minTerm = termAt(first - 1) ?? 0;
     // A term above that of the next entry would be detected from the terms alone, without checking the contents.
-    const most = entries.find(({ index }) => index >= first + own.length)?.term ?? hard.term;
-    for (let term = least; own.length > 0 && term <= most; term++) {
+    const maxTerm = entries.find(({ index }) => index >= first + own.length)?.term ?? hard.term;
+    for (let term = minTerm; own.length > 0 && term <= maxTerm; term++) {
       if (own.includes(term)) continue;
       const { value: other } = encodeBlock(
         first,

@@ -2,7 +2,7 @@
 import type { DirectoryId } from '../../../src/base/ids.js';
 import { nextInt, nextUint32, type Random } from '../../../src/base/random.js';
 import { DirectoryRefused } from '../../../src/storage/refused.js';
-import type { CrashHow, Surroundings } from '../ports.js';
+import type { CrashOptions, SimRuntime } from '../ports.js';
 import { Countdown } from './countdown.js';
 
 /** The latency ranges of a disk, as minimum and maximum in milliseconds of true time. */
@@ -14,12 +14,12 @@ export interface DiskLatency {
 }
 
 /** One disk operation of a process. */
-export interface Work<T> {
-  readonly takes: keyof DiskLatency;
+export interface DiskOperation<T> {
+  readonly latencyKind: keyof DiskLatency;
   /** False for reads, which are exempt from injected failures and stalls. */
   readonly writes: boolean;
   /** Applies the full effect. Runs when the operation completes, or when a crash or failure keeps the whole write. */
-  readonly whole: () => T;
+  readonly apply: () => T;
   /** Applies the partial effect of an interrupted operation; the default is none. Returns whether it tore anything. */
   readonly torn?: () => boolean;
   /** True if a failure leaves no effect. Otherwise a failed write may still reach the disk, in part or in full. */
@@ -29,8 +29,8 @@ export interface Work<T> {
 /** The error of a failed write: the disk is broken (EIO) or full (ENOSPC). */
 export type FaultCode = 'EIO' | 'ENOSPC';
 
-interface UnderWay {
-  readonly work: Work<unknown>;
+interface PendingOperation {
+  readonly operation: DiskOperation<unknown>;
   readonly finish: () => void;
   cancel: () => void;
 }
@@ -38,7 +38,7 @@ interface UnderWay {
 /** The disk of one machine. It outlives the processes that use it. */
 export class Device {
   readonly name: string;
-  readonly surroundings: Surroundings;
+  readonly runtime: SimRuntime;
   readonly latency: DiskLatency;
   /** Counts the write operations. */
   readonly countdown: Countdown;
@@ -48,17 +48,17 @@ export class Device {
   /** The error with which the next write to complete will fail. */
   fault: FaultCode | undefined;
   /** Is called just before a write takes effect, while the disk is still as the previous write left it. */
-  beforeWrite: () => void = nothing;
+  beforeWrite: () => void = noop;
 
-  constructor(name: string, surroundings: Surroundings, latency: DiskLatency) {
+  constructor(name: string, runtime: SimRuntime, latency: DiskLatency) {
     this.name = name;
-    this.surroundings = surroundings;
+    this.runtime = runtime;
     this.latency = latency;
-    this.countdown = new Countdown(surroundings.scheduler);
+    this.countdown = new Countdown(runtime.scheduler);
   }
 
   get random(): Random {
-    return this.surroundings.random;
+    return this.runtime.random;
   }
 
   /** Returns true with a probability of 1 / `times`. */
@@ -77,21 +77,21 @@ export class Device {
   }
 
   count(name: string): void {
-    this.surroundings.coverage.count(name);
+    this.runtime.coverage.count(name);
   }
 
   trace(line: string): void {
-    this.surroundings.trace(`disk ${this.name}: ${line}`);
+    this.runtime.trace(`disk ${this.name}: ${line}`);
   }
 
   /** Kills the current process. `how` decides whether its writes in flight reach the disk. */
-  crash(how: CrashHow): void {
+  crash(how: CrashOptions): void {
     this.process.end(how);
     this.process = new DiskProcess(this);
   }
 
   /** Records that a start was rejected or failed. */
-  refused(error: unknown): void {
+  startFailed(error: unknown): void {
     if (error instanceof DirectoryRefused) this.count('open refused');
     this.trace(error instanceof Error ? error.message : String(error));
   }
@@ -116,7 +116,7 @@ export class Device {
   }
 
   /** Clears a pending failure, because the machine has a new disk. */
-  renew(): void {
+  replaced(): void {
     this.fault = undefined;
   }
 }
@@ -125,8 +125,8 @@ export class Device {
 export class DiskProcess {
   #alive = true;
   readonly #device: Device;
-  readonly #underWay = new Set<UnderWay>();
-  #waiting: UnderWay[] = [];
+  readonly #inFlight = new Set<PendingOperation>();
+  #stalled: PendingOperation[] = [];
   #timers = new Set<() => void>();
   /** Once set, every write of this process fails with this code. Real disks rarely recover while a process runs. */
   #broken: FaultCode | undefined;
@@ -150,77 +150,80 @@ export class DiskProcess {
 
   /** Whether a write is in flight. */
   get writing(): boolean {
-    for (const { work } of this.#underWay) if (work.writes) return true;
+    for (const { operation } of this.#inFlight) if (operation.writes) return true;
     return false;
   }
 
   /** Whether any operation is in flight. */
   get busy(): boolean {
-    return this.#underWay.size > 0;
+    return this.#inFlight.size > 0;
   }
 
   /** Whether every submitted write is on the disk, has been reported and is covered by the MARK. */
-  get exact(): boolean {
+  get markIsCurrent(): boolean {
     return this.committed && !this.#failed && !this.writing;
   }
 
   /** Starts an operation. The promise never settles if the process ends first. */
-  perform<T>(work: Work<T>): Promise<T> {
+  perform<T>(operation: DiskOperation<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.begin(work, resolve, reject);
+      this.begin(operation, resolve, reject);
     });
   }
 
   /** Like {@link perform}, but calls `done` or `failed` synchronously in the task that completes the operation. */
-  begin<T>(work: Work<T>, done: (value: T) => void, failed: (error: Error) => void): void {
+  begin<T>(operation: DiskOperation<T>, done: (value: T) => void, failed: (error: Error) => void): void {
     if (!this.#alive) return;
     const device = this.#device;
-    const underWay: UnderWay = {
-      work,
+    const inFlight: PendingOperation = {
+      operation,
       finish: () => {
-        if (work.writes && device.stalled) {
-          this.#waiting.push(underWay);
+        if (operation.writes && device.stalled) {
+          this.#stalled.push(inFlight);
           return;
         }
-        this.#underWay.delete(underWay);
-        if (work.writes) device.beforeWrite();
-        const code = work.writes ? this.#failure() : undefined;
+        this.#inFlight.delete(inFlight);
+        if (operation.writes) device.beforeWrite();
+        const code = operation.writes ? this.#failure() : undefined;
         if (code !== undefined) {
-          if (work.failsCleanly !== true) this.#leaveHalfDone(work);
+          if (operation.failsCleanly !== true) this.#leaveHalfDone(operation);
           failed(Object.assign(new Error(`${code}: the write failed`), { code }));
           return;
         }
         let value: T;
         try {
-          value = work.whole();
+          value = operation.apply();
         } catch (error) {
           failed(error instanceof Error ? error : new Error(String(error)));
           return;
         }
         done(value);
       },
-      cancel: nothing,
+      cancel: noop,
     };
-    this.#underWay.add(underWay);
-    if (work.writes) device.countdown.began();
-    underWay.cancel = device.surroundings.scheduler.after(device.draw(device.latency[work.takes]), underWay.finish);
+    this.#inFlight.add(inFlight);
+    if (operation.writes) device.countdown.began();
+    inFlight.cancel = device.runtime.scheduler.after(
+      device.draw(device.latency[operation.latencyKind]),
+      inFlight.finish,
+    );
   }
 
   /** Like {@link perform}, but immediate unless the disk stalls or fails. Models a write to the page cache. */
-  performNow(work: Work<void>): Promise<void> {
+  performNow(operation: DiskOperation<void>): Promise<void> {
     const device = this.#device;
     const plain = this.#alive && !device.stalled && device.fault === undefined && this.#broken === undefined;
-    if (!plain) return this.perform(work);
+    if (!plain) return this.perform(operation);
     device.beforeWrite();
     device.countdown.began();
-    work.whole();
+    operation.apply();
     return Promise.resolve();
   }
 
   /** Sets a timer that a crash cancels. Returns a function that cancels it. */
   after(ms: number, run: () => void): () => void {
-    if (!this.#alive) return nothing;
-    const cancel = this.#device.surroundings.scheduler.after(ms, () => {
+    if (!this.#alive) return noop;
+    const cancel = this.#device.runtime.scheduler.after(ms, () => {
       this.#timers.delete(cancel);
       run();
     });
@@ -232,25 +235,25 @@ export class DiskProcess {
   }
 
   /** See {@link Device.crash}. */
-  end({ underWay }: CrashHow): void {
+  end({ inFlight }: CrashOptions): void {
     this.#alive = false;
     for (const cancel of this.#timers) cancel();
     const device = this.#device;
     if (this.writing) device.count('crash while a write was under way');
-    for (const { work, cancel } of this.#underWay) {
+    for (const { operation, cancel } of this.#inFlight) {
       cancel();
-      if (!work.writes || underWay === 'lost') continue;
-      if (underWay === 'kept') settle(work.whole);
-      else if (work.torn?.() === true) device.count('write torn');
+      if (!operation.writes || inFlight === 'lost') continue;
+      if (inFlight === 'kept') applyIgnoringErrors(operation.apply);
+      else if (operation.torn?.() === true) device.count('write torn');
     }
-    this.#underWay.clear();
-    this.#waiting = [];
+    this.#inFlight.clear();
+    this.#stalled = [];
   }
 
   /** Completes the writes that a stall blocked, each in its own task. */
   resume(): void {
-    const { scheduler } = this.#device.surroundings;
-    for (const underWay of this.#waiting.splice(0)) underWay.cancel = scheduler.after(0, underWay.finish);
+    const { scheduler } = this.#device.runtime;
+    for (const inFlight of this.#stalled.splice(0)) inFlight.cancel = scheduler.after(0, inFlight.finish);
   }
 
   #failure(): FaultCode | undefined {
@@ -267,33 +270,33 @@ export class DiskProcess {
     return fault;
   }
 
-  #leaveHalfDone(work: Work<unknown>): void {
+  #leaveHalfDone(operation: DiskOperation<unknown>): void {
     switch (nextInt(this.#device.random, 0, 2)) {
       case 0:
         return;
       case 1:
-        if (work.torn?.() === true) this.#device.count('write torn');
+        if (operation.torn?.() === true) this.#device.count('write torn');
         return;
       default:
-        settle(work.whole);
+        applyIgnoringErrors(operation.apply);
     }
   }
 }
 
 /** Applies an operation and ignores its error, because no caller is waiting for the result. */
-function settle(whole: () => unknown): void {
+function applyIgnoringErrors(apply: () => unknown): void {
   try {
-    whole();
+    apply();
   } catch {
     return;
   }
 }
 
-function nothing(): void {
+function noop(): void {
   return;
 }
 
 /** Returns a promise that never settles. It stands for any result that a dead process would have received. */
 export function never<T>(): Promise<T> {
-  return new Promise<T>(nothing);
+  return new Promise<T>(noop);
 }

@@ -21,7 +21,7 @@ export class FileNode {
   #shared = true;
   #synced: Uint8Array;
   /** The in-place writes since the last sync, oldest first. */
-  #since: { readonly bytes: Uint8Array; readonly position: number }[] = [];
+  #unsynced: { readonly bytes: Uint8Array; readonly position: number }[] = [];
 
   /** Creates a file whose contents are already synced. */
   constructor(bytes: Uint8Array) {
@@ -39,17 +39,17 @@ export class FileNode {
     this.#bytes = bytes;
     this.#shared = true;
     this.#synced = bytes;
-    this.#since = [];
+    this.#unsynced = [];
   }
 
   write(bytes: Uint8Array, position: number): void {
     this.#bytes = put(this.#shared ? this.#bytes.slice() : this.#bytes, bytes, position);
     this.#shared = false;
-    this.#since.push({ bytes, position });
+    this.#unsynced.push({ bytes, position });
   }
 
   sync(): void {
-    if (this.#since.length > 0) this.replace(this.#bytes);
+    if (this.#unsynced.length > 0) this.replace(this.#bytes);
   }
 
   /**
@@ -57,13 +57,13 @@ export class FileNode {
    * write is torn: a prefix of it overwrites the kept one.
    */
   losePower(device: Device): void {
-    if (this.#since.length === 0) return;
+    if (this.#unsynced.length === 0) return;
     let bytes: Uint8Array = this.#synced.slice();
     // Often the kernel has not yet written back any recent write.
     const early = device.oneIn(2);
     let torn = false;
-    for (const position of new Set(this.#since.map((write) => write.position))) {
-      const versions = this.#since.filter((write) => write.position === position).map((write) => write.bytes);
+    for (const position of new Set(this.#unsynced.map((write) => write.position))) {
+      const versions = this.#unsynced.filter((write) => write.position === position).map((write) => write.bytes);
       const kept = early ? 0 : nextInt(device.random, 0, versions.length);
       const version = versions[kept - 1];
       if (version !== undefined) bytes = put(bytes, version, position);
@@ -88,7 +88,7 @@ export class FileNode {
     const fork = new FileNode(this.#synced);
     fork.#bytes = this.#bytes;
     this.#shared = true;
-    fork.#since = [...this.#since];
+    fork.#unsynced = [...this.#unsynced];
     return fork;
   }
 }
@@ -97,25 +97,25 @@ export class FileNode {
 export class DirectoryNode {
   names = new Map<string, Node>();
   #synced: ReadonlyMap<string, Node> = new Map();
-  #since: NameChange[] = [];
+  #unsynced: NameChange[] = [];
 
   change(change: NameChange): void {
     apply(this.names, change);
-    this.#since.push(change);
+    this.#unsynced.push(change);
   }
 
   sync(): void {
-    if (this.#since.length === 0) return;
+    if (this.#unsynced.length === 0) return;
     this.#synced = new Map(this.names);
-    this.#since = [];
+    this.#unsynced = [];
   }
 
   /** Simulates a power loss. Each unsynced change is kept or lost independently of the others. */
   losePower(device: Device): void {
-    if (this.#since.length > 0) {
+    if (this.#unsynced.length > 0) {
       const names = new Map(this.#synced);
       let lost = false;
-      for (const change of this.#since) {
+      for (const change of this.#unsynced) {
         if (device.oneIn(2)) apply(names, change);
         else lost = true;
       }
@@ -144,7 +144,9 @@ export class DirectoryNode {
     };
     other.names = new Map([...this.names].map(([name, node]) => [name, forked(node)]));
     other.#synced = new Map([...this.#synced].map(([name, node]) => [name, forked(node)]));
-    other.#since = this.#since.map((change) => change.map(([name, node]) => [name, node && forked(node)] as const));
+    other.#unsynced = this.#unsynced.map((change) =>
+      change.map(([name, node]) => [name, node && forked(node)] as const),
+    );
     return other;
   }
 
@@ -163,10 +165,10 @@ function apply(names: Map<string, Node>, change: NameChange): void {
 }
 
 /** Writes `bytes` into `target` at `position`, and fills any gap with zeros. Returns `target`, or a longer copy. */
-function put(under: Uint8Array, bytes: Uint8Array, position: number): Uint8Array {
+function put(target: Uint8Array, bytes: Uint8Array, position: number): Uint8Array {
   const end = position + bytes.length;
-  const result = end > under.length ? new Uint8Array(end) : under;
-  if (result !== under) result.set(under);
+  const result = end > target.length ? new Uint8Array(end) : target;
+  if (result !== target) result.set(target);
   result.set(bytes, position);
   return result;
 }

@@ -4,7 +4,7 @@ import { createRandom } from '../../../src/base/random.js';
 import type { Store } from '../../../src/replica/ports.js';
 import { EXPECTED, genesisFor } from '../../storage/fixtures.js';
 import { Coverage } from '../coverage.js';
-import type { Disk, Surroundings } from '../ports.js';
+import type { Disk, SimRuntime } from '../ports.js';
 import { Scheduler } from '../scheduler.js';
 import { ByteDisk } from './byte-disk.js';
 import { ObjectDisk } from './object-disk.js';
@@ -24,11 +24,11 @@ export class DiskWorld {
   readonly coverage: Coverage;
   readonly lines: string[] = [];
   readonly disk: Disk;
-  readonly surroundings: Surroundings;
+  readonly runtime: SimRuntime;
 
   constructor(kind: Kind, seed: number, coverage = new Coverage()) {
     this.coverage = coverage;
-    this.surroundings = {
+    this.runtime = {
       scheduler: this.scheduler,
       random: createRandom(seed),
       coverage,
@@ -41,7 +41,7 @@ export class DiskWorld {
 
   /** Creates another disk on the same scheduler. */
   another(kind: Kind, node: NodeId = EXPECTED.node): Disk {
-    return new kind(this.surroundings, { ...EXPECTED, node }, LATENCY);
+    return new kind(this.runtime, { ...EXPECTED, node }, LATENCY);
   }
 
   /** Runs one task and the promise callbacks that it triggers. Returns false if no task is left. */
@@ -72,7 +72,7 @@ export class DiskWorld {
   }
 
   /** Turns the empty disk into a member's disk. */
-  async form(): Promise<void> {
+  async bootstrap(): Promise<void> {
     const directory = await this.until(this.disk.prepare());
     await this.until(this.disk.storeGenesis(genesisFor(directory)));
   }

@@ -1,7 +1,7 @@
 /** The check for obsolete records after a start must find them, and must not report current data. */
 import { describe, expect, it } from 'vitest';
 import { blockKey, metaKey, POINTER_KEY, tableKey } from '../../../src/storage/format/keys.js';
-import { decodeCutMeta, encodeCutMeta, encodePointer } from '../../../src/storage/format/records.js';
+import { decodeTableMeta, encodeTableMeta, encodePointer } from '../../../src/storage/format/records.js';
 import { ByteDisk } from './byte-disk.js';
 import { DirectoryNode } from './file-tree.js';
 import { DiskWorld } from './fixtures.js';
@@ -13,22 +13,25 @@ import { find } from './sim-files.js';
 const VALUE = Uint8Array.of(1);
 
 /** Returns a new member's database records, with the compaction point at the given index. */
-async function inForce(anchor: number): Promise<Map<string, Uint8Array>> {
+async function currentRecords(compactionPoint: number): Promise<Map<string, Uint8Array>> {
   const world = new DiskWorld(ByteDisk, 1);
-  await world.form();
+  await world.bootstrap();
   await world.open();
   const root = world.disk.copy();
   const database = root instanceof DirectoryNode ? find(root, '/data/database') : undefined;
   if (!(database instanceof DatabaseNode)) throw new Error('has no database');
   const view = new Map(database.records.view);
-  const meta = decodeCutMeta(view.get(textOf(metaKey(1))) ?? VALUE);
-  view.set(textOf(metaKey(1)), encodeCutMeta({ ...meta, anchor: { ...meta.anchor, index: anchor } }));
+  const meta = decodeTableMeta(view.get(textOf(metaKey(1))) ?? VALUE);
+  view.set(
+    textOf(metaKey(1)),
+    encodeTableMeta({ ...meta, compactionPoint: { ...meta.compactionPoint, index: compactionPoint } }),
+  );
   return view;
 }
 
 describe('what a start leaves', () => {
   it('is nothing when all belongs to the table and the log in force', async () => {
-    const view = await inForce(5);
+    const view = await currentRecords(5);
     view.set(textOf(tableKey(1, VALUE)), VALUE).set(textOf(blockKey(6)), VALUE);
     expect(leftOver(view)).toBeUndefined();
   });
@@ -38,13 +41,13 @@ describe('what a start leaves', () => {
     ['a record of a table that was staged', tableKey(2, VALUE)],
     ['a log block that begins at the anchor', blockKey(5)],
   ])('is %s', async (_, key) => {
-    const view = await inForce(5);
+    const view = await currentRecords(5);
     view.set(textOf(key), VALUE);
     expect(leftOver(view)).toMatch(/records of obsolete tables/);
   });
 
   it('says when the pointer leads nowhere', async () => {
-    const view = await inForce(5);
+    const view = await currentRecords(5);
     view.set(textOf(POINTER_KEY), encodePointer(9));
     expect(leftOver(view)).toBe('the current table has no meta record');
   });

@@ -1,5 +1,5 @@
 import { blockRange, metaKey, otherPrefixes, POINTER_KEY, type KeyRange } from '../../../src/storage/format/keys.js';
-import { decodeCutMeta, decodePointer } from '../../../src/storage/format/records.js';
+import { decodeTableMeta, decodePointer } from '../../../src/storage/format/records.js';
 import { textOf, type View } from './records.js';
 
 /**
@@ -12,9 +12,9 @@ export function leftOver(view: View): string | undefined {
   const prefix = pointer === undefined ? 0 : decodePointer(pointer);
   const meta = view.get(textOf(metaKey(prefix)));
   if (meta === undefined) return 'the current table has no meta record';
-  const { anchor } = decodeCutMeta(meta);
+  const { compactionPoint } = decodeTableMeta(meta);
   const tables = otherPrefixes(prefix).reduce((sum, range) => sum + countIn(view, range), 0);
-  const blocks = countIn(view, blockRange(anchor.index + 1));
+  const blocks = countIn(view, blockRange(compactionPoint.index + 1));
   if (tables + blocks === 0) return undefined;
   return `${tables} records of obsolete tables and ${blocks} compacted log blocks were not deleted`;
 }

@@ -4,7 +4,7 @@ import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Entry, HardState, LogWrite } from '../../../src/raft/types.js';
 import type { Store } from '../../../src/replica/ports.js';
 import type { Loaded } from '../../../src/replica/types.js';
-import { C, cutAt, domainRecord, entries, hard, logWrite, meta, readChunks } from '../../storage/fixtures.js';
+import { C, snapshotAt, domainRecord, entries, hard, logWrite, meta, readChunks } from '../../storage/fixtures.js';
 
 /** The expected contents of the disk after a job. Immutable. */
 interface State {
@@ -31,7 +31,7 @@ const FIRST: State = {
  * Submits random jobs to a store and checks each restart. A restart must find the state after the last reported job, or
  * after a later one.
  */
-export class Life {
+export class StoreWorkload {
   /** Whether the current process's store has reported a failure. */
   failed = false;
   readonly #random: Random;
@@ -39,7 +39,7 @@ export class Life {
   #states: State[] = [FIRST];
   /** The job number of each log write, in order. The next field holds the same for snapshots. */
   #writes: number[] = [];
-  #cuts: { readonly index: number; readonly job: number }[] = [];
+  #snapshots: { readonly index: number; readonly job: number }[] = [];
   /** The number of the last job that the store has reported as durable. */
   #reported = 0;
   #transfer = 0;
@@ -52,24 +52,26 @@ export class Life {
   started(store: Store): void {
     const { loaded } = store;
     const possible = this.#states.slice(this.#reported);
-    const found = possible.findLast((state) => fits(state, loaded));
+    const found = possible.findLast((state) => matches(state, loaded));
     if (found === undefined) {
       throw new Error(
-        `the store loaded ${JSON.stringify(shown(loaded))}; expected one of ${JSON.stringify(possible.map(shownState))}`,
+        `the store loaded ${JSON.stringify(describeLoaded(loaded))}; expected one of ${JSON.stringify(possible.map(describeState))}`,
       );
     }
     this.#states = [found];
     this.#reported = 0;
     this.#writes = [];
-    this.#cuts = [];
+    this.#snapshots = [];
     this.failed = false;
     store.listen({
       written: (seq) => {
         this.#reported = this.#writes[seq - 1] ?? Infinity;
       },
-      cutWritten: (index) => {
-        const cut = this.#cuts.find((candidate) => candidate.index === index && candidate.job > this.#reported);
-        this.#reported = cut?.job ?? Infinity;
+      snapshotWritten: (index) => {
+        const snapshot = this.#snapshots.find(
+          (candidate) => candidate.index === index && candidate.job > this.#reported,
+        );
+        this.#reported = snapshot?.job ?? Infinity;
       },
       staged: () => undefined,
       failed: () => {
@@ -87,7 +89,7 @@ export class Life {
         return;
       case 2:
       case 3:
-        this.#cut(store);
+        this.#saveSnapshot(store);
         return;
       case 4:
         await this.#install(store);
@@ -113,11 +115,16 @@ export class Life {
   #truncate(store: Store): void {
     const { applied } = this.#now;
     const last = lastOf(this.#now);
-    const cutFrom = Math.max(applied + 1, last - nextInt(this.#random, 0, 6));
-    this.#write(store, { cutFrom: Math.min(cutFrom, last + 1) }, nextInt(this.#random, 0, 3), this.#newTerm());
+    const truncateFrom = Math.max(applied + 1, last - nextInt(this.#random, 0, 6));
+    this.#write(
+      store,
+      { truncateFrom: Math.min(truncateFrom, last + 1) },
+      nextInt(this.#random, 0, 3),
+      this.#newTerm(),
+    );
   }
 
-  #cut(store: Store): void {
+  #saveSnapshot(store: Store): void {
     const state = this.#now;
     const index = Math.max(state.applied, lastOf(state) - nextInt(this.#random, 0, 4));
     const domain = `d${nextInt(this.#random, 0, 9)}`;
@@ -126,9 +133,9 @@ export class Life {
     const remove = records.delete(domain) ? [{ type: 'domain' as const, domain: domain as Domain }] : [];
     if (remove.length === 0) records.set(domain, index + 1);
     const put = remove.length === 0 ? [domainRecord(domain, index + 1)] : [];
-    this.#cuts.push({ index, job: this.#states.length });
+    this.#snapshots.push({ index, job: this.#states.length });
     this.#states.push({ ...state, applied: index, records, keepFrom });
-    store.cut(cutAt(index, termAt(state, index), { put, remove, keepFrom }));
+    store.saveSnapshot(snapshotAt(index, termAt(state, index), { put, remove, keepFrom }));
   }
 
   /** Installs the member's own durable table at a later index, as if it were a snapshot from another log. */
@@ -147,19 +154,20 @@ export class Life {
     const installed = { ...state, base, entries: [], applied: base.index, records, keepFrom: base.index + 1 };
     this.#submit(store, installed, [], { install: meta(base.index, base.term) });
     // The store must drop a snapshot that was prepared before the install, because it belongs to the replaced table.
-    if (nextInt(this.#random, 0, 2) === 0) store.cut(cutAt(index - 1, 0, { put: [domainRecord('stale', 1)] }));
+    if (nextInt(this.#random, 0, 2) === 0)
+      store.saveSnapshot(snapshotAt(index - 1, 0, { put: [domainRecord('stale', 1)] }));
   }
 
   #newTerm(): HardState {
     return hard(this.#now.hard.term + 1);
   }
 
-  #write(store: Store, { cutFrom }: { readonly cutFrom?: number }, count: number, next: HardState): void {
+  #write(store: Store, { truncateFrom }: { readonly truncateFrom?: number }, count: number, next: HardState): void {
     const state = this.#now;
-    const kept = state.entries.filter((entry) => entry.index < (cutFrom ?? Infinity));
+    const kept = state.entries.filter((entry) => entry.index < (truncateFrom ?? Infinity));
     const first = (kept.at(-1)?.index ?? state.base.index) + 1;
     const added = entries(first, first + count - 1, next.term);
-    this.#submit(store, { ...state, hard: next, entries: [...kept, ...added] }, added, { cutFrom });
+    this.#submit(store, { ...state, hard: next, entries: [...kept, ...added] }, added, { truncateFrom });
   }
 
   #submit(store: Store, after: State, added: readonly Entry[], more: Partial<LogWrite>): void {
@@ -177,35 +185,35 @@ function termAt({ base, entries: log }: State, index: number): number {
   return log.find((entry) => entry.index === index)?.term ?? base.term;
 }
 
-function fits(state: State, loaded: Loaded): boolean {
-  const { anchor, snapshot } = loaded;
+function matches(state: State, loaded: Loaded): boolean {
+  const { compactionPoint, snapshot } = loaded;
   const records = [...state.records].sort().map(([domain, token]) => domainRecord(domain, token));
   return (
     isDeepStrictEqual(loaded.hard, state.hard) &&
-    anchor.index >= state.base.index &&
-    anchor.index <= Math.max(state.base.index, state.keepFrom - 1) &&
-    anchor.term === termAt(state, anchor.index) &&
+    compactionPoint.index >= state.base.index &&
+    compactionPoint.index <= Math.max(state.base.index, state.keepFrom - 1) &&
+    compactionPoint.term === termAt(state, compactionPoint.index) &&
     isDeepStrictEqual(
       loaded.entries,
-      state.entries.filter((entry) => entry.index > anchor.index),
+      state.entries.filter((entry) => entry.index > compactionPoint.index),
     ) &&
     snapshot.index === state.applied &&
     isDeepStrictEqual(loaded.records, records)
   );
 }
 
-function shown({ hard: { term, vote }, anchor, entries: log, snapshot, records }: Loaded): unknown {
+function describeLoaded({ hard: { term, vote }, compactionPoint, entries: log, snapshot, records }: Loaded): unknown {
   return {
     term,
     vote: vote?.node,
-    anchor,
+    compactionPoint,
     log: log.map((entry) => `${entry.index}@${entry.term}`).join(' '),
     applied: snapshot.index,
     records: records.map((record) => (record.type === 'domain' ? record.domain : record.type)).join(),
   };
 }
 
-function shownState({ hard: { term, vote }, base, entries: log, applied, records, keepFrom }: State): unknown {
+function describeState({ hard: { term, vote }, base, entries: log, applied, records, keepFrom }: State): unknown {
   return {
     term,
     vote: vote?.node,

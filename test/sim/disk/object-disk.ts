@@ -1,16 +1,16 @@
 import type { DirectoryId } from '../../../src/base/ids.js';
 import type { Store } from '../../../src/replica/ports.js';
 import type { Genesis } from '../../../src/replica/types.js';
-import type { Expected } from '../../../src/storage/directory.js';
+import type { ExpectedOwner } from '../../../src/storage/directory.js';
 import { DirectoryRefused, REPLACE_MEMBER } from '../../../src/storage/refused.js';
 import { copyImage } from '../../../src/testing/memory-image.js';
 import { MemoryDisk, openMemoryStore, type MemoryStore } from '../../../src/testing/memory-store.js';
-import type { CrashHow, Disk, Found, Surroundings } from '../ports.js';
+import type { CrashOptions, Disk, DirectoryState, SimRuntime } from '../ports.js';
 import { Device, type DiskLatency } from './device.js';
 import { ProcessStore } from './process-store.js';
 
 /** The steps of `storeGenesis`. The directory belongs to a member once the last step has completed. */
-const FORMING_STEPS = ['stepMs', 'syncMs', 'syncMs', 'stepMs', 'syncMs'] as const;
+const BOOTSTRAP_STEPS = ['stepMs', 'syncMs', 'syncMs', 'stepMs', 'syncMs'] as const;
 
 type State =
   | { readonly type: 'empty' }
@@ -29,57 +29,57 @@ class Copy {
 /** The fast kind of disk. It runs the in-memory store, which keeps objects, under a small model of a data directory. */
 export class ObjectDisk implements Disk {
   readonly #device: Device;
-  readonly #expected: Expected;
+  readonly #expected: ExpectedOwner;
   #state: State = { type: 'empty' };
   #store: MemoryStore | undefined;
   /** True while `prepare` or `storeGenesis` is running. */
-  #forming = false;
+  #bootstrapping = false;
 
   /** `expected` holds the cluster and node names from the configuration of every process that uses the disk. */
-  constructor(surroundings: Surroundings, expected: Expected, latency: DiskLatency) {
-    this.#device = new Device(expected.node, surroundings, latency);
+  constructor(runtime: SimRuntime, expected: ExpectedOwner, latency: DiskLatency) {
+    this.#device = new Device(expected.node, runtime, latency);
     this.#expected = expected;
   }
 
-  async inspect(): Promise<Found> {
-    const state = await this.#look();
+  async inspect(): Promise<DirectoryState> {
+    const state = await this.#readState();
     return state.type === 'empty' ? state : { type: state.type, directory: state.directory };
   }
 
   async prepare(): Promise<DirectoryId> {
     const found = await this.inspect();
-    if (found.type === 'member') throw this.#refused('already holds a member');
+    if (found.type === 'member') throw this.#rejection('already holds a member');
     if (found.type === 'new') return found.directory;
-    this.#forming = true;
+    this.#bootstrapping = true;
     const directory = this.#device.newDirectoryId();
     await this.#step('syncMs');
     await this.#step('syncMs', () => {
       this.#state = { type: 'new', directory };
     });
-    this.#forming = false;
+    this.#bootstrapping = false;
     return directory;
   }
 
   async storeGenesis(genesis: Genesis): Promise<void> {
-    const state = await this.#look();
-    if (state.type !== 'new') throw this.#refused('is not a prepared directory');
-    this.#forming = true;
-    for (const takes of FORMING_STEPS.slice(0, -1)) await this.#step(takes);
+    const state = await this.#readState();
+    if (state.type !== 'new') throw this.#rejection('is not a prepared directory');
+    this.#bootstrapping = true;
+    for (const latencyKind of BOOTSTRAP_STEPS.slice(0, -1)) await this.#step(latencyKind);
     await this.#step('syncMs', () => {
       this.#state = { type: 'member', directory: state.directory, memory: new MemoryDisk(genesis) };
     });
-    this.#forming = false;
+    this.#bootstrapping = false;
   }
 
   async open(): Promise<Store> {
     const { process } = this.#device;
-    const state = await this.#look();
-    if (state.type !== 'member') throw this.#refused('holds no member');
+    const state = await this.#readState();
+    if (state.type !== 'member') throw this.#rejection('holds no member');
     try {
       const store = openMemoryStore(state.memory, {
         schedule: (complete) => {
           process.begin(
-            { takes: 'syncMs', writes: true, whole: complete, torn: () => true, failsCleanly: true },
+            { latencyKind: 'syncMs', writes: true, apply: complete, torn: () => true, failsCleanly: true },
             () => undefined,
             (error) => {
               store.fail('code' in error && error.code === 'ENOSPC' ? 'ENOSPC' : 'EIO');
@@ -95,14 +95,14 @@ export class ObjectDisk implements Disk {
         },
       });
     } catch (error) {
-      throw this.#refused(error instanceof Error ? error.message : String(error));
+      throw this.#rejection(error instanceof Error ? error.message : String(error));
     }
   }
 
-  crash(how: CrashHow): void {
+  crash(how: CrashOptions): void {
     const device = this.#device;
-    if (this.#forming && device.process.busy) device.count('crash while forming files');
-    this.#forming = false;
+    if (this.#bootstrapping && device.process.busy) device.count('crash while forming files');
+    this.#bootstrapping = false;
     device.crash(how);
     // `device.crash` has already applied any write in flight that the crash keeps.
     this.#store?.crash({ lose: how.lose });
@@ -125,7 +125,7 @@ export class ObjectDisk implements Disk {
     this.#device.countdown.set(count, run);
   }
 
-  atNoOperation(): void {
+  cancelAtOperation(): void {
     this.#device.countdown.clear();
   }
 
@@ -141,32 +141,32 @@ export class ObjectDisk implements Disk {
   restore(copy: unknown): void {
     if (!(copy instanceof Copy)) throw new Error('the value is not a copy of an ObjectDisk');
     this.#device.count('directory restored');
-    this.#device.renew();
+    this.#device.replaced();
     this.#state = new Copy(copy.state).state;
   }
 
   wipe(): void {
     this.#device.count('directory wiped');
-    this.#device.renew();
+    this.#device.replaced();
     this.#state = { type: 'empty' };
   }
 
   /** This disk has no bytes to flip. */
-  flip(): boolean {
+  corruptByte(): boolean {
     return false;
   }
 
-  #look(): Promise<State> {
-    return this.#device.process.perform({ takes: 'stepMs', writes: false, whole: () => this.#state });
+  #readState(): Promise<State> {
+    return this.#device.process.perform({ latencyKind: 'stepMs', writes: false, apply: () => this.#state });
   }
 
-  #step(takes: keyof DiskLatency, whole: () => void = () => undefined): Promise<void> {
-    return this.#device.process.perform({ takes, writes: true, whole });
+  #step(latencyKind: keyof DiskLatency, apply: () => void = () => undefined): Promise<void> {
+    return this.#device.process.perform({ latencyKind, writes: true, apply });
   }
 
-  #refused(problem: string): DirectoryRefused {
+  #rejection(problem: string): DirectoryRefused {
     const error = new DirectoryRefused(`disk of ${this.#expected.node}`, problem, REPLACE_MEMBER);
-    this.#device.refused(error);
+    this.#device.startFailed(error);
     return error;
   }
 }

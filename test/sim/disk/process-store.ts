@@ -1,12 +1,12 @@
 import type { LogWrite } from '../../../src/raft/types.js';
 import type { SnapshotReader, Store, StoreListener } from '../../../src/replica/ports.js';
-import type { Cut, Loaded, SnapshotChunk } from '../../../src/replica/types.js';
+import type { SnapshotWrite, Loaded, SnapshotChunk } from '../../../src/replica/types.js';
 import { never, type DiskProcess } from './device.js';
 
 /** The callbacks from a {@link ProcessStore} to its disk. */
-interface Watcher {
+interface StoreHooks {
   /** Is called before a write or a snapshot is submitted. `rare` is true if a write truncates or replaces the log. */
-  readonly handing?: (rare: boolean) => void;
+  readonly beforeSubmit?: (rare: boolean) => void;
   /** Is called when the process has closed the store, even if the close failed. */
   readonly closed: () => void;
 }
@@ -15,12 +15,12 @@ interface Watcher {
 export class ProcessStore implements Store {
   readonly #store: Store;
   readonly #process: DiskProcess;
-  readonly #watcher: Watcher;
+  readonly #hooks: StoreHooks;
 
-  constructor(store: Store, process: DiskProcess, watcher: Watcher) {
+  constructor(store: Store, process: DiskProcess, hooks: StoreHooks) {
     this.#store = store;
     this.#process = process;
-    this.#watcher = watcher;
+    this.#hooks = hooks;
   }
 
   get loaded(): Loaded {
@@ -37,8 +37,8 @@ export class ProcessStore implements Store {
       written(seq) {
         if (process.isAlive()) listener.written(seq);
       },
-      cutWritten(index) {
-        if (process.isAlive()) listener.cutWritten(index);
+      snapshotWritten(index) {
+        if (process.isAlive()) listener.snapshotWritten(index);
       },
       staged(request, sequence) {
         if (process.isAlive()) listener.staged(request, sequence);
@@ -51,14 +51,14 @@ export class ProcessStore implements Store {
 
   write(write: LogWrite): void {
     if (!this.#process.isAlive()) return;
-    this.#watcher.handing?.(write.cutFrom !== undefined || write.install !== undefined);
+    this.#hooks.beforeSubmit?.(write.truncateFrom !== undefined || write.install !== undefined);
     this.#store.write(write);
   }
 
-  cut(cut: Cut): void {
+  saveSnapshot(snapshot: SnapshotWrite): void {
     if (!this.#process.isAlive()) return;
-    this.#watcher.handing?.(false);
-    this.#store.cut(cut);
+    this.#hooks.beforeSubmit?.(false);
+    this.#store.saveSnapshot(snapshot);
   }
 
   stage(chunk: SnapshotChunk): void {
@@ -81,7 +81,7 @@ export class ProcessStore implements Store {
     } finally {
       // If the process has crashed meanwhile, the close must not settle.
       if (!this.#process.isAlive()) await never();
-      this.#watcher.closed();
+      this.#hooks.closed();
     }
   }
 }

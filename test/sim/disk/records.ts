@@ -75,11 +75,11 @@ export class Records {
     const records = this.#synced;
     if (records === undefined) return;
     // The unsynced batches that survive are none, a prefix, or a random subset.
-    const place = [0, nextInt(device.random, 0, this.#since.length), undefined][nextInt(device.random, 0, 2)];
+    const prefixLength = [0, nextInt(device.random, 0, this.#since.length), undefined][nextInt(device.random, 0, 2)];
     let lost = 0;
     let keptLater = false;
     for (const [at, { changes, synced }] of this.#since.entries()) {
-      if (synced || (place === undefined ? device.oneIn(2) : at < place)) {
+      if (synced || (prefixLength === undefined ? device.oneIn(2) : at < prefixLength)) {
         applyTo(records, changes);
         if (synced && lost > 0) keptLater = true;
       } else lost++;
@@ -106,12 +106,12 @@ export class Records {
   }
 
   /** Damages the database by undoing the last batches, as if they had never been written. */
-  takeBack(batches: number): void {
+  undo(batches: number): void {
     this.damage(this.#undo.slice(-batches).reverse().flat());
   }
 
   /** Returns the keys that recent batches changed, each with its value before the last change. */
-  older(): ReadonlyMap<KeyText, Uint8Array | undefined> {
+  previousValues(): ReadonlyMap<KeyText, Uint8Array | undefined> {
     return new Map(this.#undo.flat().map(({ key, value }) => [key, value]));
   }
 

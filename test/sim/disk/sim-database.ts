@@ -1,6 +1,6 @@
 /** The `Database` port over simulated records. It stands in for LevelDB, with the latency of a simulated disk. */
 import {
-  refusing,
+  withDirectoryErrors,
   type Database,
   type DatabaseIterator,
   type DatabaseView,
@@ -50,18 +50,18 @@ export function simulatedDatabases(root: DirectoryNode, process: DiskProcess): D
     create(location) {
       const slash = location.lastIndexOf('/');
       const create = (names: readonly string[]) => {
-        const above = directoryAt(root, location.slice(0, slash));
+        const parent = directoryAt(root, location.slice(0, slash));
         const name = location.slice(slash + 1);
-        if (above.names.has(name)) throw new Error(`${location}: exists (error_if_exists is true)`);
+        if (parent.names.has(name)) throw new Error(`${location}: exists (error_if_exists is true)`);
         const node = new DatabaseNode();
-        above.change([[name, node]]);
+        parent.change([[name, node]]);
         for (const file of names) node.change([[file, new FileNode(new Uint8Array(0))]]);
         return node;
       };
       return process.perform({
-        takes: 'syncMs',
+        latencyKind: 'syncMs',
         writes: true,
-        whole: () => new SimulatedDatabase(create(NAMES), process),
+        apply: () => new SimulatedDatabase(create(NAMES), process),
         torn() {
           create(NAMES.slice(0, 1));
           return true;
@@ -69,11 +69,11 @@ export function simulatedDatabases(root: DirectoryNode, process: DiskProcess): D
       });
     },
     open: (location) =>
-      refusing(location, () =>
+      withDirectoryErrors(location, () =>
         process.perform({
-          takes: 'stepMs',
+          latencyKind: 'stepMs',
           writes: false,
-          whole: () => {
+          apply: () => {
             const node = find(root, location);
             if (!(node instanceof DatabaseNode)) throw new CorruptBytes('CURRENT', 'is missing');
             for (const name of NAMES) if (!node.names.has(name)) throw new CorruptBytes(name, 'is missing');
@@ -113,15 +113,15 @@ class SimulatedDatabase implements Database {
   }
 
   get(key: Uint8Array, options?: { readonly snapshot: DatabaseView }): Promise<Uint8Array | undefined> {
-    return this.#answer(this.#viewOf(options?.snapshot).get(textOf(key))?.slice());
+    return this.#resolveIfAlive(this.#viewOf(options?.snapshot).get(textOf(key))?.slice());
   }
 
   batch(operations: Operation[], { sync }: { readonly sync: boolean }): Promise<void> {
     const changes = changesOf(operations);
     return this.#process.perform({
-      takes: sync ? 'syncMs' : 'stepMs',
+      latencyKind: sync ? 'syncMs' : 'stepMs',
       writes: true,
-      whole: () => {
+      apply: () => {
         this.#records.apply(changes, sync);
         if (sync) this.#process.committed = true;
       },
@@ -137,12 +137,12 @@ class SimulatedDatabase implements Database {
     const next = (size: number) =>
       keys.slice(at, (at += size)).map((key): [Uint8Array, Uint8Array] => [bytesOf(key), copyOf(view.get(key))]);
     return {
-      nextv: (size) => this.#answer(next(size)),
-      close: () => this.#answer(undefined),
+      nextv: (size) => this.#resolveIfAlive(next(size)),
+      close: () => this.#resolveIfAlive(undefined),
       [Symbol.asyncIterator]: () => ({
         next: () => {
           const [value] = next(1);
-          return this.#answer(
+          return this.#resolveIfAlive(
             value === undefined ? { done: true as const, value: undefined } : { done: false as const, value },
           );
         },
@@ -155,12 +155,12 @@ class SimulatedDatabase implements Database {
   } {
     const keys = keysIn(this.#records.view, range);
     if (reverse === true) keys.reverse();
-    return { all: () => this.#answer(keys.slice(0, limit).map(bytesOf)) };
+    return { all: () => this.#resolveIfAlive(keys.slice(0, limit).map(bytesOf)) };
   }
 
   clear({ limit, ...range }: KeyRange & { readonly limit?: number }): Promise<void> {
     const keys = keysIn(this.#records.view, range).slice(0, limit);
-    if (keys.length === 0) return this.#answer(undefined);
+    if (keys.length === 0) return this.#resolveIfAlive(undefined);
     const pieces: Change[][] = [];
     for (const [at, key] of keys.entries()) {
       if (at % CLEARED_TOGETHER === 0) pieces.push([]);
@@ -170,9 +170,9 @@ class SimulatedDatabase implements Database {
       for (const piece of pieces.slice(0, count)) this.#records.apply(piece, false);
     };
     return this.#process.perform({
-      takes: 'stepMs',
+      latencyKind: 'stepMs',
       writes: true,
-      whole: () => {
+      apply: () => {
         clear(pieces.length);
       },
       torn: () => {
@@ -188,14 +188,14 @@ class SimulatedDatabase implements Database {
 
   close(): Promise<void> {
     if (this.#process.isAlive()) this.#node.user = undefined;
-    return this.#answer(undefined);
+    return this.#resolveIfAlive(undefined);
   }
 
   #viewOf(snapshot: DatabaseView | undefined): View {
     return snapshot instanceof SimulatedView ? snapshot.view : this.#records.view;
   }
 
-  #answer<T>(value: T): Promise<T> {
+  #resolveIfAlive<T>(value: T): Promise<T> {
     return this.#process.isAlive() ? Promise.resolve(value) : never();
   }
 }

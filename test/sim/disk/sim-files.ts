@@ -30,11 +30,11 @@ export function directoryAt(root: DirectoryNode, path: string): DirectoryNode {
 
 /** Returns the files below `root`, as one process uses them. */
 export function simulatedFiles(root: DirectoryNode, device: Device, process: DiskProcess): Files {
-  const read = <T>(whole: () => T) => process.perform({ takes: 'stepMs', writes: false, whole });
-  const step = (whole: () => void, torn?: () => boolean) =>
-    process.perform({ takes: 'stepMs', writes: true, whole, ...(torn && { torn }) });
-  const sync = (whole: () => void, torn?: () => boolean) =>
-    process.perform({ takes: 'syncMs', writes: true, whole, ...(torn && { torn }) });
+  const read = <T>(apply: () => T) => process.perform({ latencyKind: 'stepMs', writes: false, apply });
+  const step = (apply: () => void, torn?: () => boolean) =>
+    process.perform({ latencyKind: 'stepMs', writes: true, apply, ...(torn && { torn }) });
+  const sync = (apply: () => void, torn?: () => boolean) =>
+    process.perform({ latencyKind: 'syncMs', writes: true, apply, ...(torn && { torn }) });
 
   return {
     makeDirectory: (path) =>
@@ -63,9 +63,9 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
         return node instanceof FileNode ? node.bytes.slice() : undefined;
       }),
     writeSynced(path, bytes) {
-      const [above, name] = split(path);
+      const [parent, name] = split(path);
       const write = (contents: Uint8Array) => {
-        const directory = directoryAt(root, above);
+        const directory = directoryAt(root, parent);
         const old = directory.names.get(name);
         if (old instanceof FileNode) old.replace(contents);
         else directory.change([[name, new FileNode(contents)]]);
@@ -83,9 +83,9 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
     },
     rename: (from, to) =>
       step(() => {
-        const [above, name] = split(from);
+        const [parent, name] = split(from);
         const [, other] = split(to);
-        const directory = directoryAt(root, above);
+        const directory = directoryAt(root, parent);
         const node = directory.names.get(name);
         if (node === undefined) throw missing(from);
         directory.change([
@@ -98,9 +98,9 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
         directoryAt(root, path).sync();
       }),
     remove(path) {
-      const [above, name] = split(path);
-      const whole = () => {
-        const directory = directoryAt(root, above);
+      const [parent, name] = split(path);
+      const apply = () => {
+        const directory = directoryAt(root, parent);
         if (directory.names.has(name)) directory.change([[name, undefined]]);
       };
       // A directory is emptied name by name, so a crash can leave some of its entries.
@@ -110,7 +110,7 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
         for (const inside of [...node.names.keys()]) if (device.oneIn(2)) node.change([[inside, undefined]]);
         return true;
       };
-      return step(whole, torn);
+      return step(apply, torn);
     },
     openInPlace: (path) =>
       read(() => {
@@ -119,15 +119,15 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
         return {
           write(bytes, position) {
             const copy = bytes.slice();
-            const work = {
-              takes: 'stepMs' as const,
+            const operation = {
+              latencyKind: 'stepMs' as const,
               writes: true,
-              whole() {
+              apply() {
                 file.write(copy, position);
               },
             };
             // The write usually reaches the page cache at once.
-            return device.oneIn(4) ? process.perform(work) : process.performNow(work);
+            return device.oneIn(4) ? process.perform(operation) : process.performNow(operation);
           },
           sync: () =>
             sync(() => {

@@ -5,25 +5,34 @@ import type { Store } from '../../../src/replica/ports.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { openStore } from '../../../src/storage/open.js';
 import { DirectoryRefused } from '../../../src/storage/refused.js';
-import { cutAt, domainRecord, entries, EXPECTED, genesisFor, hard, logWrite, Reports } from '../../storage/fixtures.js';
+import {
+  snapshotAt,
+  domainRecord,
+  entries,
+  EXPECTED,
+  genesisFor,
+  hard,
+  logWrite,
+  Reports,
+} from '../../storage/fixtures.js';
 import { Coverage } from '../coverage.js';
-import type { Fault } from '../observation.js';
+import type { Violation } from '../observation.js';
 import type { Disk } from '../ports.js';
 import { ByteDisk } from './byte-disk.js';
-import { flipByte, loseWrites, placeOf } from './damage.js';
+import { flipByte, loseWrites, dataDirectoryOf } from './damage.js';
 import { Device } from './device.js';
 import { DirectoryNode } from './file-tree.js';
 import { DiskWorld, LATENCY } from './fixtures.js';
 import { simulatedDatabases } from './sim-database.js';
 import { find, simulatedFiles } from './sim-files.js';
-import type { Outcome, TrialOptions } from './trials.js';
+import type { TrialOutcome, TrialOptions } from './trials.js';
 
 /** A disk of which every operation is tried. */
 function tried(judge: TrialOptions['afterPowerLoss'] = () => undefined) {
   const world = new DiskWorld(ByteDisk, 1);
   const coverage = new Coverage();
-  const faults: Fault[] = [];
-  const disk = new ByteDisk(world.surroundings, EXPECTED, LATENCY, {
+  const faults: Violation[] = [];
+  const disk = new ByteDisk(world.runtime, EXPECTED, LATENCY, {
     random: createRandom(7),
     every: 1,
     coverage,
@@ -48,12 +57,12 @@ async function fill(world: DiskWorld, store: Store): Promise<void> {
   store.listen(reports);
   store.write(logWrite(1, 1, entries(1, 6, 1)));
   await world.until(reports.until('written 1'));
-  store.write(logWrite(2, 3, entries(5, 8, 3), { cutFrom: 5, hard: hard(3) }));
-  store.cut(cutAt(4, 1, { put: [domainRecord('x', 2), domainRecord('y', 3)] }));
+  store.write(logWrite(2, 3, entries(5, 8, 3), { truncateFrom: 5, hard: hard(3) }));
+  store.saveSnapshot(snapshotAt(4, 1, { put: [domainRecord('x', 2), domainRecord('y', 3)] }));
   await world.until(reports.until('cut 4'));
   store.write(logWrite(3, 4, entries(9, 10, 4), { hard: hard(4) }));
   await world.until(reports.until('written 3'));
-  store.cut(cutAt(6, 3, { put: [domainRecord('x', 5)] }));
+  store.saveSnapshot(snapshotAt(6, 3, { put: [domainRecord('x', 5)] }));
   await world.until(reports.until('cut 6'));
   store.write(logWrite(4, 5, [], { hard: hard(5) }));
   await world.until(reports.until('written 4'));
@@ -62,7 +71,7 @@ async function fill(world: DiskWorld, store: Store): Promise<void> {
 describe('trials', () => {
   it('show every state between two operations, and leave the disk as it is', async () => {
     const seen = new Set<string>();
-    const note = (outcome: Outcome) => {
+    const note = (outcome: TrialOutcome) => {
       seen.add(outcome.type === 'found' ? `${outcome.type} ${outcome.loaded.entries.length}` : outcome.type);
       return undefined;
     };
@@ -92,16 +101,16 @@ describe('damage', () => {
     const world = new DiskWorld(ByteDisk, 1);
     await fill(world, await form(world, world.disk));
     const { disk } = world;
-    disk.crash({ lose: 'none', underWay: 'lost' });
+    disk.crash({ lose: 'none', inFlight: 'lost' });
     // Its last writes cannot be taken back: what is exchanged and what flips is judged here.
     const root = disk.copy() as DirectoryNode;
     const { loaded } = await world.until(disk.open());
-    const device = new Device(EXPECTED.node, world.surroundings, LATENCY);
+    const device = new Device(EXPECTED.node, world.runtime, LATENCY);
     const random = createRandom(3);
     const kinds = new Set<string>();
     for (let time = 0; time < 200; time++) {
       const copy = root.fork();
-      const place = placeOf(find(copy, '/data') as DirectoryNode);
+      const place = dataDirectoryOf(find(copy, '/data') as DirectoryNode);
       if (place === undefined) throw new Error('no place');
       const what = time % 2 === 0 ? flipByte(place, random) : loseWrites(place, loaded, random);
       if (what === undefined) continue;

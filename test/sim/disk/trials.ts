@@ -1,20 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
 import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Loaded } from '../../../src/replica/types.js';
-import { inspectDirectory, type Expected } from '../../../src/storage/directory.js';
+import { inspectDirectory, type ExpectedOwner } from '../../../src/storage/directory.js';
 import { openStore } from '../../../src/storage/open.js';
 import { DirectoryRefused } from '../../../src/storage/refused.js';
 import { Coverage } from '../coverage.js';
-import type { Fault } from '../observation.js';
+import type { Violation } from '../observation.js';
 import { Scheduler } from '../scheduler.js';
-import { flipByte, loseWrites, placeOf, type Place } from './damage.js';
+import { flipByte, loseWrites, dataDirectoryOf, type DataDirectory } from './damage.js';
 import { Device } from './device.js';
 import { DirectoryNode } from './file-tree.js';
 import { simulatedDatabases } from './sim-database.js';
 import { find, simulatedFiles } from './sim-files.js';
 
 /** The result of a trial start. */
-export type Outcome =
+export type TrialOutcome =
   /** The directory holds no member. The node has promised nothing from it and may bootstrap. */
   | { readonly type: 'nothing' }
   | { readonly type: 'refused'; readonly message: string }
@@ -28,8 +28,8 @@ export interface TrialOptions {
   readonly every: number;
   readonly coverage: Coverage;
   /** Checks the result of a start after a power loss at this moment. Returns the violation, if any. */
-  readonly afterPowerLoss: (outcome: Outcome) => Fault | undefined;
-  readonly report: (fault: Fault) => void;
+  readonly afterPowerLoss: (outcome: TrialOutcome) => Violation | undefined;
+  readonly report: (violation: Violation) => void;
   /** Is called when a trial start throws anything other than `DirectoryRefused`. */
   readonly threw: (error: unknown) => void;
 }
@@ -50,23 +50,23 @@ const MAX_STEPS = 1_000_000;
  */
 export class Trials {
   readonly #options: TrialOptions;
-  readonly #expected: Expected;
+  readonly #expected: ExpectedOwner;
   readonly #path: string;
   readonly #root: () => DirectoryNode;
-  readonly #aside: Device;
+  readonly #trialDevice: Device;
   readonly #scheduler = new Scheduler();
   /** The number of coming operations that all get a trial. */
   #dense = 0;
 
   /** `root` returns the current tree of the disk, which has the data directory at `path`. */
-  constructor(options: TrialOptions, path: string, expected: Expected, root: () => DirectoryNode) {
+  constructor(options: TrialOptions, path: string, expected: ExpectedOwner, root: () => DirectoryNode) {
     this.#options = options;
     this.#path = path;
     this.#expected = expected;
     this.#root = root;
     const { random } = options;
-    const around = { scheduler: this.#scheduler, random, coverage: new Coverage(), trace: () => undefined };
-    this.#aside = new Device(expected.node, around, { syncMs: [0, 0], stepMs: [0, 0] });
+    const trialRuntime = { scheduler: this.#scheduler, random, coverage: new Coverage(), trace: () => undefined };
+    this.#trialDevice = new Device(expected.node, trialRuntime, { syncMs: [0, 0], stepMs: [0, 0] });
   }
 
   /** May try a power loss just before a write completes. Everything reported as durable so far must survive it. */
@@ -78,24 +78,25 @@ export class Trials {
 
   /** May try damage. Call it before submitting a job to an idle store whose MARK is up to date. */
   atRest(): void {
-    if (this.#oneIn(this.#options.every)) this.#rest(this.#root().fork()).catch(this.#options.threw);
+    if (this.#oneIn(this.#options.every)) this.#damageAtRest(this.#root().fork()).catch(this.#options.threw);
   }
 
   /** Tries a power loss before each of the next operations. Call it when a rare job is submitted. */
-  watchClosely(): void {
+  tryEveryOperation(): void {
     this.#dense = DENSE;
   }
 
   async #losePower(root: DirectoryNode): Promise<void> {
-    root.losePower(this.#aside);
+    root.losePower(this.#trialDevice);
     this.#options.coverage.count('power loss tried');
     const outcome = await this.#start(root.fork());
-    const fault = this.#options.afterPowerLoss(outcome);
-    if (fault !== undefined) this.#options.report({ ...fault, text: `if power were lost now: ${fault.text}` });
+    const violation = this.#options.afterPowerLoss(outcome);
+    if (violation !== undefined)
+      this.#options.report({ ...violation, text: `if power were lost now: ${violation.text}` });
     else if (outcome.type === 'found' && this.#oneIn(DAMAGE_EVERY)) await this.#damage(root, outcome.loaded, false);
   }
 
-  async #rest(root: DirectoryNode): Promise<void> {
+  async #damageAtRest(root: DirectoryNode): Promise<void> {
     const outcome = await this.#start(root.fork());
     if (outcome.type !== 'found') return;
     for (let tried = 0; tried < DAMAGES; tried++) await this.#damage(root, outcome.loaded, true);
@@ -105,12 +106,13 @@ export class Trials {
    * Damages a copy. A start must then reject the copy or load exactly `loaded`. Writes are lost only if `markIsCurrent`
    * is true, because a start needs the MARK to detect the loss.
    */
-  async #damage(root: DirectoryNode, loaded: Loaded, exact: boolean): Promise<void> {
+  async #damage(root: DirectoryNode, loaded: Loaded, markIsCurrent: boolean): Promise<void> {
     const { random, coverage, report } = this.#options;
     const copy = root.fork();
-    const place = this.#placeOf(copy);
-    if (place === undefined) return;
-    const what = exact && !this.#oneIn(4) ? loseWrites(place, loaded, random) : flipByte(place, random);
+    const dataDirectory = this.#dataDirectoryOf(copy);
+    if (dataDirectory === undefined) return;
+    const what =
+      markIsCurrent && !this.#oneIn(4) ? loseWrites(dataDirectory, loaded, random) : flipByte(dataDirectory, random);
     if (what === undefined) return;
     const damaged = await this.#start(copy);
     if (damaged.type === 'refused') coverage.count('damaged copy refused');
@@ -118,14 +120,14 @@ export class Trials {
     else report({ code: 'DAMAGE', text: `a start did not detect damage that changed the disk's contents: ${what}` });
   }
 
-  #placeOf(root: DirectoryNode): Place | undefined {
+  #dataDirectoryOf(root: DirectoryNode): DataDirectory | undefined {
     const directory = find(root, this.#path);
-    return directory instanceof DirectoryNode ? placeOf(directory) : undefined;
+    return directory instanceof DirectoryNode ? dataDirectoryOf(directory) : undefined;
   }
 
   /** Starts a process on the tree `root`. It uses only microtasks, so it ends within this turn of the event loop. */
-  async #start(root: DirectoryNode): Promise<Outcome> {
-    let outcome: Outcome | undefined;
+  async #start(root: DirectoryNode): Promise<TrialOutcome> {
+    let outcome: TrialOutcome | undefined;
     let thrown: unknown;
     this.#open(root).then(
       (found) => (outcome = found),
@@ -140,9 +142,9 @@ export class Trials {
     return outcome;
   }
 
-  async #open(root: DirectoryNode): Promise<Outcome> {
-    const { process } = this.#aside;
-    const files = simulatedFiles(root, this.#aside, process);
+  async #open(root: DirectoryNode): Promise<TrialOutcome> {
+    const { process } = this.#trialDevice;
+    const files = simulatedFiles(root, this.#trialDevice, process);
     const { type } = await inspectDirectory(this.#path, this.#expected, files);
     if (type !== 'member') return { type: 'nothing' };
     const ports = { files, databases: simulatedDatabases(root, process), after: () => () => undefined };

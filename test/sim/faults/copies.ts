@@ -7,7 +7,7 @@ import type { World } from '../world.js';
 
 /** The delay before a member restarts after its directory was copied or rolled back. */
 const BACK_MS = 10;
-const KILLED = { lose: 'none', underWay: 'lost' } as const;
+const KILLED = { lose: 'none', inFlight: 'lost' } as const;
 
 /** Injects operator mistakes with a copy of a data directory: restoring it, or running it beside the original. */
 export class Copies {
@@ -24,7 +24,7 @@ export class Copies {
     const world = this.#world;
     this.#withCopy(member, ms, (copy) => {
       world.coverage.count('directory rolled back');
-      world.unjudged = true;
+      world.checksDisabled = true;
       member.kill(KILLED);
       world.forget(member);
       member.disk.restore(copy);
@@ -44,13 +44,13 @@ export class Copies {
       world.coverage.count('directory cloned');
       const { node } = member;
       const Disk = world.parameters.codecs ? ByteDisk : ObjectDisk;
-      const disk = new Disk(world.surroundings(`clone ${node}`), { node, cluster: CLUSTER }, world.parameters.disk);
+      const disk = new Disk(world.runtimeFor(`clone ${node}`), { node, cluster: CLUSTER }, world.parameters.disk);
       disk.restore(copy);
       const admitted = (): void => {
-        if (!world.unjudged) world.coverage.count('clone let in');
-        world.unjudged = true;
+        if (!world.checksDisabled) world.coverage.count('clone let in');
+        world.checksDisabled = true;
       };
-      const clone = member.twin(disk, ({ events }) => {
+      const clone = member.createClone(disk, ({ events }) => {
         if (events.some(({ type }) => type === 'hello')) admitted();
       });
       this.#clones.push(clone);
@@ -58,7 +58,7 @@ export class Copies {
       const { boot } = clone;
       const greets = ({ events }: Step): boolean =>
         events.some((event) => event.type === 'hello' && event.boot === boot);
-      world.moments.when(Infinity, greets, admitted);
+      world.stepTriggers.when(Infinity, greets, admitted);
     });
   }
 
@@ -74,13 +74,13 @@ export class Copies {
   }
 
   #withCopy(member: SimMember, ms: number, use: (copy: unknown) => void): void {
-    if (member.process === undefined || member.wiped || member.flipped) return;
+    if (member.process === undefined || member.wiped || member.corrupted) return;
     member.kill(KILLED);
     const copy = member.disk.copy();
     this.#copies.set(member, copy);
     this.#world.startLater(member, BACK_MS);
     this.#world.scheduler.after(ms, () => {
-      if (this.#copies.get(member) === copy && !member.wiped && !member.flipped && !member.gone) use(copy);
+      if (this.#copies.get(member) === copy && !member.wiped && !member.corrupted && !member.gone) use(copy);
     });
   }
 }

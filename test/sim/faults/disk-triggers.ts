@@ -2,7 +2,7 @@ import { nextInt, type Random } from '../../../src/base/random.js';
 import { termAt } from '../../../src/raft/log.js';
 import type { SimMember } from '../member.js';
 import type { Step } from '../observation.js';
-import type { CrashHow } from '../ports.js';
+import type { CrashOptions } from '../ports.js';
 import { between, chance, pick, skewedInt } from '../random.js';
 import type { World } from '../world.js';
 import { LateVote } from './late-vote.js';
@@ -19,13 +19,13 @@ const BACK_MS = 300;
 const BEHIND_ELECTIONS = 4;
 
 /** Kills a member's process and restarts it after `ms`. */
-export type Kill = (member: SimMember, how: CrashHow, ms: number) => void;
+export type Kill = (member: SimMember, how: CrashOptions, ms: number) => void;
 
 /**
  * Injects faults that are timed by disk activity, such as a power loss at one particular write. It also provokes log
  * truncations and snapshot installs, which are otherwise rare.
  */
-export class Traps {
+export class DiskTriggers {
   readonly #world: World;
   readonly #kill: Kill;
 
@@ -35,14 +35,14 @@ export class Traps {
   }
 
   /** Crashes the member at one of its next disk writes, chosen uniformly from as many as a first start makes. */
-  atAnOperation(member: SimMember, random: Random): void {
+  atRandomWrite(member: SimMember, random: Random): void {
     this.#powerAt(member, nextInt(random, 1, FIRST_START_OPERATIONS), 850, random);
   }
 
   /** Crashes the next member that truncates its log, stages a snapshot chunk or installs a snapshot. */
-  atASwitch(random: Random): void {
+  atTruncationOrInstall(random: Random): void {
     const kind = pick(random, ['cut', 'cut', 'install', 'install', 'stage'] as const);
-    this.#world.snares.lay(kind, (effect, { process }) => {
+    this.#world.effectTriggers.set(kind, (effect, { process }) => {
       if (!isSwitch(effect, kind)) return false;
       this.#count(`${kind} met by lost power`);
       this.#powerNear(process.member.node, random);
@@ -56,17 +56,17 @@ export class Traps {
    * unless the fault continues as a {@link LateVote}.
    */
   leaveBehind(random: Random): void {
-    const { members, network, scheduler, snares, parameters } = this.#world;
+    const { members, network, scheduler, effectTriggers, parameters } = this.#world;
     const old = this.#world.leader();
     const context = old?.replica?.context;
     if (old === undefined || context === undefined || members.length < 3) return;
     this.#count('leader left behind');
     const { term } = context.raft.hard;
     const others = members.filter((each) => each !== old).map(({ node }) => node);
-    for (const node of others) network.cut(old.node, node);
+    for (const node of others) network.partition(old.node, node);
     // Until the next election, the old leader may still receive forwarded calls. They add to its unreplicated entries.
     const deafen = (): void => {
-      for (const node of others) network.cut(node, old.node);
+      for (const node of others) network.partition(node, old.node);
     };
     if (chance(random, 400)) deafen();
     const late = chance(random, 500) ? new LateVote(this.#world, old, term) : undefined;
@@ -79,22 +79,23 @@ export class Traps {
       network.refuse(old.node, true);
       network.refuse(old.node, false);
       for (const node of others) {
-        network.mend(old.node, node);
-        network.mend(node, old.node);
+        network.healLink(old.node, node);
+        network.healLink(node, old.node);
       }
     };
     scheduler.after(BEHIND_ELECTIONS * parameters.replica.electionMaxMs, back);
-    snares.lay('left behind', (effect, { process, context: { raft } }) => {
+    effectTriggers.set('left behind', (effect, { process, context: { raft } }) => {
       if (!away) return true;
       if (process.member.node === old.node || raft.hard.term <= term) return false;
       deafen();
-      const anchored = effect.type === 'cut' && termAt(raft.log, effect.cut.keepFrom - 1) === raft.hard.term;
-      if (!anchored || late?.isAsked === false) return false;
+      const compactedPastTerm =
+        effect.type === 'saveSnapshot' && termAt(raft.log, effect.snapshot.keepFrom - 1) === raft.hard.term;
+      if (!compactedPastTerm || late?.isAsked === false) return false;
       this.#count('leader back behind a snapshot');
       // Wait until the snapshot is on disk.
       scheduler.after(parameters.disk.syncMs[1], back);
       if (late !== undefined) return true;
-      snares.lay('back', (next, step) => {
+      effectTriggers.set('back', (next, step) => {
         if (step.process.member.node !== old.node) return false;
         if (!isSwitch(next, 'cut') && !isSwitch(next, 'install')) return false;
         this.#powerNear(old.node, random);
@@ -108,10 +109,10 @@ export class Traps {
    * Waits until a leader writes a configuration entry. The leader then loses power, or its messages stop reaching some
    * or all members. Any subset of the members may end up with the entry.
    */
-  atAChange(ms: number, random: Random): void {
-    const { members, network, scheduler, snares, parameters } = this.#world;
+  atMembershipChange(ms: number, random: Random): void {
+    const { members, network, scheduler, effectTriggers, parameters } = this.#world;
     const how = pick(random, ['power', 'unheard', 'heard by some'] as const);
-    snares.lay('change', (effect, { process, context }) => {
+    effectTriggers.set('change', (effect, { process, context }) => {
       if (effect.type !== 'persist' || context.raft.role.type !== 'leader') return false;
       if (!effect.write.entries.some(({ kind }) => kind === 'configuration')) return false;
       const leader = members.find(({ node }) => node === process.member.node);
@@ -119,15 +120,15 @@ export class Traps {
       this.#count('leader struck at a change of the members');
       if (how === 'power') {
         scheduler.after(between(random, 0, 3), () => {
-          this.#kill(leader, { lose: 'unsynced', underWay: pick(random, ['lost', 'kept']) }, ms);
+          this.#kill(leader, { lose: 'unsynced', inFlight: pick(random, ['lost', 'kept']) }, ms);
         });
         return true;
       }
       // Partition now, before the entry is sent.
       const deaf = members.filter((each) => each !== leader && (how === 'unheard' || chance(random, 500)));
-      for (const { node } of deaf) network.cut(leader.node, node);
+      for (const { node } of deaf) network.partition(leader.node, node);
       scheduler.after(Math.max(ms, 2 * parameters.replica.electionMaxMs), () => {
-        for (const { node } of deaf) network.mend(leader.node, node);
+        for (const { node } of deaf) network.healLink(leader.node, node);
       });
       return true;
     });
@@ -142,9 +143,9 @@ export class Traps {
 
   /** Crashes the member at its `count`th disk write from now: by power loss in `perMille` cases, else by a kill. */
   #powerAt(member: SimMember, count: number, perMille: number, random: Random): void {
-    const how: CrashHow = {
+    const how: CrashOptions = {
       lose: chance(random, perMille) ? 'unsynced' : 'none',
-      underWay: pick(random, ['lost', 'torn', 'kept', 'kept']),
+      inFlight: pick(random, ['lost', 'torn', 'kept', 'kept']),
     };
     const ms = between(random, 1, BACK_MS);
     member.disk.atOperation(count, () => {
@@ -160,6 +161,6 @@ export class Traps {
 
 function isSwitch(effect: Step['effects'][number], kind: 'cut' | 'install' | 'stage'): boolean {
   if (effect.type !== 'persist') return kind === 'stage' && effect.type === 'stage';
-  const { cutFrom, install } = effect.write;
-  return kind === 'cut' ? cutFrom !== undefined : kind === 'install' && install !== undefined;
+  const { truncateFrom, install } = effect.write;
+  return kind === 'cut' ? truncateFrom !== undefined : kind === 'install' && install !== undefined;
 }

@@ -1,16 +1,16 @@
 import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
 import type { SimMember } from '../member.js';
-import { isQuiet, maySpare } from '../membership.js';
+import { isQuiet, canLoseDisk } from '../membership.js';
 import { NetworkFaults } from '../network/faults.js';
-import type { CrashHow } from '../ports.js';
+import type { CrashOptions } from '../ports.js';
 import { between, chance, pick } from '../random.js';
 import type { World } from '../world.js';
 import { Copies } from './copies.js';
-import { Traps } from './disk-triggers.js';
+import { DiskTriggers } from './disk-triggers.js';
 import type { NetworkFaultKind } from './kinds.js';
 import type { PlannedFault } from './plan.js';
-import { playPlot } from './scripted/scenarios.js';
-import { inflictSequence } from './sequences.js';
+import { startScenario } from './scripted/scenarios.js';
+import { injectSequence } from './sequences.js';
 
 /** An amount of free disk space that is below the limit in every run. */
 const TOO_FEW_BYTES = 10;
@@ -26,56 +26,56 @@ const STOP_LIMIT = 6;
  * Injects the planned faults of one run. Each fault looks at the state of the cluster when it starts, and does nothing
  * if it finds no suitable target.
  */
-export class Inflictor {
+export class FaultInjector {
   readonly #world: World;
   readonly #copies: Copies;
-  readonly #traps: Traps;
-  #cutsUntil = 0;
+  readonly #diskTriggers: DiskTriggers;
+  #partitioningUntil = 0;
 
   constructor(world: World) {
     this.#world = world;
     this.#copies = new Copies(world);
-    this.#traps = new Traps(world, (member, how, ms) => {
+    this.#diskTriggers = new DiskTriggers(world, (member, how, ms) => {
       this.#kill(member, how, ms);
     });
   }
 
   /** Injects one fault now. */
-  inflict(fault: PlannedFault): void {
+  inject(fault: PlannedFault): void {
     const world = this.#world;
     const { kind, ms } = fault;
-    const random = createRandom(fault.chance[0] ?? 0);
+    const random = createRandom(fault.draws[0] ?? 0);
     const member = pick(random, world.members);
-    world.story.tell(`fault ${fault.number}: ${kind} ${member.node} ${Math.round(ms)} ms`);
+    world.trace.record(`fault ${fault.number}: ${kind} ${member.node} ${Math.round(ms)} ms`);
     switch (kind) {
       case 'kill':
-        this.#kill(member, { lose: 'none', underWay: pick(random, ['lost', 'torn', 'kept']) }, ms);
+        this.#kill(member, { lose: 'none', inFlight: pick(random, ['lost', 'torn', 'kept']) }, ms);
         return;
       case 'power':
-        this.#kill(member, { lose: 'unsynced', underWay: pick(random, ['lost', 'torn', 'kept']) }, ms);
+        this.#kill(member, { lose: 'unsynced', inFlight: pick(random, ['lost', 'torn', 'kept']) }, ms);
         return;
       case 'power at a write':
         // A short random delay varies which part of a write the power loss interrupts.
         world.scheduler.after(between(random, 0, 5), () => {
-          this.#kill(member, { lose: 'unsynced', underWay: pick(random, ['lost', 'torn', 'kept']) }, ms);
+          this.#kill(member, { lose: 'unsynced', inFlight: pick(random, ['lost', 'torn', 'kept']) }, ms);
         });
         return;
       case 'power at an operation':
-        this.#traps.atAnOperation(member, random);
+        this.#diskTriggers.atRandomWrite(member, random);
         return;
       case 'power at a switch':
-        this.#traps.atASwitch(random);
+        this.#diskTriggers.atTruncationOrInstall(random);
         return;
       case 'strike at a change':
-        this.#traps.atAChange(ms, random);
+        this.#diskTriggers.atMembershipChange(ms, random);
         return;
       case 'leave behind':
-        this.#traps.leaveBehind(random);
+        this.#diskTriggers.leaveBehind(random);
         return;
       case 'kill all':
         this.#count('all members killed');
         for (const each of world.members)
-          this.#kill(each, { lose: pick(random, ['unsynced', 'none']), underWay: 'lost' }, between(random, 1, ms));
+          this.#kill(each, { lose: pick(random, ['unsynced', 'none']), inFlight: 'lost' }, between(random, 1, ms));
         return;
       case 'stop':
         this.#stop(member);
@@ -105,7 +105,7 @@ export class Inflictor {
         member.disk.fail(kind);
         return;
       case 'disk low':
-        this.#low(random, ms);
+        this.#lowDiskSpace(random, ms);
         return;
       case 'isolate busy leader':
         this.#isolateBusy(member, ms, random);
@@ -121,7 +121,7 @@ export class Inflictor {
       case 'clog':
       case 'star':
       case 'refuse':
-        this.#disturb(kind, member, ms, random);
+        this.#disruptNetwork(kind, member, ms, random);
         return;
       case 'outage':
       case 'transfer cut short':
@@ -137,11 +137,11 @@ export class Inflictor {
       case 'second leader unheard':
       case 'short appends':
       case 'old expiry':
-        inflictSequence(world, kind, member, ms, random);
+        injectSequence(world, kind, member, ms, random);
         return;
       case 'plot':
-        playPlot(world, random, (other) => {
-          this.inflict({ ...fault, kind: other });
+        startScenario(world, random, (other) => {
+          this.inject({ ...fault, kind: other });
         });
         return;
       case 'transfer':
@@ -161,10 +161,10 @@ export class Inflictor {
         this.#copies.clone(member, ms);
         return;
       case 'flip':
-        this.#flip(member, ms);
+        this.#corrupt(member, ms);
         return;
       case 'form again':
-        this.#formAgain(random);
+        this.#bootstrapAgain(random);
         return;
       case 'client pause':
         world.clients.pause(random, ms);
@@ -176,31 +176,31 @@ export class Inflictor {
         world.clients.jumpWall(random);
         return;
       case 'client cut':
-        world.clients.cut(random, ms);
+        world.clients.partition(random, ms);
     }
   }
 
   /** False while a fault is still scheduled to break more links, which healing would not prevent. */
   get mayHeal(): boolean {
-    return this.#world.scheduler.now >= this.#cutsUntil;
+    return this.#world.scheduler.now >= this.#partitioningUntil;
   }
 
   /** Undoes all faults, except for lost disks and `World.lostLeader`. */
   heal(): void {
-    const { members, network, snares, moments } = this.#world;
+    const { members, network, effectTriggers, stepTriggers } = this.#world;
     this.#world.healed = true;
     this.#copies.stopClones();
-    moments.clear();
+    stepTriggers.clear();
     network.heal();
-    network.calm();
-    snares.clear();
+    network.endRandomFaults();
+    effectTriggers.clear();
     for (const member of members) {
       member.freeBytes = Infinity;
       member.disk.resume();
-      member.disk.atNoOperation();
+      member.disk.cancelAtOperation();
       member.machine.wake();
       member.resume();
-      if (!member.up && !member.gone && member !== this.#world.lost) member.start();
+      if (!member.up && !member.gone && member !== this.#world.lostLeader) member.start();
     }
   }
 
@@ -208,7 +208,7 @@ export class Inflictor {
     this.#world.coverage.count(name);
   }
 
-  #kill(member: SimMember, how: CrashHow, ms: number): void {
+  #kill(member: SimMember, how: CrashOptions, ms: number): void {
     if (!member.up) return;
     this.#count(how.lose === 'none' ? 'process killed' : 'power lost');
     member.kill(how);
@@ -222,7 +222,7 @@ export class Inflictor {
     member.stop();
     this.#world.scheduler.after(STOP_LIMIT * this.#world.parameters.replica.electionMaxMs, () => {
       if (member.process?.run !== run) return;
-      member.kill({ lose: 'none', underWay: 'lost' });
+      member.kill({ lose: 'none', inFlight: 'lost' });
       this.#world.startLater(member, 0);
     });
   }
@@ -239,7 +239,7 @@ export class Inflictor {
     });
   }
 
-  #low(random: Random, ms: number): void {
+  #lowDiskSpace(random: Random, ms: number): void {
     const { members, scheduler } = this.#world;
     this.#count('disk low');
     const few = members.filter(() => chance(random, 600));
@@ -260,23 +260,23 @@ export class Inflictor {
     const changes = parameters.clients.membersEveryMs > 0;
     const restMs = REST_ELECTIONS * electionMaxMs;
     const until = scheduler.now + restMs;
-    const look = (): void => {
-      const idle = clients.keepMembers(restMs);
+    const poll = (): void => {
+      const idle = clients.freezeMembership(restMs);
       if (changes && !(idle && isQuiet(members, network))) {
-        if (scheduler.now < until) scheduler.after(tickMs, look);
+        if (scheduler.now < until) scheduler.after(tickMs, poll);
         return;
       }
-      if (!maySpare(members, member)) return;
+      if (!canLoseDisk(members, member)) return;
       this.#count('disk wiped');
       // The checkers keep the member's acknowledgements. They were durable, and this directory never returns.
-      member.kill({ lose: 'unsynced', underWay: 'lost' });
+      member.kill({ lose: 'unsynced', inFlight: 'lost' });
       member.disk.wipe();
       member.wiped = true;
       // Operators must drop `--form` when they replace a member. Two empty nodes with it could start their own cluster.
-      if (changes) member.forms = false;
+      if (changes) member.mayBootstrap = false;
       this.#world.startLater(member, 10);
     };
-    look();
+    poll();
   }
 
   /**
@@ -285,42 +285,42 @@ export class Inflictor {
    */
   #wipeNew(member: SimMember): void {
     const { members } = this.#world;
-    const lost = members.filter(({ wiped, flipped }) => wiped || flipped).length;
+    const lost = members.filter(({ wiped, corrupted }) => wiped || corrupted).length;
     if (!member.isNew || member.wiped || 2 * (lost + 1) >= members.length) return;
     this.#count('disk wiped while new');
-    member.kill({ lose: 'unsynced', underWay: 'lost' });
+    member.kill({ lose: 'unsynced', inFlight: 'lost' });
     member.disk.wipe();
     member.wiped = true;
     this.#world.startLater(member, 10);
   }
 
-  #flip(member: SimMember, ms: number): void {
-    if (!maySpare(this.#world.members, member)) return;
-    member.kill({ lose: 'none', underWay: 'lost' });
-    if (member.disk.flip()) {
+  #corrupt(member: SimMember, ms: number): void {
+    if (!canLoseDisk(this.#world.members, member)) return;
+    member.kill({ lose: 'none', inFlight: 'lost' });
+    if (member.disk.corruptByte()) {
       this.#count('byte flipped on a disk');
-      member.flipped = true;
+      member.corrupted = true;
     }
     this.#world.startLater(member, ms);
   }
 
   /** Wipes every disk. The initial members bootstrap again under the same name. The resource keeps its fence. */
-  #formAgain(random: Random): void {
+  #bootstrapAgain(random: Random): void {
     const { members } = this.#world;
     if (members.some(({ gone }) => gone)) return;
     this.#count('cluster formed again');
     this.#copies.discard();
-    for (const member of members) member.kill({ lose: 'unsynced', underWay: 'lost' });
-    this.#world.formingAnew();
+    for (const member of members) member.kill({ lose: 'unsynced', inFlight: 'lost' });
+    this.#world.allowNewIncarnation();
     // The members start one after another, or all at once as after a power outage.
     const withinMs = pick(random, [300, 10, 10]);
     for (const member of members) {
       this.#world.forget(member);
       member.disk.wipe();
       member.wiped = false;
-      member.flipped = false;
+      member.corrupted = false;
       this.#world.startLater(member, between(random, 0, withinMs));
-      if (chance(random, 700)) this.#traps.atAnOperation(member, random);
+      if (chance(random, 700)) this.#diskTriggers.atRandomWrite(member, random);
     }
   }
 
@@ -329,29 +329,32 @@ export class Inflictor {
     const { scheduler, parameters } = this.#world;
     const { electionMaxMs, tickMs } = parameters.replica;
     const until = scheduler.now + BUSY_LIMIT * electionMaxMs;
-    const look = (): void => {
+    const poll = (): void => {
       const raft = this.#world.leader()?.replica?.context.raft;
-      if (raft !== undefined && raft.log.anchor.index + raft.log.entries.length >= raft.commit + BUSY_ENTRIES) {
+      if (
+        raft !== undefined &&
+        raft.log.compactionPoint.index + raft.log.entries.length >= raft.commit + BUSY_ENTRIES
+      ) {
         this.#count('busy leader isolated');
-        this.#disturb('isolate leader', member, Math.max(ms, 2 * electionMaxMs), random);
-      } else if (scheduler.now < until) scheduler.after(tickMs / 20, look);
+        this.#disruptNetwork('isolate leader', member, Math.max(ms, 2 * electionMaxMs), random);
+      } else if (scheduler.now < until) scheduler.after(tickMs / 20, poll);
     };
-    look();
+    poll();
   }
 
-  #disturb(kind: NetworkFaultKind, member: SimMember, ms: number, random: Random): void {
+  #disruptNetwork(kind: NetworkFaultKind, member: SimMember, ms: number, random: Random): void {
     const { members, scheduler, network, parameters } = this.#world;
     if (members.length < 2) return;
     const links = members.flatMap(({ node: from }) => members.map(({ node: to }) => [from, to] as const));
-    const whole = links.filter(([from, to]) => !network.wire.isCut(from, to));
+    const intact = links.filter(([from, to]) => !network.wire.isPartitioned(from, to));
     const shapes = new NetworkFaults(
-      { ...this.#world.surroundings('network faults'), random },
+      { ...this.#world.runtimeFor('network faults'), random },
       network,
       members.map(({ node }) => node),
     );
     switch (kind) {
       case 'halves':
-        shapes.halves();
+        shapes.splitInTwo();
         break;
       case 'isolate':
         shapes.isolate(member.node);
@@ -378,11 +381,11 @@ export class Inflictor {
         shapes.randomGraph(nextInt(random, 100, 700));
         break;
       case 'swizzle':
-        this.#cutsUntil = Math.max(this.#cutsUntil, scheduler.now + ms);
+        this.#partitioningUntil = Math.max(this.#partitioningUntil, scheduler.now + ms);
         shapes.swizzle(member.node, Math.min(ms, parameters.durationMs - scheduler.now));
         return;
       case 'clog':
-        shapes.clog(ms);
+        shapes.stall(ms);
         return;
       case 'refuse':
         network.refuse(member.node, true);
@@ -391,9 +394,9 @@ export class Inflictor {
         });
         return;
     }
-    const cut = whole.filter(([from, to]) => network.wire.isCut(from, to));
+    const broken = intact.filter(([from, to]) => network.wire.isPartitioned(from, to));
     scheduler.after(ms, () => {
-      for (const [from, to] of cut) network.mend(from, to);
+      for (const [from, to] of broken) network.healLink(from, to);
     });
   }
 }

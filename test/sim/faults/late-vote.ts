@@ -9,7 +9,7 @@ import type { World } from '../world.js';
 /** The number of extra entries that only the isolated member has. */
 const ENTRIES = 40;
 /** Each step waits for at most this many maximum election timeouts. */
-const PATIENCE_ELECTIONS = 3;
+const MAX_WAIT_ELECTIONS = 3;
 
 /**
  * Delivers a vote request late to a member that was isolated with unreplicated entries. The stream with the request
@@ -35,18 +35,19 @@ export class LateVote {
       note: 'an operator',
     } as const;
     for (let sent = 0; sent < ENTRIES; sent++) world.clients.operate(idle, node);
-    let handedOver = false;
-    world.snares.lay('late vote', (effect, { process, context: { raft, leadership } }) => {
+    let transferRequested = false;
+    world.effectTriggers.set('late vote', (effect, { process, context: { raft, leadership } }) => {
       if (process.member.node === node) {
         if (effect.type !== 'stage' || effect.chunk.total === undefined) return false;
-        if (this.#asked !== undefined && isReplaced(raft, effect.chunk.meta, this.#asked)) this.#meet(this.#asked);
+        if (this.#asked !== undefined && isReplaced(raft, effect.chunk.meta, this.#asked))
+          this.#deliverDuringInstall(this.#asked);
         return true;
       }
       if (effect.type === 'send' && effect.message.type === 'vote' && effect.message.to.node === node) {
-        if (handedOver) this.#asked = effect.message;
-      } else if (!handedOver && leadership?.ready !== undefined && raft.hard.term > term) {
+        if (transferRequested) this.#asked = effect.message;
+      } else if (!transferRequested && leadership?.ready !== undefined && raft.hard.term > term) {
         // The member would reject the first new leader, whose log ended in the same term. It can vote for the next.
-        handedOver = true;
+        transferRequested = true;
         const next = world.members.find((each) => each !== member && each.node !== process.member.node);
         if (next !== undefined)
           world.clients.operate({ type: 'transferLeadership', to: next.node }, process.member.node);
@@ -61,26 +62,26 @@ export class LateVote {
   }
 
   /** Stalls the write of the last snapshot chunk, and delivers the vote request once the member knows no leader. */
-  #meet(vote: Vote): void {
-    const { members, moments, network, scheduler, coverage, parameters } = this.#world;
+  #deliverDuringInstall(vote: Vote): void {
+    const { members, stepTriggers, network, scheduler, coverage, parameters } = this.#world;
     const { node, disk } = this.#member;
-    const patienceMs = PATIENCE_ELECTIONS * parameters.replica.electionMaxMs;
+    const maxWaitMs = MAX_WAIT_ELECTIONS * parameters.replica.electionMaxMs;
     const others = members.filter((each) => each !== this.#member).map((each) => each.node);
     disk.stall();
-    for (const other of others) network.cut(other, node);
+    for (const other of others) network.partition(other, node);
     const end = (): void => {
       disk.resume();
-      for (const other of others) network.mend(other, node);
+      for (const other of others) network.healLink(other, node);
     };
-    scheduler.after(patienceMs, end);
-    moments.when(
-      patienceMs,
+    scheduler.after(maxWaitMs, end);
+    stepTriggers.when(
+      maxWaitMs,
       ({ process, context }) => process.member.node === node && context.raft.leader === undefined,
       () => {
         coverage.count('vote asked for late');
         network.deliverLate(vote);
-        moments.when(
-          patienceMs,
+        stepTriggers.when(
+          maxWaitMs,
           ({ process, effects }) => process.member.node === node && effects.some(({ type }) => type === 'persist'),
           end,
         );

@@ -2,7 +2,7 @@
 import { sameMember } from '../../../src/raft/member.js';
 import type { Configuration } from '../../../src/raft/types.js';
 import { membershipOf } from '../../../src/raft/view.js';
-import { maySpare, names } from '../membership.js';
+import { canLoseDisk, listsMember } from '../membership.js';
 import type { Step } from '../observation.js';
 import type { World } from '../world.js';
 
@@ -14,31 +14,31 @@ const LATE_PART = 0.4;
  * member, and then the leader is lost. The longest log is now on a member that the other voter has never heard of.
  */
 export function leaveToNewcomer(world: World): void {
-  const { members, network, snares, moments, coverage, clients, parameters } = world;
-  const behind = members.find((each) => each !== world.leader() && maySpare(members, each));
-  const spare = members.find((each) => !each.forms && each.isNew);
+  const { members, network, effectTriggers, stepTriggers, coverage, clients, parameters } = world;
+  const behind = members.find((each) => each !== world.leader() && canLoseDisk(members, each));
+  const spare = members.find((each) => !each.mayBootstrap && each.isNew);
   if (behind?.replica === undefined || spare === undefined) return;
   const known = membershipOf(behind.replica.context.raft).configuration;
   clients.admit(spare.node);
-  for (const other of members) if (other !== behind) network.cut(other.node, behind.node);
-  snares.lay('newcomer', (effect, step) => {
+  for (const other of members) if (other !== behind) network.partition(other.node, behind.node);
+  effectTriggers.set('newcomer', (effect, step) => {
     const next = changeIn(effect, step);
-    const newcomer = next?.outgoing.length === 0 ? next.voters.find((voter) => !names(known, voter)) : undefined;
+    const newcomer = next?.outgoing.length === 0 ? next.voters.find((voter) => !listsMember(known, voter)) : undefined;
     const leader = members.find(({ process }) => process === step.process);
     if (newcomer === undefined || leader === undefined) return false;
     const { index } = membershipOf(step.context.raft);
     const others = members.filter(({ node }) => node !== leader.node && node !== newcomer.node);
-    for (const { node } of others) network.cut(leader.node, node);
-    moments.when(
+    for (const { node } of others) network.partition(leader.node, node);
+    stepTriggers.when(
       parameters.replica.electionMinMs,
       ({ process, context }) => sameMember(process.member, newcomer) && membershipOf(context.raft).index >= index,
       () => {
-        if (!maySpare(members, leader)) return;
+        if (!canLoseDisk(members, leader)) return;
         coverage.count('longest log with a newcomer');
         // Messages that are queued on the broken links must not arrive when the links are restored.
         network.sever(leader.node);
-        leader.kill({ lose: 'unsynced', underWay: 'lost' });
-        world.lost = leader;
+        leader.kill({ lose: 'unsynced', inFlight: 'lost' });
+        world.lostLeader = leader;
       },
     );
     return true;
@@ -50,16 +50,17 @@ export function leaveToNewcomer(world: World): void {
  * a pre-vote request. The longest log may now be on the member that it had already removed.
  */
 export function stallWithinRemoval(world: World): void {
-  const { members, network, snares, moments, scheduler, coverage, parameters } = world;
+  const { members, network, effectTriggers, stepTriggers, scheduler, coverage, parameters } = world;
   const { electionMinMs, electionMaxMs, heartbeatMs } = parameters.replica;
-  snares.lay('removal', (effect, step) => {
+  effectTriggers.set('removal', (effect, step) => {
     const joint = changeIn(effect, step);
     const leader = members.find(({ process }) => process === step.process);
     if (joint === undefined || leader === undefined || joint.outgoing.length <= joint.voters.length) return false;
-    for (const other of members) if (other !== leader) network.clog(other.node, leader.node, LATE_PART * electionMinMs);
+    for (const other of members)
+      if (other !== leader) network.stall(other.node, leader.node, LATE_PART * electionMinMs);
     const { index } = membershipOf(step.context.raft);
     const when = (test: (next: Step) => boolean, act: () => void): void => {
-      moments.when(2 * electionMaxMs, (next) => next.process === step.process && test(next), act);
+      stepTriggers.when(2 * electionMaxMs, (next) => next.process === step.process && test(next), act);
     };
     when(
       ({ context }) => context.raft.persistence.stable >= index,
@@ -77,7 +78,7 @@ export function stallWithinRemoval(world: World): void {
         scheduler.after(heartbeatMs, () => {
           if (world.healed) return;
           coverage.count('power lost within a removal');
-          leader.kill({ lose: 'unsynced', underWay: 'lost' });
+          leader.kill({ lose: 'unsynced', inFlight: 'lost' });
           leader.disk.resume();
           world.startLater(leader, heartbeatMs);
         });

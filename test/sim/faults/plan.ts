@@ -14,7 +14,7 @@ export interface PlannedFault {
   readonly kind: FaultKind;
   /** The duration in true time. */
   readonly ms: number;
-  readonly chance: readonly number[];
+  readonly draws: readonly number[];
 }
 
 /** Returns the repeated faults of a run, followed by those that occur at most once. */
@@ -26,7 +26,7 @@ export function planFaults(parameters: Parameters): readonly PlannedFault[] {
     if (!chance(random, perMille)) continue;
     const at = replica.electionMaxMs + between(random, 0, part * durationMs);
     const ms = skewed(random, replica.heartbeatMs, replica.electionMaxMs);
-    plan.push({ number: plan.length + 1, at, kind, ms, chance: [nextUint32(random)] });
+    plan.push({ number: plan.length + 1, at, kind, ms, draws: [nextUint32(random)] });
   }
   return plan;
 }
@@ -46,7 +46,7 @@ function planRepeated(parameters: Parameters): PlannedFault[] {
       at,
       kind,
       ms,
-      chance: [nextUint32(random), nextUint32(random), nextUint32(random), nextInt(random, 0, 999)],
+      draws: [nextUint32(random), nextUint32(random), nextUint32(random), nextInt(random, 0, 999)],
     });
   }
 }

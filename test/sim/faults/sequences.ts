@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/base/ids.js';
 import type { Random } from '../../../src/base/random.js';
 import { lastIndexOf } from '../../../src/raft/log.js';
 import type { SimMember } from '../member.js';
-import { maySpare } from '../membership.js';
+import { canLoseDisk } from '../membership.js';
 import type { Step } from '../observation.js';
 import { between, pick } from '../random.js';
 import type { World } from '../world.js';
@@ -18,10 +18,10 @@ const STALL_TTLS = [0.9, 1.3] as const;
 /** A leader that cannot send still receives for this fraction of the minimum election timeout. */
 const DEAF_PART = 0.8;
 /** A step waits for at most this many maximum election timeouts. */
-const PATIENCE_ELECTIONS = 4;
+const MAX_WAIT_ELECTIONS = 4;
 
 /** Starts a multi-step fault. `member` is a randomly drawn target, which some kinds use. */
-export function inflictSequence(
+export function injectSequence(
   world: World,
   kind: SequenceFaultKind,
   member: SimMember,
@@ -33,7 +33,7 @@ export function inflictSequence(
       outage(world, ms);
       return;
     case 'transfer cut short':
-      cutTransferShort(world, random);
+      interruptTransfer(world, random);
       return;
     case 'leaders in turn':
       isolateInTurn(world);
@@ -82,7 +82,7 @@ function expireLate(world: World): void {
 /** All machines lose power together and restart together, so the timers of all processes start at the same time. */
 function outage({ members, scheduler, coverage }: World, ms: number): void {
   coverage.count('outage');
-  for (const each of members) each.kill({ lose: 'unsynced', underWay: 'lost' });
+  for (const each of members) each.kill({ lose: 'unsynced', inFlight: 'lost' });
   scheduler.after(ms, () => {
     for (const each of members) if (!each.gone) each.start();
   });
@@ -92,14 +92,14 @@ function outage({ members, scheduler, coverage }: World, ms: number): void {
  * The target of a leadership transfer is killed before it receives TimeoutNow. No other member has a reason to
  * campaign, so the leader itself must abandon the transfer.
  */
-function cutTransferShort(world: World, random: Random): void {
-  const { members, moments, clients, coverage, parameters } = world;
+function interruptTransfer(world: World, random: Random): void {
+  const { members, stepTriggers, clients, coverage, parameters } = world;
   const leader = world.leader();
   const others = members.filter((each) => each !== leader && each.process !== undefined);
   if (leader === undefined || others.length === 0) return;
   const target = pick(random, others);
-  moments.when(
-    patienceOf(world),
+  stepTriggers.when(
+    maxWaitOf(world),
     ({ effects }) =>
       effects.some(
         (effect) =>
@@ -107,7 +107,7 @@ function cutTransferShort(world: World, random: Random): void {
       ),
     () => {
       coverage.count('hand-over cut short');
-      target.kill({ lose: 'none', underWay: 'kept' });
+      target.kill({ lose: 'none', inFlight: 'kept' });
       world.startLater(target, between(random, 1, parameters.replica.heartbeatMs));
     },
   );
@@ -119,36 +119,36 @@ function cutTransferShort(world: World, random: Random): void {
  * the first is reconnected. The first leader's log may then be the longer one, although it ends in an older term.
  */
 function isolateInTurn(world: World): void {
-  const { moments, scheduler, coverage, parameters } = world;
+  const { stepTriggers, scheduler, coverage, parameters } = world;
   const first = world.leader();
   if (first === undefined || world.members.length < 3) return;
   coverage.count('leader isolated in turn');
   const { electionMinMs } = parameters.replica;
-  const mends = [cutLinks(world, first.node, 'from')];
-  let mend: (() => void) | undefined = () => {
-    for (const each of mends) each();
+  const reconnects = [breakLinks(world, first.node, 'from')];
+  let reconnect: (() => void) | undefined = () => {
+    for (const each of reconnects) each();
   };
   // Isolate the leader fully before the election starts, so that the winner does not truncate its log.
   scheduler.after(DEAF_PART * electionMinMs, () => {
-    if (mend !== undefined) mends.push(cutLinks(world, first.node, 'both'));
+    if (reconnect !== undefined) reconnects.push(breakLinks(world, first.node, 'both'));
   });
   const giveBack = (): void => {
-    mend?.();
-    mend = undefined;
+    reconnect?.();
+    reconnect = undefined;
   };
-  scheduler.after(patienceOf(world), giveBack);
+  scheduler.after(maxWaitOf(world), giveBack);
   let second: NodeId | undefined;
-  moments.when(
-    patienceOf(world),
+  stepTriggers.when(
+    maxWaitOf(world),
     (step) => {
       second = serves(step) && step.process.member.node !== first.node ? step.process.member.node : undefined;
       return second !== undefined;
     },
     () => {
-      if (mend === undefined || second === undefined) return;
+      if (reconnect === undefined || second === undefined) return;
       coverage.count('second leader isolated in turn');
       giveBack();
-      scheduler.after(patienceOf(world), cutLinks(world, second, 'both'));
+      scheduler.after(maxWaitOf(world), breakLinks(world, second, 'both'));
     },
   );
 }
@@ -158,13 +158,13 @@ function isolateInTurn(world: World): void {
  * the leader learns the outcome, so the leader starts a second transfer.
  */
 function stallAtInstall(world: World, member: SimMember, random: Random): void {
-  const { moments, coverage, network, parameters } = world;
+  const { stepTriggers, coverage, network, parameters } = world;
   const { electionMinMs, electionMaxMs } = parameters.replica;
   if (member === world.leader() || !member.up) return;
-  member.kill({ lose: 'none', underWay: 'lost' });
+  member.kill({ lose: 'none', inFlight: 'lost' });
   world.startLater(member, between(random, electionMinMs / 4, electionMinMs));
-  moments.when(
-    patienceOf(world),
+  stepTriggers.when(
+    maxWaitOf(world),
     ({ process, effects }) =>
       process.member.node === member.node &&
       effects.some((effect) => effect.type === 'persist' && effect.write.install !== undefined),
@@ -182,35 +182,35 @@ function stallAtInstall(world: World, member: SimMember, random: Random): void {
  * of entries that it already has, and its disk resumes.
  */
 function transferBehindStall(world: World, member: SimMember): void {
-  const { moments, scheduler, coverage, network } = world;
+  const { stepTriggers, scheduler, coverage, network } = world;
   const leader = world.leader();
   if (leader === undefined || member === leader || !member.up) return;
   const { node } = member;
-  const patienceMs = patienceOf(world);
-  const resume = stall(world, member, patienceMs);
-  moments.when(
-    patienceOf(world),
+  const maxWaitMs = maxWaitOf(world);
+  const resume = stall(world, member, maxWaitMs);
+  stepTriggers.when(
+    maxWaitOf(world),
     ({ process, events }) =>
       process.member.node === node &&
       events.some(
         (event) => event.type === 'message' && event.message.type === 'append' && event.message.entries.length > 0,
       ),
     () => {
-      const mend = cutLinks(world, leader.node, 'from', node);
-      scheduler.after(patienceMs, mend);
-      moments.when(
-        patienceOf(world),
+      const reconnect = breakLinks(world, leader.node, 'from', node);
+      scheduler.after(maxWaitMs, reconnect);
+      stepTriggers.when(
+        maxWaitOf(world),
         ({ context: { raft } }) => {
           if (raft.role.type !== 'leader') return false;
           const peer = [...raft.role.peers.values()].find((each) => each.member.node === node);
-          return peer !== undefined && peer.match < raft.log.anchor.index;
+          return peer !== undefined && peer.match < raft.log.compactionPoint.index;
         },
         () => {
           coverage.count('severed behind a stall');
           network.sever(node);
-          mend();
-          moments.when(
-            patienceOf(world),
+          reconnect();
+          stepTriggers.when(
+            maxWaitOf(world),
             ({ process, events }) => process.member.node === node && events.some(({ type }) => type === 'chunk'),
             () => {
               coverage.count('snapshot met a stalled write');
@@ -242,25 +242,25 @@ function stallFollowers(world: World, random: Random): void {
  * rejected pre-vote.
  */
 function splitTermAndLog(world: World, target: SimMember): void {
-  const { members, moments, network, clients, coverage } = world;
+  const { members, stepTriggers, network, clients, coverage } = world;
   const leader = world.leader();
-  if (leader === undefined || leader === target || !maySpare(members, leader)) return;
+  if (leader === undefined || leader === target || !canLoseDisk(members, leader)) return;
   let end = 0;
   const campaigns = ({ process, context: { raft } }: Step): boolean => {
     end = lastIndexOf(raft.log);
     return process === target.process && raft.role.type === 'candidate';
   };
-  moments.when(patienceOf(world), campaigns, () => {
-    cutLinks(world, target.node, 'both');
-    moments.when(
-      patienceOf(world),
+  stepTriggers.when(maxWaitOf(world), campaigns, () => {
+    breakLinks(world, target.node, 'both');
+    stepTriggers.when(
+      maxWaitOf(world),
       ({ process, context }) => process === leader.process && context.applied > end,
       () => {
-        if (!maySpare(members, leader)) return;
+        if (!canLoseDisk(members, leader)) return;
         coverage.count('greater term with the shorter log');
         network.sever(target.node);
-        leader.kill({ lose: 'none', underWay: 'lost' });
-        world.lost = leader;
+        leader.kill({ lose: 'none', inFlight: 'lost' });
+        world.lostLeader = leader;
       },
     );
   });
@@ -280,9 +280,9 @@ function transferBeforeEnd(world: World): void {
 
 /** Like {@link stallAtInstall}, but earlier. The next transfer's chunks could reach the disk before the install. */
 function stallBeforeSwitch(world: World): void {
-  const { members, moments, network, coverage, parameters } = world;
+  const { members, stepTriggers, network, coverage, parameters } = world;
   for (const member of members) {
-    moments.when(
+    stepTriggers.when(
       Infinity,
       ({ process, context }) => context.raft.persistence.install !== undefined && process === member.process,
       () => {
@@ -299,17 +299,17 @@ function stallBeforeSwitch(world: World): void {
  * them, so replicating them to a majority must not commit them (Raft paper, figure 8).
  */
 function silenceSecondLeader(world: World): void {
-  const { members, snares, scheduler, coverage } = world;
+  const { members, effectTriggers, scheduler, coverage } = world;
   const first = world.leader();
   if (first === undefined || members.length < 3) return;
-  const mend = cutLinks(world, first.node, 'from');
-  scheduler.after(patienceOf(world), mend);
+  const reconnect = breakLinks(world, first.node, 'from');
+  scheduler.after(maxWaitOf(world), reconnect);
   shortenAppends(world);
-  snares.lay('second leader', (_effect, { process: { member }, context }) => {
+  effectTriggers.set('second leader', (_effect, { process: { member }, context }) => {
     if (context.raft.role.type !== 'leader' || member.node === first.node) return false;
     coverage.count('second leader unheard');
-    mend();
-    scheduler.after(patienceOf(world), cutLinks(world, member.node, 'both'));
+    reconnect();
+    scheduler.after(maxWaitOf(world), breakLinks(world, member.node, 'both'));
     return true;
   });
 }
@@ -319,14 +319,14 @@ function silenceSecondLeader(world: World): void {
  * leader to send fewer entries than it has. The production leader's first matching append always resolves every
  * conflict, which would hide how a follower handles an append that does not.
  */
-export function shortenAppends({ members, network, snares, scheduler, coverage }: World): void {
-  snares.lay('short appends', (effect) => {
+export function shortenAppends({ members, network, effectTriggers, scheduler, coverage }: World): void {
+  effectTriggers.set('short appends', (effect) => {
     if (effect.type !== 'send' || effect.message.type !== 'append') return false;
     const { message } = effect;
     const { from, to, prev, term } = message;
     const entries = message.entries.filter((entry) => entry.term < term);
     if (prev.term === term || entries.length === message.entries.length) return false;
-    if (network.wire.isCut(from.node, to.node)) {
+    if (network.wire.isPartitioned(from.node, to.node)) {
       // Otherwise the complete append would be queued on that link and arrive first.
       scheduler.soon(() => {
         network.sever(to.node);
@@ -354,20 +354,20 @@ function stall({ scheduler }: World, { disk }: SimMember, ms: number): () => voi
  * Breaks the working links from `node`, or in both directions, to the member `to` or else to all members. Returns a
  * function that restores those links.
  */
-function cutLinks({ members, network }: World, node: NodeId, ways: 'from' | 'both', to?: NodeId): () => void {
-  const cut = members
+function breakLinks({ members, network }: World, node: NodeId, ways: 'from' | 'both', to?: NodeId): () => void {
+  const broken = members
     .filter((other) => other.node !== node && (to === undefined || other.node === to))
     .flatMap((other) => [[node, other.node] as const, [other.node, node] as const])
-    .filter(([from, end]) => (ways === 'both' || from === node) && !network.wire.isCut(from, end));
-  for (const [from, end] of cut) network.cut(from, end);
+    .filter(([from, end]) => (ways === 'both' || from === node) && !network.wire.isPartitioned(from, end));
+  for (const [from, end] of broken) network.partition(from, end);
   return () => {
-    for (const [from, end] of cut) network.mend(from, end);
+    for (const [from, end] of broken) network.healLink(from, end);
   };
 }
 
 /** The true time for which a step waits at most. */
-function patienceOf({ parameters }: World): number {
-  return PATIENCE_ELECTIONS * parameters.replica.electionMaxMs;
+function maxWaitOf({ parameters }: World): number {
+  return MAX_WAIT_ELECTIONS * parameters.replica.electionMaxMs;
 }
 
 function serves({ context }: Step): boolean {

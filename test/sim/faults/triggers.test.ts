@@ -1,26 +1,26 @@
 import { expect, it } from 'vitest';
 import type { Step } from '../observation.js';
 import { Scheduler } from '../scheduler.js';
-import { Moments } from './triggers.js';
+import { StepTriggers } from './triggers.js';
 
 const step = (at: number): Step => ({ at }) as Step;
 
 it('meets the first step that passes, once, and nothing that comes too late', () => {
   const scheduler = new Scheduler();
-  const moments = new Moments(scheduler);
+  const stepTriggers = new StepTriggers(scheduler);
   const met: string[] = [];
-  moments.when(
+  stepTriggers.when(
     10,
     ({ at }) => at >= 5,
     () => met.push('five'),
   );
-  moments.when(
+  stepTriggers.when(
     10,
     ({ at }) => at >= 20,
     () => met.push('late'),
   );
   for (const at of [1, 5, 6, 20]) {
-    moments.stepped(step(at));
+    stepTriggers.stepped(step(at));
     while (scheduler.runNext(at));
     if (at === 1) expect(met).toEqual([]);
   }

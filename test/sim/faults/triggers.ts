@@ -8,7 +8,7 @@ interface Awaited {
 }
 
 /** Lets a fault wait for a particular step of a member instead of starting at a fixed time. Each run has one. */
-export class Moments {
+export class StepTriggers {
   readonly #scheduler: Scheduler;
   readonly #awaited = new Set<Awaited>();
 
@@ -33,11 +33,11 @@ export class Moments {
   stepped(step: Step): void {
     for (const awaited of this.#awaited) {
       if (step.at > awaited.until) this.#awaited.delete(awaited);
-      else if (awaited.test(step)) this.#meet(awaited);
+      else if (awaited.test(step)) this.#fire(awaited);
     }
   }
 
-  #meet(awaited: Awaited): void {
+  #fire(awaited: Awaited): void {
     this.#awaited.delete(awaited);
     this.#scheduler.soon(awaited.act);
   }

@@ -1,7 +1,7 @@
-import type { Switch } from './mutant.js';
+import type { Mutant } from './mutant.js';
 
 /** Mutants of the bootstrap, of token assignment and of the initialisation of a data directory. */
-export const FORMING_SWITCHES: readonly Switch[] = [
+export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'everybody-writes-genesis',
     area: 'forming',
@@ -15,8 +15,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     name: 'formed-without-all',
     area: 'forming',
     file: 'src/bootstrap/machine.ts',
-    text: 'answers.length === peers.length && answers.every(',
-    replacement: 'answers.every(',
+    text: 'responses.length === peers.length && responses.every(',
+    replacement: 'responses.every(',
     rule: 'A cluster bootstraps only when all initial members have responded.',
     source: 'docs/internals/leases.md',
     quick: true,
@@ -52,8 +52,8 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     name: 'clocks-apart-accepted',
     area: 'forming',
     file: 'src/bootstrap/machine.ts',
-    text: "apartMs > MAX_FORMING_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs) : clockFault(clock, options.floor);",
-    replacement: "apartMs < 0 ? clocksApart('two members', apartMs) : clockFault(clock, options.floor);",
+    text: "apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs) : clockProblem(clock, options.floor);",
+    replacement: "apartMs < 0 ? clocksApart('two members', apartMs) : clockProblem(clock, options.floor);",
     rule: 'A bootstrap fails if the wall clocks of two members are too far apart.',
     source: 'docs/internals/leases.md',
     code: 'FORM',
@@ -80,9 +80,16 @@ export const FORMING_SWITCHES: readonly Switch[] = [
     name: 'identity-before-the-mark',
     area: 'forming',
     file: 'src/storage/initialize.ts',
-    text: '  const anchor = anchorOf(genesis);\n  await createMark(',
-    replacement:
-      "  await replaceFile(\n    files,\n    path,\n    IDENTITY_FILE,\n    encodeIdentity({ type: 'member', cluster, node, directory, incarnation }),\n  );\n  const anchor = anchorOf(genesis);\n  await createMark(",
+    text: `  const compactionPoint = initialCompactionPoint(genesis);
+  await createMark(`,
+    replacement: `  await replaceFile(
+    files,
+    path,
+    IDENTITY_FILE,
+    encodeIdentity({ type: 'member', cluster, node, directory, incarnation }),
+  );
+  const compactionPoint = initialCompactionPoint(genesis);
+  await createMark(`,
     rule: 'The IDENTITY file is updated last, so a partly initialised directory still counts as new.',
     source: 'docs/internals/storage.md',
   },

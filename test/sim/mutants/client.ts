@@ -1,7 +1,7 @@
-import type { Switch } from './mutant.js';
+import type { Mutant } from './mutant.js';
 
 /** Mutants of the client: deadlines, clocks, lease handles and acquire attempts. */
-export const CLIENT_SWITCHES: readonly Switch[] = [
+export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'deadline-from-receipt',
     area: 'client',
@@ -26,8 +26,8 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     name: 'renewal-counts-from-answer',
     area: 'client',
     file: 'src/client/lease/renewer.ts',
-    text: "this.#input(kept, { type: 'renewed', sentAt: reply.sentAt, now }, now);",
-    replacement: "this.#input(kept, { type: 'renewed', sentAt: now, now }, now);",
+    text: "this.#input(tracked, { type: 'renewed', sentAt: reply.sentAt, now }, now);",
+    replacement: "this.#input(tracked, { type: 'renewed', sentAt: now, now }, now);",
     rule: 'The deadline of a renewal counts from when its call was sent.',
     source: 'docs/client.md',
   },
@@ -98,7 +98,9 @@ export const CLIENT_SWITCHES: readonly Switch[] = [
     name: 'released-lease-renewed',
     area: 'client',
     file: 'src/client/lease/renewer.ts',
-    text: "      case 'released':\n        this.#forget(kept);\n        return;",
+    text: `      case 'released':
+        this.#forget(tracked);
+        return;`,
     replacement: "      case 'released':\n        return;",
     rule: 'The client stops renewing a lease that it has released.',
     source: 'docs/client.md',

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
 import { root } from '../runner/bundle.js';
-import { applyPatch, type Patch, PatchMisfit } from '../runner/patch.js';
+import { applyPatch, type Patch, PatchMismatch } from '../runner/patch.js';
 
 /** Diagnostics about unused code are ignored, because a mutant may remove the only use of a name. */
 const UNUSED = new Set([6133, 6192, 6196, 6198, 2578]);
@@ -12,7 +12,7 @@ const UNUSED = new Set([6133, 6192, 6196, 6198, 2578]);
  * Returns the compile errors of the production code under each set of patches. Building one program takes half a
  * second, so sets that do not overlap are checked together. Throws if a patch does not match the unpatched source.
  */
-export function compileFaults(sets: readonly (readonly Patch[])[]): readonly string[] {
+export function compileErrors(sets: readonly (readonly Patch[])[]): readonly string[] {
   const found: string[] = [];
   const parsed = new Map<string, ts.SourceFile | undefined>();
   let left = sets;
@@ -24,11 +24,11 @@ export function compileFaults(sets: readonly (readonly Patch[])[]): readonly str
       try {
         for (const [path, text] of withPatches(patched, set)) patched.set(path, text);
       } catch (error) {
-        if (!(error instanceof PatchMisfit) || alone.size === 0) throw error;
+        if (!(error instanceof PatchMismatch) || alone.size === 0) throw error;
         later.push(set);
       }
     }
-    found.push(...faultsOf(patched, parsed));
+    found.push(...errorsOf(patched, parsed));
     left = later;
   }
   return found;
@@ -45,7 +45,7 @@ function withPatches(before: ReadonlyMap<string, string>, set: readonly Patch[])
 }
 
 /** Type-checks the patched files. `parsed` caches the unpatched source files across programs. */
-function faultsOf(
+function errorsOf(
   patched: ReadonlyMap<string, string>,
   parsed: Map<string, ts.SourceFile | undefined>,
 ): readonly string[] {
@@ -64,9 +64,9 @@ function faultsOf(
     return parsed.get(path);
   };
   const program = ts.createProgram([...patched.keys()], { ...options, composite: false, noEmit: true }, host);
-  const faults = [...patched.keys()].flatMap((path) => {
+  const diagnostics = [...patched.keys()].flatMap((path) => {
     const file = program.getSourceFile(path);
     return [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)];
   });
-  return faults.filter(({ code }) => !UNUSED.has(code)).map((fault) => ts.formatDiagnostic(fault, host));
+  return diagnostics.filter(({ code }) => !UNUSED.has(code)).map((diagnostic) => ts.formatDiagnostic(diagnostic, host));
 }

@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import type { RunResult } from '../result.js';
 import { root } from '../runner/bundle.js';
 import { patchedFunction } from '../runner/patch.js';
-import type { Judges } from '../runner/worker.js';
-import { patchesOf, type Switch } from './mutant.js';
+import type { CheckerSet } from '../runner/worker.js';
+import { patchesOf, type Mutant } from './mutant.js';
 
 /** These codes mean that the run itself failed, not that it found a violation. They kill no mutant. */
-const NO_CATCH = ['HUNG', 'DIED', 'BROKEN'];
+const NOT_A_KILL = ['HUNG', 'DIED', 'BROKEN'];
 
 /** The stack frames of `src/base/assert.ts`. They are matched by name, because a mutant's bundle has no source map. */
 const ASSERTING = ['assert', 'unreachable', 'AssertionFailed'];
 
 /** Returns the names of the functions that a mutant changes, as stack traces show them. */
-export function patchedFunctions(each: Switch): ReadonlySet<string> {
+export function patchedFunctions(each: Mutant): ReadonlySet<string> {
   const names = patchesOf(each).map((patch) => patchedFunction(readFileSync(join(root, patch.file), 'utf8'), patch));
   return new Set(names.filter((name) => name !== undefined));
 }
@@ -25,9 +25,9 @@ export function patchedFunctions(each: Switch): ReadonlySet<string> {
  * mistake would not have a contradicting assertion right beside it. Other exceptions do not count, because a checker
  * may have thrown them.
  */
-export function catchOf(result: RunResult, patched: ReadonlySet<string>, judges: Judges): string | undefined {
+export function killedBy(result: RunResult, patched: ReadonlySet<string>, judges: CheckerSet): string | undefined {
   const { failure } = result;
-  if (failure === undefined || NO_CATCH.includes(failure.code)) return undefined;
+  if (failure === undefined || NOT_A_KILL.includes(failure.code)) return undefined;
   if (judges === 'relation') return failure.by === 'relation' ? `relation ${failure.code}` : undefined;
   if (failure.by === 'check' && failure.code === 'NOCRASH') return undefined;
   if (failure.by !== 'assertion') return failure.by === 'check' ? failure.code : `relation ${failure.code}`;

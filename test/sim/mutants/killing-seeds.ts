@@ -5,18 +5,18 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../runner/bundle.js';
-import { SWITCHES } from './mutants.js';
+import { MUTANTS } from './mutants.js';
 
 const FILE = join(root, 'test/sim/mutants/killing-seeds.json');
 
 /** Returns the killing seeds by mutant name. */
-export function readWitnesses(): ReadonlyMap<string, number> {
+export function readKillingSeeds(): ReadonlyMap<string, number> {
   return new Map(Object.entries(JSON.parse(readFileSync(FILE, 'utf8')) as Record<string, number>));
 }
 
 /** Stores `seed` for the mutant `name`, and drops the seeds of mutants that no longer exist. */
-export function recordWitness(name: string, seed: number): void {
-  const seeds = new Map(readWitnesses()).set(name, seed);
-  const ordered = Object.fromEntries(SWITCHES.map((each) => [each.name, seeds.get(each.name)]));
+export function recordKillingSeed(name: string, seed: number): void {
+  const seeds = new Map(readKillingSeeds()).set(name, seed);
+  const ordered = Object.fromEntries(MUTANTS.map((each) => [each.name, seeds.get(each.name)]));
   writeFileSync(FILE, `${JSON.stringify(ordered, undefined, 2)}\n`);
 }

@@ -1,7 +1,7 @@
-import type { Switch } from './mutant.js';
+import type { Mutant } from './mutant.js';
 
 /** Mutants of the lease state machine, the leader's lease clock and the calls that a leader serves. */
-export const LEASE_SWITCHES: readonly Switch[] = [
+export const LEASE_MUTANTS: readonly Mutant[] = [
   // Forwarded calls and commands from another term.
   {
     name: 'call-for-another-leadership-served',
@@ -16,8 +16,10 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'expire-of-another-term',
     area: 'lease',
     file: 'src/lease/release.ts',
-    text: "CommandOf<'expire'>, term: number, doing: Doing): void {\n  if (command.term !== term) return;",
-    replacement: "CommandOf<'expire'>, term: number, doing: Doing): void {\n  if (term < 0) return;",
+    text: `CommandOf<'expire'>, term: number, effects: ApplyEffects): void {
+  if (command.term !== term) return;`,
+    replacement: `CommandOf<'expire'>, term: number, effects: ApplyEffects): void {
+  if (term < 0) return;`,
     rule: 'An Expire has no effect if it is logged in a different term than it was proposed in.',
     source: 'scenario L1',
   },
@@ -45,8 +47,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'round-taken-as-confirmed',
     area: 'lease',
     file: 'src/raft/read-index.ts',
-    text: 'voter === raft.key ? rounds.issued : (leading.peers.get(voter)?.round ?? 0),',
-    replacement: 'leading.peers.has(voter) || voter === raft.key ? rounds.issued : 0,',
+    text: 'voter === raft.key ? rounds.issued : (leader.peers.get(voter)?.round ?? 0),',
+    replacement: 'leader.peers.has(voter) || voter === raft.key ? rounds.issued : 0,',
     rule: 'A ReadIndex round needs responses from a quorum.',
     source: 'Raft thesis §6.4',
   },
@@ -54,8 +56,10 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'renewal-does-not-move-the-clock',
     area: 'lease',
     file: 'src/replica/expiry/renewal.ts',
-    text: '  renewTimed(timed, arrivedAt);\n',
-    replacement: '  if (arrivedAt < 0) renewTimed(timed, arrivedAt);\n',
+    text: `  renewTimer(timer, arrivedAt);
+`,
+    replacement: `  if (arrivedAt < 0) renewTimer(timer, arrivedAt);
+`,
     rule: 'A renewal restarts the TTL from the time of its arrival.',
     source: 'docs/internals/leases.md',
     quick: true,
@@ -64,13 +68,13 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'repeated-grant-is-no-renewal',
     area: 'lease',
     file: 'src/replica/expiry/renewal.ts',
-    text: `    renewOne(context, leadership, timed, arrivedAt, () => {
+    text: `    renewOne(context, leadership, timer, arrivedAt, () => {
       unlessExpiring(leadership, [lease], resume);
     });
   }
 }`,
     replacement: `    if (arrivedAt < 0) {
-      renewOne(context, leadership, timed, arrivedAt, resume);
+      renewOne(context, leadership, timer, arrivedAt, resume);
     }
     unlessExpiring(leadership, [lease], resume);
   }
@@ -82,12 +86,12 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'repeated-grant-without-void',
     area: 'lease',
     file: 'src/replica/expiry/renewal.ts',
-    text: `    renewOne(context, leadership, timed, arrivedAt, () => {
+    text: `    renewOne(context, leadership, timer, arrivedAt, () => {
       unlessExpiring(leadership, [lease], resume);
     });
   }
 }`,
-    replacement: `    if (timed.expiring === undefined) renewTimed(timed, arrivedAt);
+    replacement: `    if (timer.expiring === undefined) renewTimer(timer, arrivedAt);
     unlessExpiring(leadership, [lease], resume);
   }
 }`,
@@ -103,8 +107,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     also: [
       {
         file: 'src/replica/requests/respond.ts',
-        text: "answerAcquire(context, served, { type: 'granted', lease: leaseView(now) });",
-        replacement: "answerAcquire(context, served, { type: 'granted', lease: leaseView(now ?? lease) });",
+        text: "respondToAcquire(context, request, { type: 'granted', lease: leaseView(now) });",
+        replacement: "respondToAcquire(context, request, { type: 'granted', lease: leaseView(now ?? lease) });",
       },
     ],
     rule: 'A grant response reflects the state at the time that it is sent.',
@@ -115,8 +119,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'expiring-state-off',
     area: 'lease',
     file: 'src/replica/leadership.ts',
-    text: 'else timed.expiring = [];',
-    replacement: 'else enqueue(clock, timed, context.time.nowMs + RETRY_MS);',
+    text: 'else timer.expiring = [];',
+    replacement: 'else enqueue(clock, timer, context.time.nowMs + RETRY_MS);',
     rule: 'While an Expire is in flight, calls for that lease wait for its outcome.',
     source: 'scenario L2',
   },
@@ -143,8 +147,9 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'waiters-of-an-ended-lease-dropped',
     area: 'lease',
     file: 'src/replica/expiry/clock.ts',
-    text: '  const { expiring = [], voidWanted } = timed;',
-    replacement: '  const { voidWanted } = timed;\n  const expiring: (() => void)[] = [];',
+    text: '  const { expiring = [], awaitingClear } = timer;',
+    replacement: `  const { awaitingClear } = timer;
+  const expiring: (() => void)[] = [];`,
     rule: 'Calls that wait for the outcome of an Expire get a response when the lease ends.',
     source: 'scenario L2',
   },
@@ -153,7 +158,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'flag-set-at-apply',
     area: 'lease',
     file: 'src/replica/expiry/renewal.ts',
-    text: '  if (timed.checkpointIndex > context.applied) return true;\n',
+    text: `  if (timer.checkpointIndex > context.applied) return true;
+`,
     replacement: '',
     rule: 'A lease counts as checkpointed as soon as its Checkpoint is proposed.',
     source: 'scenario L6; docs/internals/leases.md',
@@ -162,8 +168,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'checkpoint-not-voided',
     area: 'lease',
     file: 'src/replica/expiry/renewal.ts',
-    text: 'return lease?.token === timed.token && lease.checkpointLeftMs !== undefined;',
-    replacement: 'return lease?.token === timed.token && lease.token === 0;',
+    text: 'return lease?.token === timer.token && lease.checkpointLeftMs !== undefined;',
+    replacement: 'return lease?.token === timer.token && lease.token === 0;',
     rule: 'A renewal of a checkpointed lease is acknowledged only after a ClearCheckpoint.',
     source: 'scenario L6; docs/internals/leases.md',
   },
@@ -172,7 +178,7 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     area: 'lease',
     file: 'src/replica/expiry/renewal.ts',
     text: 'lease.checkpointLeftMs !== undefined;',
-    replacement: 'lease.checkpointLeftMs !== undefined && timed.checkpointIndex > 0;',
+    replacement: 'lease.checkpointLeftMs !== undefined && timer.checkpointIndex > 0;',
     rule: 'A renewal also clears a Checkpoint that an earlier leader wrote.',
     source: 'scenario L6; docs/internals/leases.md',
   },
@@ -180,8 +186,9 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'answered-when-void-is-appended',
     area: 'lease',
     file: 'src/replica/expiry/renewal.ts',
-    text: "{ type: 'void', leases }, { resume });",
-    replacement: "{ type: 'void', leases });\n    if (index !== undefined) resume();",
+    text: "{ type: 'clearCheckpoint', leases }, { resume });",
+    replacement: `{ type: 'clearCheckpoint', leases });
+    if (index !== undefined) resume();`,
     rule: 'A renewal of a checkpointed lease waits until its ClearCheckpoint is applied, not just appended.',
     source: 'scenario L6; docs/internals/leases.md',
   },
@@ -189,8 +196,10 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'checkpoint-not-read',
     area: 'lease',
     file: 'src/replica/expiry/clock.ts',
-    text: 'function leftWhenFound({ ttlMs, checkpointLeftMs }: Lease): number {\n  return checkpointLeftMs ?? leaderTtl(ttlMs);',
-    replacement: 'function leftWhenFound({ ttlMs }: Lease): number {\n  return leaderTtl(ttlMs);',
+    text: `function inheritedTtl({ ttlMs, checkpointLeftMs }: Lease): number {
+  return checkpointLeftMs ?? leaderTtl(ttlMs);`,
+    replacement: `function inheritedTtl({ ttlMs }: Lease): number {
+  return leaderTtl(ttlMs);`,
     rule: 'A new leader gives a lease only its checkpointed TTL, so leader changes cannot keep it alive forever.',
     source: 'scenario L5; docs/guarantees.md',
   },
@@ -199,8 +208,9 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'served-before-the-noop',
     area: 'lease',
     file: 'src/replica/requests/dispatch.ts',
-    text: 'if (leadership.ready === undefined) leadership.waiting.push(served);\n  else start(context, leadership, served);',
-    replacement: 'start(context, leadership, served);',
+    text: `if (leadership.ready === undefined) leadership.waiting.push(request);
+  else start(context, leadership, request);`,
+    replacement: 'start(context, leadership, request);',
     rule: 'A leader serves no call before its own no-op is applied.',
     source: 'scenario RD1',
   },
@@ -225,15 +235,18 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'wall-clock-deadline',
     area: 'lease',
     file: 'src/replica/leadership.ts',
-    text: '  takeOver(leadership.clock, liveLeases(context.lease), nowMs);\n',
-    replacement:
-      '  takeOver(leadership.clock, liveLeases(context.lease), nowMs);\n  (leadership.clock as { unixMs?: number }).unixMs = context.time.unixMs;\n',
+    text: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
+`,
+    replacement: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
+  (leadership.clock as { unixMs?: number }).unixMs = context.time.unixMs;
+`,
     also: [
       {
         file: 'src/replica/expiry/clock.ts',
-        text: 'return startTiming(clock, lease, found.from, leftWhenFound(lease));',
-        replacement:
-          'const { unixMs } = clock as { unixMs?: number };\n    const leftMs = lease.grantedAtUnixMs + leaderTtl(lease.ttlMs) - (unixMs ?? 0);\n    return startTiming(clock, lease, found.from, lease.checkpointLeftMs ?? Math.max(0, leftMs));',
+        text: 'return startTimer(clock, lease, inherited.from, inheritedTtl(lease));',
+        replacement: `const { unixMs } = clock as { unixMs?: number };
+    const leftMs = lease.grantedAtUnixMs + leaderTtl(lease.ttlMs) - (unixMs ?? 0);
+    return startTimer(clock, lease, inherited.from, lease.checkpointLeftMs ?? Math.max(0, leftMs));`,
       },
     ],
     rule: 'A new leader never uses the wall clock to shorten a lease.',
@@ -254,9 +267,13 @@ export const LEASE_SWITCHES: readonly Switch[] = [
       },
       {
         file: 'src/replica/leadership.ts',
-        text: '  takeOver(leadership.clock, liveLeases(context.lease), nowMs);\n',
-        replacement:
-          '  for (const [domain, { token }] of leadership.clock.timed) {\n    if (leaseOf(context.lease, domain)?.token !== token) leadership.clock.timed.delete(domain);\n  }\n  takeOver(leadership.clock, liveLeases(context.lease), nowMs);\n',
+        text: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
+`,
+        replacement: `  for (const [domain, { token }] of leadership.clock.timed) {
+    if (leaseOf(context.lease, domain)?.token !== token) leadership.clock.timed.delete(domain);
+  }
+  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
+`,
       },
     ],
     rule: 'A leader discards its lease timers when it steps down.',
@@ -266,9 +283,9 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'granted-lease-not-timed',
     area: 'lease',
     file: 'src/replica/apply.ts',
-    text: 'for (const lease of applied.granted) startTiming(leadership.clock, lease, from, leaderTtl(lease.ttlMs));',
+    text: 'for (const lease of applied.granted) startTimer(leadership.clock, lease, from, leaderTtl(lease.ttlMs));',
     replacement:
-      'for (const lease of applied.granted) startTiming(leadership.clock, lease, from, leaderTtl(lease.ttlMs) * 1e6);',
+      'for (const lease of applied.granted) startTimer(leadership.clock, lease, from, leaderTtl(lease.ttlMs) * 1e6);',
     rule: 'A lease that is not renewed expires within the takeover bound.',
     source: 'docs/guarantees.md',
   },
@@ -278,9 +295,9 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     area: 'lease',
     file: 'src/replica/requests/dispatch.ts',
     text: `      afterRound(context, leadership, () => {
-        answerRead(context, served, () => domainAnswer(context, call.domain));
+        respondToRead(context, request, () => getResponse(context, call.domain));
       });`,
-    replacement: '      answerRead(context, served, () => domainAnswer(context, call.domain));',
+    replacement: '      respondToRead(context, request, () => getResponse(context, call.domain));',
     rule: 'A linearizable read waits for a ReadIndex round.',
     source: 'Raft thesis §6.4; scenario RD2',
   },
@@ -288,7 +305,7 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'handed-back-as-not-done',
     area: 'lease',
     file: 'src/replica/requests/dispatch.ts',
-    text: "result: { type: 'notLeader', outcome: served.proposed ? 'unknown' : 'not-done' },",
+    text: "result: { type: 'notLeader', outcome: request.proposed ? 'unknown' : 'not-done' },",
     replacement: "result: { type: 'notLeader', outcome: 'not-done' },",
     rule: 'A deposed leader reports an unknown outcome for a call whose entry may be in a log.',
     source: 'docs/internals/raft.md',
@@ -297,8 +314,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'earlier-attempt-forgotten',
     area: 'lease',
     file: 'src/replica/requests/route.ts',
-    text: "if (outcome === 'unknown') entry.attempted = true;",
-    replacement: 'if (outcome === undefined) entry.attempted = true;',
+    text: "if (outcome === 'unknown') clientRequest.attempted = true;",
+    replacement: 'if (outcome === undefined) clientRequest.attempted = true;',
     rule: 'If an earlier attempt had an unknown outcome, so does the call, even if its last attempt was rejected.',
     source: 'docs/errors.md',
   },
@@ -306,8 +323,10 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'call-lost-with-the-leadership',
     area: 'lease',
     file: 'src/replica/leadership.ts',
-    text: '    handBack(context, leadership);\n',
-    replacement: '    if (term < 0) handBack(context, leadership);\n',
+    text: `    returnRequests(context, leadership);
+`,
+    replacement: `    if (term < 0) returnRequests(context, leadership);
+`,
     rule: 'A leader that steps down returns its open calls to the nodes that received them.',
     source: 'scenario E9; docs/internals/raft.md',
   },
@@ -316,8 +335,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'known-id-not-looked-up',
     area: 'lease',
     file: 'src/lease/acquire.ts',
-    text: 'if (found !== undefined) return repeated(state, command, found, doing);',
-    replacement: "if (found?.type === 'waiting') return repeated(state, command, found, doing);",
+    text: 'if (found !== undefined) return repeatAcquire(state, command, found, effects);',
+    replacement: "if (found?.type === 'waiting') return repeatAcquire(state, command, found, effects);",
     rule: 'A request with a known id gets a response from the state and is not executed again.',
     source: 'docs/guarantees.md',
     quick: true,
@@ -335,8 +354,10 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'lease-drops-its-id',
     area: 'lease',
     file: 'src/lease/mutate.ts',
-    text: '  hold(state.requests, requestId, domain);\n',
-    replacement: '  if (token < 0) hold(state.requests, requestId, domain);\n',
+    text: `  markHolding(state.requests, requestId, domain);
+`,
+    replacement: `  if (token < 0) markHolding(state.requests, requestId, domain);
+`,
     rule: 'The request id of a live lease is remembered.',
     source: 'docs/internals/leases.md',
   },
@@ -353,8 +374,12 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'release-of-another-token',
     area: 'lease',
     file: 'src/lease/release.ts',
-    text: 'const lease = liveLease(state, command);\n  if (lease !== undefined) {\n    if (isForeign',
-    replacement: 'const lease = state.leases.get(command.domain);\n  if (lease !== undefined) {\n    if (isForeign',
+    text: `const lease = liveLease(state, command);
+  if (lease !== undefined) {
+    if (hasOtherOwner`,
+    replacement: `const lease = state.leases.get(command.domain);
+  if (lease !== undefined) {
+    if (hasOtherOwner`,
     rule: 'A Release ends only the lease that it names, so a late copy is harmless.',
     source: 'docs/internals/leases.md',
   },
@@ -371,8 +396,8 @@ export const LEASE_SWITCHES: readonly Switch[] = [
     name: 'hold-off',
     area: 'lease',
     file: 'src/lease/acquire.ts',
-    text: 'if (place === undefined || state.holding) return',
-    replacement: 'if (place === undefined) return',
+    text: 'if (target === undefined || state.holding) return',
+    replacement: 'if (target === undefined) return',
     rule: 'Nothing is granted during the grant freeze of a new incarnation.',
     source: 'docs/internals/leases.md',
   },

@@ -1,9 +1,9 @@
-import type { Switch } from './mutant.js';
+import type { Mutant } from './mutant.js';
 
 const SOURCE = 'docs/limits.md';
 
 /** Mutants of the replicated limits: how a change is applied, which requests it affects and how it is stored. */
-export const LIMITS_SWITCHES: readonly Switch[] = [
+export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'limits-entry-ignored',
     area: 'lease',

@@ -1,7 +1,7 @@
-import type { Switch } from './mutant.js';
+import type { Mutant } from './mutant.js';
 
 /** Mutants of membership changes: which members count towards a quorum, and when. */
-export const MEMBERS_SWITCHES: readonly Switch[] = [
+export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'members-counted-by-node',
     area: 'raft',
@@ -26,7 +26,7 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     area: 'raft',
     file: 'src/raft/election.ts',
     text: 'if (openConfigurations(raft.configurations, raft.commit).some((each) => isListed(each, keyOf(from)))) return false;',
-    replacement: 'if (isListed(inForce(raft.configurations), keyOf(from))) return false;',
+    replacement: 'if (isListed(currentConfiguration(raft.configurations), keyOf(from))) return false;',
     rule: 'A node is told of its removal only after the commit. Until then it may be the only electable member.',
     source: 'Raft thesis §4.2.2; docs/internals/raft.md',
     code: 'LIVE',
@@ -35,9 +35,9 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     name: 'members-count-when-committed',
     area: 'raft',
     file: 'src/raft/commit.ts',
-    text: 'quorumValue(inForce(raft.configurations).halves,',
+    text: 'quorumValue(currentConfiguration(raft.configurations).voterSets,',
     replacement:
-      'quorumValue((raft.configurations.findLast(({ index: at }) => at <= raft.commit) ?? inForce(raft.configurations)).halves,',
+      'quorumValue((raft.configurations.findLast(({ index: at }) => at <= raft.commit) ?? currentConfiguration(raft.configurations)).voterSets,',
     rule: 'A configuration takes effect when it is appended, not when it is committed.',
     source: 'Raft paper §6; scenario M2',
   },
@@ -45,8 +45,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     name: 'one-majority-of-both-halves',
     area: 'raft',
     file: 'src/raft/quorum.ts',
-    text: 'const keys = halves.map((half) => half.map(keyOf));',
-    replacement: 'const keys = [[...new Set(halves.flat().map(keyOf))]];',
+    text: 'const keys = voterSets.map((voterSet) => voterSet.map(keyOf));',
+    replacement: 'const keys = [[...new Set(voterSets.flat().map(keyOf))]];',
     rule: 'A joint configuration needs separate majorities of the incoming and the outgoing voters.',
     source: 'Raft paper §6; scenario M3',
   },
@@ -63,9 +63,9 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     name: 'leader-outside-counts-itself',
     area: 'raft',
     file: 'src/raft/commit.ts',
-    text: 'quorumValue(inForce(raft.configurations).halves,',
+    text: 'quorumValue(currentConfiguration(raft.configurations).voterSets,',
     replacement:
-      'quorumValue(inForce(raft.configurations).halves.map((half) => (half.includes(raft.key) ? half : [...half, raft.key])),',
+      'quorumValue(currentConfiguration(raft.configurations).voterSets.map((half) => (half.includes(raft.key) ? half : [...half, raft.key])),',
     rule: 'A leader that is not in the configuration does not count itself towards a quorum.',
     source: 'Raft thesis §4.2.2; scenario M5',
   },
@@ -73,8 +73,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     name: 'learners-counted',
     area: 'raft',
     file: 'src/raft/quorum.ts',
-    text: 'const halves = [configuration.voters, configuration.outgoing]',
-    replacement: 'const halves = [[...configuration.voters, ...configuration.learners], configuration.outgoing]',
+    text: 'const voterSets = [configuration.voters, configuration.outgoing]',
+    replacement: 'const voterSets = [[...configuration.voters, ...configuration.learners], configuration.outgoing]',
     rule: 'Learners do not count towards any quorum.',
     source: 'Raft thesis §4.2.1; scenario M11',
   },
@@ -82,7 +82,7 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     name: 'leaver-leads-on',
     area: 'raft',
     file: 'src/raft/membership.ts',
-    text: '  } else if (!isVoter(current, raft.key)) startHandover(raft, undefined);',
+    text: '  } else if (!isVoter(current, raft.key)) startTransfer(raft, undefined);',
     replacement: '  }',
     rule: 'A leader that is no longer a voter transfers leadership.',
     source: 'Raft thesis §4.2.2; scenario M7',
@@ -101,8 +101,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     name: 'members-not-taken-back',
     area: 'raft',
     file: 'src/raft/configuration.ts',
-    text: `  while (configurations.length > 1 && inForce(configurations).index >= from) configurations.pop();
-  assert(inForce(configurations).index < from, () => \`no configuration is left before \${from}\`);
+    text: `  while (configurations.length > 1 && currentConfiguration(configurations).index >= from) configurations.pop();
+  assert(currentConfiguration(configurations).index < from, () => \`no configuration is left before \${from}\`);
 `,
     replacement: '',
     rule: 'When a configuration entry is truncated, the previous configuration takes effect again.',
@@ -112,7 +112,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     name: 'removed-member-campaigns',
     area: 'raft',
     file: 'src/raft/election.ts',
-    text: '  raft.expelled = true;\n',
+    text: `  raft.removed = true;
+`,
     replacement: '',
     rule: 'A node that was told of its removal stops campaigning.',
     source: 'scenario M16; docs/internals/raft.md',
@@ -132,8 +133,8 @@ export const MEMBERS_SWITCHES: readonly Switch[] = [
     name: 'removal-that-loses-the-majority',
     area: 'raft',
     file: 'src/replica/membership/plan.ts',
-    text: 'if (force || 2 * silent.length < voters.length) return undefined;',
-    replacement: 'if (force || silent.length < voters.length) return undefined;',
+    text: 'if (force || 2 * unresponsive.length < voters.length) return undefined;',
+    replacement: 'if (force || unresponsive.length < voters.length) return undefined;',
     rule: 'Unless it is forced, a change is rejected if the leader would not hear a majority of the new voters.',
     source: 'docs/operations/membership.md',
   },

@@ -5,7 +5,7 @@ import type { Patch } from '../runner/patch.js';
  * A patch that removes one safety rule from the production code, to test whether the simulator detects that. It removes
  * one condition or one effect, and the patched code must compile.
  */
-export interface Switch extends Patch {
+export interface Mutant extends Patch {
   /** A short, unique name with hyphens between the words. It is the key in killing-seeds.json. */
   readonly name: string;
   readonly area: 'raft' | 'lease' | 'client' | 'storage' | 'forming';
@@ -26,11 +26,11 @@ export interface Switch extends Patch {
 }
 
 /** Whether the mutant must be killed by a feature's own checker, whose code is not in `checkers/violations.ts`. */
-export function isOwnPromise({ code }: Switch): boolean {
+export function needsOwnChecker({ code }: Mutant): boolean {
   return code !== undefined && !HARM.has(code);
 }
 
 /** Returns all patches of a mutant. */
-export function patchesOf(each: Switch): readonly Patch[] {
+export function patchesOf(each: Mutant): readonly Patch[] {
   return [{ file: each.file, text: each.text, replacement: each.replacement }, ...(each.also ?? [])];
 }

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import type { RunResult } from '../result.js';
-import { compileFaults } from './compiles.js';
-import { catchOf, patchedFunctions, thrownIn } from './kill.js';
-import { isOwnPromise, patchesOf } from './mutant.js';
-import { SWITCHES } from './mutants.js';
+import { compileErrors } from './compiles.js';
+import { killedBy, patchedFunctions, thrownIn } from './kill.js';
+import { needsOwnChecker, patchesOf } from './mutant.js';
+import { MUTANTS } from './mutants.js';
 
 describe('the mutants', () => {
   it('have unique names', () => {
-    expect(new Set(SWITCHES.map(({ name }) => name)).size).toBe(SWITCHES.length);
+    expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
   });
 
   it("cover each area, not counting those that only a feature's own checker kills", () => {
-    const harmful = SWITCHES.filter((each) => !isOwnPromise(each));
+    const harmful = MUTANTS.filter((each) => !needsOwnChecker(each));
     const of = (...areas: string[]): number => harmful.filter(({ area }) => areas.includes(area)).length;
     expect(harmful.length).toBeGreaterThanOrEqual(55);
     expect(of('lease', 'client')).toBeGreaterThanOrEqual(14);
@@ -20,11 +20,11 @@ describe('the mutants', () => {
   });
 
   it('match the sources exactly once each, and compile', () => {
-    expect(compileFaults(SWITCHES.map(patchesOf))).toEqual([]);
+    expect(compileErrors(MUTANTS.map(patchesOf))).toEqual([]);
   }, 120_000);
 
   it('lie in functions that a stack trace can name', () => {
-    const nowhere = SWITCHES.filter((each) => patchedFunctions(each).size === 0).map(({ name }) => name);
+    const nowhere = MUTANTS.filter((each) => patchedFunctions(each).size === 0).map(({ name }) => name);
     expect(nowhere).toEqual([]);
   });
 });
@@ -59,18 +59,18 @@ describe('a kill', () => {
 
   it('comes only from a checker, the refinement check or an assertion in an unpatched function', () => {
     const patched = new Set(['cutLog']);
-    expect(catchOf(failed('check', 'ES', ''), patched, 'all')).toBe('ES');
-    expect(catchOf(failed('relation', 'append', ''), patched, 'all')).toBe('relation append');
-    expect(catchOf(failed('assertion', 'NOCRASH', STACK), patched, 'all')).toBe('assertion in cutEntries');
-    expect(catchOf(failed('assertion', 'NOCRASH', STACK), new Set(['cutEntries']), 'all')).toBeUndefined();
-    expect(catchOf(failed('assertion', 'NOCRASH', 'no stack'), patched, 'all')).toBeUndefined();
-    expect(catchOf(failed('check', 'NOCRASH', STACK), patched, 'all')).toBeUndefined();
-    expect(catchOf(failed('check', 'HUNG', ''), patched, 'all')).toBeUndefined();
-    expect(catchOf({ ...failed('check', 'ES', ''), failure: undefined }, patched, 'all')).toBeUndefined();
+    expect(killedBy(failed('check', 'ES', ''), patched, 'all')).toBe('ES');
+    expect(killedBy(failed('relation', 'append', ''), patched, 'all')).toBe('relation append');
+    expect(killedBy(failed('assertion', 'NOCRASH', STACK), patched, 'all')).toBe('assertion in cutEntries');
+    expect(killedBy(failed('assertion', 'NOCRASH', STACK), new Set(['cutEntries']), 'all')).toBeUndefined();
+    expect(killedBy(failed('assertion', 'NOCRASH', 'no stack'), patched, 'all')).toBeUndefined();
+    expect(killedBy(failed('check', 'NOCRASH', STACK), patched, 'all')).toBeUndefined();
+    expect(killedBy(failed('check', 'HUNG', ''), patched, 'all')).toBeUndefined();
+    expect(killedBy({ ...failed('check', 'ES', ''), failure: undefined }, patched, 'all')).toBeUndefined();
   });
 
   it('comes only from the refinement check when that is the only checker selected', () => {
-    expect(catchOf(failed('check', 'ES', ''), new Set(), 'relation')).toBeUndefined();
-    expect(catchOf(failed('relation', 'append', ''), new Set(), 'relation')).toBe('relation append');
+    expect(killedBy(failed('check', 'ES', ''), new Set(), 'relation')).toBeUndefined();
+    expect(killedBy(failed('relation', 'append', ''), new Set(), 'relation')).toBe('relation append');
   });
 });

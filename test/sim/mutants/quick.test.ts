@@ -1,14 +1,14 @@
 /** A short version of `npm run sim:gate`. It tests a few mutants, starting with their recorded killing seeds. */
 import { afterEach, expect, it } from 'vitest';
 import { removeBundles } from '../runner/bundle.js';
-import { judge, main } from './main.js';
-import type { Switch } from './mutant.js';
-import { SWITCHES } from './mutants.js';
+import { testMutant, main } from './main.js';
+import type { Mutant } from './mutant.js';
+import { MUTANTS } from './mutants.js';
 
 afterEach(removeBundles);
 
-function named(name: string): Switch {
-  const found = SWITCHES.find((each) => each.name === name);
+function named(name: string): Mutant {
+  const found = MUTANTS.find((each) => each.name === name);
   if (found === undefined) throw new Error(`unknown mutant ${name}`);
   return found;
 }
@@ -30,8 +30,8 @@ it('the quick mutants are killed', async () => {
 it('a check that restates the rule is not a kill: a wrong deadline counts once there are two holders', async () => {
   const wrong = named('deadline-from-receipt');
   const options = { maxSeeds: 2_000, quick: true, witnesses: true };
-  expect(await judge(wrong, { ...options, judges: 'checks' })).toMatchObject({ by: 'DEADLINE' });
-  expect(await judge(wrong, { ...options, judges: 'harm' })).toMatchObject({ by: 'OVERLAP' });
+  expect(await testMutant(wrong, { ...options, judges: 'checks' })).toMatchObject({ by: 'DEADLINE' });
+  expect(await testMutant(wrong, { ...options, judges: 'harm' })).toMatchObject({ by: 'OVERLAP' });
 }, 240_000);
 
 it.each([
@@ -53,7 +53,7 @@ it.each([
 ])(
   'the refinement check alone kills %s',
   async (name) => {
-    const verdict = await judge(named(name), { judges: 'relation', maxSeeds: 40, quick: true, witnesses: false });
+    const verdict = await testMutant(named(name), { judges: 'relation', maxSeeds: 40, quick: true, witnesses: false });
     expect(verdict.by).toBe('relation REL');
   },
   240_000,

@@ -1,7 +1,7 @@
-import type { Switch } from './mutant.js';
+import type { Mutant } from './mutant.js';
 
 /** Mutants of the Raft core. */
-export const RAFT_SWITCHES: readonly Switch[] = [
+export const RAFT_MUTANTS: readonly Mutant[] = [
   // Elections and votes.
   {
     name: 'second-vote',
@@ -117,8 +117,10 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     name: 'leader-of-the-past-obeyed',
     area: 'raft',
     file: 'src/raft/receive.ts',
-    text: 'if (message.term < raft.hard.term) {\n        answerPast',
-    replacement: 'if (message.term < 0) {\n        answerPast',
+    text: `if (message.term < raft.hard.term) {
+        replyToStaleLeader`,
+    replacement: `if (message.term < 0) {
+        replyToStaleLeader`,
     rule: 'A message from the leader of an older term is rejected.',
     source: 'Raft paper §5.1',
   },
@@ -144,8 +146,10 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     name: 'no-noop',
     area: 'raft',
     file: 'src/raft/leader.ts',
-    text: "  appendOwn(raft, leading, { kind: 'noop', payload: EMPTY });\n",
-    replacement: "  if (EMPTY.length > 0) appendOwn(raft, leading, { kind: 'noop', payload: EMPTY });\n",
+    text: `  appendOwn(raft, leader, { kind: 'noop', payload: EMPTY });
+`,
+    replacement: `  if (EMPTY.length > 0) appendOwn(raft, leader, { kind: 'noop', payload: EMPTY });
+`,
     rule: 'A leader starts its term with a no-op entry.',
     source: 'Raft paper §8',
   },
@@ -173,7 +177,7 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     name: 'commit-beyond-proof',
     area: 'raft',
     file: 'src/raft/follower.ts',
-    text: 'raiseCommit(raft, Math.min(message.commit, proved));',
+    text: 'raiseCommit(raft, Math.min(message.commit, matched));',
     replacement: 'raiseCommit(raft, Math.min(message.commit, lastIndexOf(raft.log)));',
     rule: 'A follower commits only up to the last index that the append showed to match.',
     source: 'scenario R2',
@@ -191,8 +195,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     name: 'proof-is-the-end-of-the-log',
     area: 'raft',
     file: 'src/raft/follower.ts',
-    text: "{ type: 'proved', index: proved }",
-    replacement: "{ type: 'proved', index: lastIndexOf(raft.log) }",
+    text: "{ type: 'matched', index: matched }",
+    replacement: "{ type: 'matched', index: lastIndexOf(raft.log) }",
     rule: 'An append response reports the last index that the append showed to match, not the end of the log.',
     source: 'scenario R1; scenario R2',
   },
@@ -237,7 +241,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     name: 'bytes-not-charged',
     area: 'raft',
     file: 'src/raft/leader.ts',
-    text: '  leading.uncommittedBytes += entry.payload.length;\n',
+    text: `  leader.uncommittedBytes += entry.payload.length;
+`,
     replacement: '',
     rule: 'An append adds to the count of uncommitted bytes the same amount that its commit subtracts.',
     source: 'scenario R14',
@@ -246,8 +251,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     name: 'handover-never-given-up',
     area: 'raft',
     file: 'src/raft/transfer.ts',
-    text: 'if (leading.handover === undefined || raft.ticks < leading.handover.deadline) return;',
-    replacement: 'if (leading.handover === undefined || raft.ticks >= 0) return;',
+    text: 'if (leader.transfer === undefined || raft.ticks < leader.transfer.deadline) return;',
+    replacement: 'if (leader.transfer === undefined || raft.ticks >= 0) return;',
     rule: 'A leader abandons an unfinished leadership transfer after an election timeout and serves again.',
     source: 'scenario E9',
   },
@@ -256,9 +261,9 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     name: 'append-answered-before-durable',
     area: 'raft',
     file: 'src/raft/follower.ts',
-    text: "sendWhenDurable(raft, appendReply(raft, message, { type: 'proved', index: proved }));",
+    text: "sendWhenDurable(raft, appendReply(raft, message, { type: 'matched', index: matched }));",
     replacement:
-      "emit(raft, { type: 'send', message: appendReply(raft, message, { type: 'proved', index: proved }) });",
+      "emit(raft, { type: 'send', message: appendReply(raft, message, { type: 'matched', index: matched }) });",
     rule: 'An append is acknowledged only after its entries are durable.',
     source: 'scenario P6',
     quick: true,
@@ -276,8 +281,9 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     name: 'reply-leaves-with-the-write-before',
     area: 'raft',
     file: 'src/raft/persist.ts',
-    text: 'const needs = isGathered(raft) ? persistence.seq + 1 : persistence.underWay?.seq;',
-    replacement: 'const needs = persistence.underWay?.seq ?? (isGathered(raft) ? persistence.seq + 1 : undefined);',
+    text: 'const needs = hasPendingChanges(raft) ? persistence.seq + 1 : persistence.inFlight?.seq;',
+    replacement:
+      'const needs = persistence.inFlight?.seq ?? (hasPendingChanges(raft) ? persistence.seq + 1 : undefined);',
     rule: 'A response waits for the write that contains its data, not for an earlier write.',
     source: 'scenario P6; scenario P9',
   },
@@ -294,7 +300,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     name: 'write-under-way-survives-cut',
     area: 'raft',
     file: 'src/raft/persist.ts',
-    text: '  if (persistence.underWay !== undefined) persistence.underWay.end = Math.min(persistence.underWay.end, from - 1);\n',
+    text: `  if (persistence.inFlight !== undefined) persistence.inFlight.end = Math.min(persistence.inFlight.end, from - 1);
+`,
     replacement: '',
     rule: 'A write in flight does not make indexes durable that were truncated in the meantime.',
     source: 'scenario P9',
@@ -303,7 +310,8 @@ export const RAFT_SWITCHES: readonly Switch[] = [
     name: 'write-under-way-survives-install',
     area: 'raft',
     file: 'src/raft/persist.ts',
-    text: '  if (persistence.underWay !== undefined) persistence.underWay.end = Math.min(persistence.underWay.end, before);\n',
+    text: `  if (persistence.inFlight !== undefined) persistence.inFlight.end = Math.min(persistence.inFlight.end, before);
+`,
     replacement: '',
     rule: 'A write in flight does not make indexes durable that a snapshot replaced in the meantime.',
     source: 'scenario P10',

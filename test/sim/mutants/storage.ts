@@ -1,7 +1,7 @@
-import type { Switch } from './mutant.js';
+import type { Mutant } from './mutant.js';
 
 /** Mutants of the data directory and of saving and transferring snapshots. */
-export const STORAGE_SWITCHES: readonly Switch[] = [
+export const STORAGE_MUTANTS: readonly Mutant[] = [
   // Durability.
   {
     name: 'batch-not-synced',
@@ -53,8 +53,10 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     name: 'staged-chunk-not-synced',
     area: 'storage',
     file: 'src/storage/write-table.ts',
-    text: '  await commit(disk, operations);\n  return begins',
-    replacement: '  await disk.database.batch(operations, { sync: false });\n  return begins',
+    text: `  await commit(disk, operations);
+  return isFirstChunk`,
+    replacement: `  await disk.database.batch(operations, { sync: false });
+  return isFirstChunk`,
     rule: 'A staged snapshot chunk is synced before the sender continues.',
     source: 'docs/internals/storage.md',
   },
@@ -81,7 +83,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     name: 'mark-not-lowered-before-cut',
     area: 'storage',
     file: 'src/storage/write-log.ts',
-    text: '    await disk.mark.lower(markAt(disk, stays));\n    operations.push',
+    text: `    await disk.mark.lower(markAt(disk, lastRetained));
+    operations.push`,
     replacement: '    operations.push',
     rule: 'The mark is lowered and synced before a write that truncates the log.',
     source: 'docs/internals/storage.md',
@@ -90,7 +93,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     name: 'mark-not-lowered-before-install',
     area: 'storage',
     file: 'src/storage/write-log.ts',
-    text: '  await disk.mark.lower(markAt(disk, stays));\n  const { incarnation',
+    text: `  await disk.mark.lower(markAt(disk, lastRetained));
+  const { incarnation`,
     replacement: '  const { incarnation',
     rule: 'The mark is lowered and synced before a snapshot replaces the log.',
     source: 'docs/internals/storage.md',
@@ -137,7 +141,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     name: 'dead-tails-read',
     area: 'storage',
     file: 'src/storage/load-log.ts',
-    text: '    entries.length = first - anchor.index - 1;\n',
+    text: `    entries.length = first - compactionPoint.index - 1;
+`,
     replacement: '',
     rule: 'Entries that a later block supersedes are ignored when the log is loaded.',
     source: 'docs/internals/storage.md',
@@ -146,8 +151,10 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     name: 'cut-leaves-later-blocks',
     area: 'storage',
     file: 'src/storage/write-log.ts',
-    text: '    operations.push(...disk.log.cut(from).map(deleteBlock));\n',
-    replacement: '    disk.log.cut(from);\n',
+    text: `    operations.push(...disk.log.truncate(from).map(deleteBlock));
+`,
+    replacement: `    disk.log.truncate(from);
+`,
     rule: 'A truncation deletes the later blocks in the same batch.',
     source: 'scenario P8; docs/internals/storage.md',
   },
@@ -183,9 +190,13 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     name: 'cut-in-two-batches',
     area: 'storage',
     file: 'src/storage/write-table.ts',
-    text: '  const { incarnation, history } = disk.genesis;\n  const { anchor } = disk.log;\n',
-    replacement:
-      '  await disk.database.batch(operations.splice(0), { sync: true });\n  const { incarnation, history } = disk.genesis;\n  const { anchor } = disk.log;\n',
+    text: `  const { incarnation, history } = disk.genesis;
+  const { compactionPoint } = disk.log;
+`,
+    replacement: `  await disk.database.batch(operations.splice(0), { sync: true });
+  const { incarnation, history } = disk.genesis;
+  const { compactionPoint } = disk.log;
+`,
     rule: 'The log is compacted in the same batch as the snapshot that covers it, never earlier.',
     source: 'docs/internals/storage.md',
   },
@@ -193,8 +204,9 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     name: 'cut-ahead-of-the-log',
     area: 'storage',
     file: 'src/replica/snapshot/save.ts',
-    text: ' || applied > handedIndex(context.raft)) return;',
-    replacement: ' || handedIndex(context.raft) < 0) return;',
+    text: ` || applied > submittedIndex(context.raft))
+    return;`,
+    replacement: ' || submittedIndex(context.raft) < 0) return;',
     rule: 'A snapshot is queued only after the log entries that it covers.',
     source: 'docs/internals/storage.md',
   },
@@ -213,7 +225,8 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     name: 'cut-of-before-an-install',
     area: 'storage',
     file: 'src/replica/apply.ts',
-    text: '  resetCuts(context, meta);\n',
+    text: `  resetSnapshotState(context, meta);
+`,
     replacement: '',
     rule: 'Installing a snapshot resets the bookkeeping of local snapshots, which refers to the replaced state.',
     source: 'docs/internals/storage.md',
@@ -222,9 +235,10 @@ export const STORAGE_SWITCHES: readonly Switch[] = [
     name: 'rubbish-not-removed',
     area: 'storage',
     file: 'src/storage/open.ts',
-    text: '    await refusing(location, () => removeRubbish(database, found));\n',
-    replacement:
-      '    await refusing(location, () => (found.hard.write < 0 ? removeRubbish(database, found) : Promise.resolve()));\n',
+    text: `    await withDirectoryErrors(location, () => removeObsoleteData(database, found));
+`,
+    replacement: `    await withDirectoryErrors(location, () => (found.hard.write < 0 ? removeObsoleteData(database, found) : Promise.resolve()));
+`,
     rule: 'The remains of another state table that a crash left are deleted before their key prefix is reused.',
     source: 'docs/internals/storage.md',
   },

@@ -1,14 +1,14 @@
-import type { Switch } from './mutant.js';
+import type { Mutant } from './mutant.js';
 
 /** Mutants of queues, lease handoff, waits, cool-downs, semaphores and quotas. */
-export const WAITING_SWITCHES: readonly Switch[] = [
+export const WAITING_MUTANTS: readonly Mutant[] = [
   // Handoff to the next waiter.
   {
     name: 'detached-not-passed-over',
     area: 'lease',
     file: 'src/replica/waiters/skip.ts',
-    text: 'if (isDetached(context, attachment)) detached.push(requestId);',
-    replacement: 'if (isDetached(context, attachment) && left < 0) detached.push(requestId);',
+    text: 'if (isDisconnected(context, trackedWaiter)) detached.push(requestId);',
+    replacement: 'if (isDisconnected(context, trackedWaiter) && left < 0) detached.push(requestId);',
     rule: 'A handoff skips the disconnected waiters ahead of the first connected one.',
     source: 'docs/internals/leases.md',
     code: 'FAIR',
@@ -17,9 +17,10 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'passed-over-loses-its-place',
     area: 'lease',
     file: 'src/lease/grant-next.ts',
-    text: '    grantWaiter(state, place, waiter, atUnixMs, doing);\n  }',
-    replacement: `    const skipped = queue.filter(({ requestId, queuedAt }) => passed.has(requestId) && queuedAt < waiter.queuedAt);
-    grantWaiter(state, place, waiter, atUnixMs, doing);
+    text: `    grantWaiter(state, target, waiter, atUnixMs, effects);
+  }`,
+    replacement: `    const skipped = queue.filter(({ requestId, queuedAt }) => skipped.has(requestId) && queuedAt < waiter.queuedAt);
+    grantWaiter(state, target, waiter, atUnixMs, effects);
     if (skipped.length > 0) queue.push(...queue.splice(0, skipped.length));
   }`,
     rule: 'A skipped waiter keeps its queue position.',
@@ -29,7 +30,7 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'released-domain-not-handed-over',
     area: 'lease',
     file: 'src/lease/release.ts',
-    text: `    handOver(state, nameOf(lease.domain), new Set(command.detached), command.atUnixMs, doing);
+    text: `    grantNext(state, nameOf(lease.domain), new Set(command.detached), command.atUnixMs, effects);
     return { type: 'released', released: true, ended: undefined };`,
     replacement: "    return { type: 'released', released: true, ended: undefined };",
     rule: 'The entry that frees a domain also grants it to the next waiter.',
@@ -41,8 +42,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'last-come-first-served',
     area: 'lease',
     file: 'src/lease/queue.ts',
-    text: 'return queue.find(({ requestId }) => !passed.has(requestId));',
-    replacement: 'return queue.toReversed().find(({ requestId }) => !passed.has(requestId));',
+    text: 'return queue.find(({ requestId }) => !skipped.has(requestId));',
+    replacement: 'return queue.toReversed().find(({ requestId }) => !skipped.has(requestId));',
     rule: 'Waiters are granted in the order in which they were queued.',
     source: 'docs/internals/leases.md',
     code: 'FAIR',
@@ -52,11 +53,11 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     area: 'lease',
     file: 'src/replica/waiters/queue.ts',
     text: `  for (const { requestId } of queue) {
-    const attachment = attachments.get(requestId);
-    if (attachment === undefined || attachment.ending`,
+    const trackedWaiter = tracked.get(requestId);
+    if (trackedWaiter === undefined || trackedWaiter.ending`,
     replacement: `  for (const { requestId } of [...queue].reverse()) {
-    const attachment = attachments.get(requestId);
-    if (attachment === undefined || attachment.ending`,
+    const trackedWaiter = tracked.get(requestId);
+    if (trackedWaiter === undefined || trackedWaiter.ending`,
     rule: 'A leader proposes the long polls for a free domain in queue order.',
     source: 'docs/internals/leases.md',
     code: 'FAIR',
@@ -65,8 +66,11 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'free-domain-not-offered-to-a-call',
     area: 'lease',
     file: 'src/replica/waiters/queue.ts',
-    text: '  lookAgain(context, leadership, attachment);\n  offer(context, leadership, waiter.domain);\n',
-    replacement: '  lookAgain(context, leadership, attachment);\n',
+    text: `  reschedule(context, leadership, trackedWaiter);
+  offer(context, leadership, waiter.domain);
+`,
+    replacement: `  reschedule(context, leadership, trackedWaiter);
+`,
     rule: 'If a waiter calls while its domain is free, the leader proposes that call.',
     source: 'docs/internals/leases.md',
     code: 'FREE',
@@ -86,9 +90,10 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'grant-during-an-end-wait-kept',
     area: 'lease',
     file: 'src/lease/release.ts',
-    text: "    if (found?.type !== 'live') continue;\n    endLease(state, found.lease, 'left_queue', doing);",
-    replacement:
-      "    if (found?.type !== 'live' || found.lease.ttlMs > 0) continue;\n    endLease(state, found.lease, 'left_queue', doing);",
+    text: `    if (found?.type !== 'live') continue;
+    endLease(state, found.lease, 'left_queue', effects);`,
+    replacement: `    if (found?.type !== 'live' || found.lease.ttlMs > 0) continue;
+    endLease(state, found.lease, 'left_queue', effects);`,
     rule: 'An EndWait releases a lease that was granted between its proposal and its application.',
     source: 'docs/internals/leases.md',
     code: 'REPLAY',
@@ -97,7 +102,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'granted-while-an-end-wait-is-open',
     area: 'lease',
     file: 'src/replica/waiters/queue.ts',
-    text: '  if (attachment.ending !== undefined) return;\n',
+    text: `  if (trackedWaiter.ending !== undefined) return;
+`,
     replacement: '',
     rule: 'While an EndWait is in flight, calls for that request wait for its outcome.',
     source: 'docs/internals/leases.md',
@@ -156,8 +162,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'found-waiter-ended-at-once',
     area: 'lease',
     file: 'src/replica/waiters/tracker.ts',
-    text: 'return begin(context, leadership, waiter, false, found.from);',
-    replacement: 'return begin(context, leadership, waiter, true, found.from);',
+    text: 'return createTracked(context, leadership, waiter, false, found.from);',
+    replacement: 'return createTracked(context, leadership, waiter, true, found.from);',
     rule: 'A new leader proposes no EndWait for a waiter that has not called yet until the grace period ends.',
     source: 'docs/internals/leases.md',
     code: 'FAIR',
@@ -166,8 +172,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'held-for-ever',
     area: 'lease',
     file: 'src/replica/waiters/timeouts.ts',
-    text: 'if (served === offered || context.time.nowMs < served.holdUntil) continue;',
-    replacement: 'if (served === offered || context.time.nowMs < 2 * served.holdUntil) continue;',
+    text: 'if (request === offered || context.time.nowMs < request.holdUntil) continue;',
+    replacement: 'if (request === offered || context.time.nowMs < 2 * request.holdUntil) continue;',
     rule: 'A long poll returns "queued" after a bounded time.',
     source: 'docs/internals/leases.md',
     code: 'WAIT',
@@ -176,8 +182,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'late-call-of-a-waiter-not-confirmed',
     area: 'lease',
     file: 'src/replica/waiters/queue.ts',
-    text: 'if (index > served.arrivedBehind) answer();',
-    replacement: 'if (index > 0) answer();',
+    text: 'if (index > request.lastIndexAtArrival) respond();',
+    replacement: 'if (index > 0) respond();',
     rule: "A waiter's call that arrived after the freeing entry was appended needs a ReadIndex round.",
     source: 'docs/internals/leases.md',
   },
@@ -196,8 +202,9 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'cool-down-after-a-release',
     area: 'lease',
     file: 'src/lease/release.ts',
-    text: "    endLease(state, lease, 'released', doing);\n",
-    replacement: `    endLease(state, lease, 'released', doing);
+    text: `    endLease(state, lease, 'released', effects);
+`,
+    replacement: `    endLease(state, lease, 'released', effects);
     if (lease.coolDownMs > 0) close(state, { domain: lease.domain, since: state.revision, ms: lease.coolDownMs });
 `,
     rule: 'A cool-down follows an expiry, but not a release.',
@@ -218,8 +225,10 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'cool-downs-not-taken-over',
     area: 'lease',
     file: 'src/replica/leadership.ts',
-    text: '  takeOverCoolDowns(context, leadership);\n',
-    replacement: '  if (nowMs < 0) takeOverCoolDowns(context, leadership);\n',
+    text: `  inheritCoolDowns(context, leadership);
+`,
+    replacement: `  if (nowMs < 0) inheritCoolDowns(context, leadership);
+`,
     rule: 'A new leader restarts the timer of every cool-down.',
     source: 'docs/internals/leases.md',
     code: 'COOL',
@@ -257,8 +266,8 @@ export const WAITING_SWITCHES: readonly Switch[] = [
     name: 'number-of-slots-changes',
     area: 'lease',
     file: 'src/lease/slots.ts',
-    text: 'if (counting !== undefined) return counting.counting.slots !== slots;',
-    replacement: 'if (counting !== undefined) return slots === 1;',
+    text: 'if (semaphore !== undefined) return semaphore.semaphore.slots !== slots;',
+    replacement: 'if (semaphore !== undefined) return slots === 1;',
     rule: 'The first acquire fixes the number of slots of a semaphore permanently.',
     source: 'docs/internals/leases.md',
     code: 'REPLAY',

@@ -1,7 +1,7 @@
-import type { Switch } from './mutant.js';
+import type { Mutant } from './mutant.js';
 
 /** Mutants of watches: which events a watcher receives, up to which revision they are complete, and when they end. */
-export const WATCHING_SWITCHES: readonly Switch[] = [
+export const WATCHING_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-resumed-behind-its-start',
     area: 'lease',

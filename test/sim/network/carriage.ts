@@ -30,32 +30,32 @@ import { decodeMessage } from '../../../src/wire/peer/message-decode.js';
 import { encodeMessage } from '../../../src/wire/peer/message-encode.js';
 
 /** A value in transit. The receiver calls it to get the value. */
-export type Carried<T> = () => T;
+export type Packed<T> = () => T;
 
 /** Packs the values that peers exchange. With codecs a value travels as bytes, and each delivery decodes it again. */
-export interface Carriage {
-  message(message: Message): Carried<Message>;
-  call(call: ForwardedCall): Carried<ForwardedCall>;
-  cancel(id: number): Carried<number>;
-  result(result: ForwardedResult): Carried<ForwardedResult>;
-  chunk(chunk: SnapshotChunk): Carried<SnapshotChunk>;
-  done(request: number): Carried<number>;
-  hello(hello: Hello): Carried<Hello>;
-  formRequest(request: FormRequest): Carried<FormRequest>;
-  formResponse(response: FormResponse): Carried<FormResponse>;
+export interface PeerCodec {
+  message(message: Message): Packed<Message>;
+  call(call: ForwardedCall): Packed<ForwardedCall>;
+  cancel(id: number): Packed<number>;
+  result(result: ForwardedResult): Packed<ForwardedResult>;
+  chunk(chunk: SnapshotChunk): Packed<SnapshotChunk>;
+  done(request: number): Packed<number>;
+  hello(hello: Hello): Packed<Hello>;
+  formRequest(request: FormRequest): Packed<FormRequest>;
+  formResponse(response: FormResponse): Packed<FormResponse>;
 }
 
 /** Returns the production codecs if `codecs` is true. Otherwise values travel as objects. */
-export function createCarriage(codecs: boolean): Carriage {
+export function createPeerCodec(codecs: boolean): PeerCodec {
   return codecs ? CODED : PLAIN;
 }
 
 const plain =
-  <T>(value: T): Carried<T> =>
+  <T>(value: T): Packed<T> =>
   () =>
     value;
 
-const PLAIN: Carriage = {
+const PLAIN: PeerCodec = {
   message: plain,
   call: plain,
   cancel: plain,
@@ -67,7 +67,7 @@ const PLAIN: Carriage = {
   formResponse: plain,
 };
 
-const CODED: Carriage = {
+const CODED: PeerCodec = {
   message: framed(encodeMessage, decodeMessage),
   call: framed(encodeForwardedCall, decodeForwardedCall),
   cancel: (id) => {
@@ -88,7 +88,7 @@ const CODED: Carriage = {
   formResponse: coded(encodeFormResponse, decodeFormResponse),
 };
 
-function coded<T>(encode: (value: T) => Uint8Array, decode: (bytes: Uint8Array) => T): (value: T) => Carried<T> {
+function coded<T>(encode: (value: T) => Uint8Array, decode: (bytes: Uint8Array) => T): (value: T) => Packed<T> {
   return (value) => {
     const bytes = encode(value);
     return () => decode(bytes);
@@ -96,7 +96,7 @@ function coded<T>(encode: (value: T) => Uint8Array, decode: (bytes: Uint8Array) 
 }
 
 /** Like {@link coded}, but wraps the value as the only part of a frame. */
-function framed<T>(encode: (value: T) => Uint8Array, decode: (bytes: Uint8Array) => T): (value: T) => Carried<T> {
+function framed<T>(encode: (value: T) => Uint8Array, decode: (bytes: Uint8Array) => T): (value: T) => Packed<T> {
   return coded(
     (value) => partFrame(encode(value)),
     (frame) => decode(only(decodeFrame(frame, 'frame').parts)),

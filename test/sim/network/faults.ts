@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/base/ids.js';
 import { nextInt } from '../../../src/base/random.js';
-import type { Surroundings } from '../ports.js';
+import type { SimRuntime } from '../ports.js';
 import type { SimNetwork } from './network.js';
 
 /**
@@ -8,13 +8,13 @@ import type { SimNetwork } from './network.js';
  * {@link SimNetwork.heal}, unless it takes a duration.
  */
 export class NetworkFaults {
-  readonly #surroundings: Surroundings;
+  readonly #runtime: SimRuntime;
   readonly #network: SimNetwork;
   readonly #nodes: readonly NodeId[];
 
   /** `nodes` lists all members. */
-  constructor(surroundings: Surroundings, network: SimNetwork, nodes: readonly NodeId[]) {
-    this.#surroundings = surroundings;
+  constructor(runtime: SimRuntime, network: SimNetwork, nodes: readonly NodeId[]) {
+    this.#runtime = runtime;
     this.#network = network;
     this.#nodes = nodes;
   }
@@ -22,7 +22,7 @@ export class NetworkFaults {
   /** Blocks the link from `from` to `to`. The reverse direction stays open. */
   oneWay(from: NodeId, to: NodeId): void {
     this.#count('link cut one way');
-    this.#network.cut(from, to);
+    this.#network.partition(from, to);
   }
 
   /** Blocks one random link in one direction. */
@@ -32,17 +32,17 @@ export class NetworkFaults {
   }
 
   /** Splits the nodes into two random, non-empty groups that cannot reach each other. */
-  halves(): void {
+  splitInTwo(): void {
     this.#count('partition halves');
     const nodes = this.#shuffled();
-    const middle = nextInt(this.#surroundings.random, 1, nodes.length - 1);
-    this.#part(nodes.slice(0, middle), nodes.slice(middle));
+    const middle = nextInt(this.#runtime.random, 1, nodes.length - 1);
+    this.#partition(nodes.slice(0, middle), nodes.slice(middle));
   }
 
   /** Partitions one node from all others, in both directions. */
   isolate(node: NodeId): void {
     this.#count('isolated node');
-    this.#part(
+    this.#partition(
       [node],
       this.#nodes.filter((each) => each !== node),
     );
@@ -59,14 +59,14 @@ export class NetworkFaults {
     this.#count('partition bridge');
     const [, ...others] = this.#shuffled();
     const middle = Math.ceil(others.length / 2);
-    this.#part(others.slice(0, middle), others.slice(middle));
+    this.#partition(others.slice(0, middle), others.slice(middle));
   }
 
   /** Leaves only the links to and from `middle` open. */
   star(middle: NodeId): void {
     this.#count('partition star');
     for (const node of this.#nodes)
-      this.#part(
+      this.#partition(
         [node],
         this.#nodes.filter((other) => other > node && other !== middle && node !== middle),
       );
@@ -81,7 +81,7 @@ export class NetworkFaults {
       nodes.forEach((to, other) => {
         const ahead = (other - at + count) % count;
         const joined = ahead === 1 || (ahead === count - 1 && count > 3);
-        if (from !== to && !joined) this.#network.cut(from, to);
+        if (from !== to && !joined) this.#network.partition(from, to);
       });
     });
   }
@@ -91,44 +91,44 @@ export class NetworkFaults {
     this.#count('partition random graph');
     for (const from of this.#nodes)
       for (const to of this.#nodes)
-        if (from !== to && nextInt(this.#surroundings.random, 0, 999) < chance) this.#network.cut(from, to);
+        if (from !== to && nextInt(this.#runtime.random, 0, 999) < chance) this.#network.partition(from, to);
   }
 
   /** Blocks the links of one node at random times in the first half of `ms`, and heals them in the second half. */
   swizzle(node: NodeId, ms: number): void {
     this.#count('swizzle');
-    const { scheduler, random } = this.#surroundings;
+    const { scheduler, random } = this.#runtime;
     const half = Math.floor(ms / 2);
     for (const other of this.#nodes) {
       if (other === node) continue;
       scheduler.after(nextInt(random, 0, half), () => {
-        this.#part([node], [other]);
+        this.#partition([node], [other]);
       });
       scheduler.after(nextInt(random, half + 1, ms), () => {
-        this.#network.mend(node, other);
-        this.#network.mend(other, node);
+        this.#network.healLink(node, other);
+        this.#network.healLink(other, node);
       });
     }
   }
 
   /** Stalls one direction of a random link for `ms`. The delayed messages then all arrive. */
-  clog(ms: number): void {
+  stall(ms: number): void {
     const [from, to] = this.#shuffled();
-    if (from !== undefined && to !== undefined) this.#network.clog(from, to, ms);
+    if (from !== undefined && to !== undefined) this.#network.stall(from, to, ms);
   }
 
-  #part(left: readonly NodeId[], right: readonly NodeId[]): void {
+  #partition(left: readonly NodeId[], right: readonly NodeId[]): void {
     for (const one of left)
       for (const other of right) {
-        this.#network.cut(one, other);
-        this.#network.cut(other, one);
+        this.#network.partition(one, other);
+        this.#network.partition(other, one);
       }
   }
 
   #shuffled(): NodeId[] {
     const nodes = [...this.#nodes];
     for (let at = nodes.length - 1; at > 0; at--) {
-      const other = nextInt(this.#surroundings.random, 0, at);
+      const other = nextInt(this.#runtime.random, 0, at);
       const one = nodes[at];
       const two = nodes[other];
       if (one === undefined || two === undefined) continue;
@@ -139,6 +139,6 @@ export class NetworkFaults {
   }
 
   #count(name: string): void {
-    this.#surroundings.coverage.count(name);
+    this.#runtime.coverage.count(name);
   }
 }

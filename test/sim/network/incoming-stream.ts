@@ -14,7 +14,7 @@ export class Incoming {
   frames = 0;
   /** Undefined until the stream is admitted. */
   handler: StreamHandler | undefined;
-  over = false;
+  closed = false;
 
   constructor(stream: Stream, hello: Hello, owner: DialOwner) {
     this.kind = stream.kind;
@@ -24,7 +24,7 @@ export class Incoming {
   }
 
   /** Sends a message back to the dialler. `task` runs in the dialler's process when it arrives. */
-  back(task: () => void): void {
+  sendBack(task: () => void): void {
     this.stream.send('acceptor', task);
   }
 }

@@ -2,8 +2,8 @@ import { assert } from '../../../src/base/assert.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Message } from '../../../src/raft/types.js';
 import type { CallId, CallResult, Hello } from '../../../src/replica/types.js';
-import { helloFault } from '../../../src/transport/handshake.js';
-import type { Carried } from './carriage.js';
+import { helloProblem } from '../../../src/transport/handshake.js';
+import type { Packed } from './carriage.js';
 import type { DialOwner, Network } from './dialling.js';
 import { Incoming, type StreamHandler } from './incoming-stream.js';
 import type { Part } from './part.js';
@@ -34,7 +34,7 @@ export class IncomingStreams {
   }
 
   /** Handles the hello on an accepted connection. */
-  greeted(stream: Stream, hello: Carried<Hello>, owner: DialOwner): void {
+  onHello(stream: Stream, hello: Packed<Hello>, owner: DialOwner): void {
     if (!stream.isOpen('acceptor')) return;
     const incoming = new Incoming(stream, hello(), owner);
     stream.accept({
@@ -43,11 +43,11 @@ export class IncomingStreams {
         this.#finish(incoming, false);
       },
     });
-    this.#judge(incoming);
+    this.#validate(incoming);
   }
 
   /** Handles a part. It is ignored if the stream has ended or has not been admitted. */
-  take(stream: Stream, part: Part): void {
+  onPart(stream: Stream, part: Part): void {
     const incoming = this.#admitted.get(stream);
     if (incoming === undefined) return;
     incoming.frames++;
@@ -55,42 +55,42 @@ export class IncomingStreams {
   }
 
   /** Sends the result of a forwarded call back. */
-  answer(to: NodeId, id: CallId, result: CallResult): void {
-    this.#forwarded.get(to)?.answer(id, result);
+  sendResult(to: NodeId, id: CallId, result: CallResult): void {
+    this.#forwarded.get(to)?.sendResult(id, result);
   }
 
   /** Sends a Raft reply over the control stream that its recipient opened. Returns false if there is no such stream. */
-  answerMessage(message: Message): boolean {
+  sendReply(message: Message): boolean {
     const caller = this.#callers.get(message.to.node);
     if (caller === undefined) return false;
-    this.#network.wire.surroundings.coverage.count('answered over the stream of the asker');
-    const carried = this.#network.carriage.message(message);
-    caller.back(() => {
-      caller.owner.message?.(carried);
+    this.#network.wire.runtime.coverage.count('answered over the stream of the asker');
+    const packed = this.#network.codec.message(message);
+    caller.sendBack(() => {
+      caller.owner.message?.(packed);
     });
     return true;
   }
 
   /** Ends a stream and notifies its handler. */
   end(incoming: Incoming, reason: string, replaced = false): void {
-    if (incoming.over) return;
+    if (incoming.closed) return;
     incoming.stream.close('acceptor', 'flushed', reason);
     this.#finish(incoming, replaced);
   }
 
-  #judge(incoming: Incoming): void {
+  #validate(incoming: Incoming): void {
     const { hello } = incoming;
-    const fault = helloFault(this.#process.hello, hello);
-    if (fault !== undefined) {
-      this.end(incoming, fault);
+    const problem = helloProblem(this.#process.hello, hello);
+    if (problem !== undefined) {
+      this.end(incoming, problem);
       return;
     }
-    const rivals = this.#of(hello.node).filter((each) => each.hello.boot !== hello.boot);
+    const rivals = this.#streamsOf(hello.node).filter((each) => each.hello.boot !== hello.boot);
     if (rivals.length === 0) this.#admit(incoming);
     else this.#challenge(incoming, rivals);
   }
 
-  #of(node: NodeId): Incoming[] {
+  #streamsOf(node: NodeId): Incoming[] {
     return [...this.#admitted.values()].filter(({ hello }) => hello.node === node);
   }
 
@@ -100,19 +100,19 @@ export class IncomingStreams {
    */
   #challenge(incoming: Incoming, rivals: readonly Incoming[]): void {
     const before = rivals.map(({ frames }) => frames);
-    for (const rival of rivals) if (rival.kind !== 'snapshot') rival.back(() => rival.owner.lifeAsked?.());
+    for (const rival of rivals) if (rival.kind !== 'snapshot') rival.sendBack(() => rival.owner.challenged?.());
     let steps = 0;
-    const look = (): void => {
+    const check = (): void => {
       steps++;
-      if (incoming.over) return;
-      const answered = rivals.some(({ frames }, at) => frames !== before[at]);
-      const gone = rivals.every(({ over }) => over);
-      if (!answered && !gone && steps < CHALLENGE_STEPS) {
-        this.#process.after(CHALLENGE_STEP_MS, look);
+      if (incoming.closed) return;
+      const responded = rivals.some(({ frames }, at) => frames !== before[at]);
+      const gone = rivals.every(({ closed: ended }) => ended);
+      if (!responded && !gone && steps < CHALLENGE_STEPS) {
+        this.#process.after(CHALLENGE_STEP_MS, check);
         return;
       }
-      const { coverage } = this.#network.wire.surroundings;
-      if (answered) {
+      const { coverage } = this.#network.wire.runtime;
+      if (responded) {
         coverage.count('second process refused');
         this.end(incoming, 'another process is already running as this node');
         return;
@@ -120,16 +120,16 @@ export class IncomingStreams {
       if (!gone) coverage.count('silent process replaced');
       for (const rival of rivals) this.end(rival, 'did not respond, and was replaced by a newer process of this node');
       // Another new process may have been admitted meanwhile.
-      this.#judge(incoming);
+      this.#validate(incoming);
     };
-    this.#process.after(CHALLENGE_STEP_MS, look);
+    this.#process.after(CHALLENGE_STEP_MS, check);
   }
 
   #admit(incoming: Incoming): void {
     const { hello, kind } = incoming;
-    for (const older of this.#of(hello.node))
+    for (const older of this.#streamsOf(hello.node))
       if (older.kind === kind && older.hello.boot === hello.boot) {
-        this.#network.wire.surroundings.coverage.count(`${kind} stream replaced`);
+        this.#network.wire.runtime.coverage.count(`${kind} stream replaced`);
         this.end(older, 'replaced by a newer stream of this node', true);
       }
     this.#admitted.set(incoming.stream, incoming);
@@ -138,9 +138,9 @@ export class IncomingStreams {
     this.#wake(node);
     incoming.handler = this.#handlerOf(incoming);
     if (kind === 'control') this.#callers.set(node, incoming);
-    const answer = this.#network.carriage.hello(this.#process.hello);
-    incoming.back(() => {
-      incoming.owner.answered(answer);
+    const ownHello = this.#network.codec.hello(this.#process.hello);
+    incoming.sendBack(() => {
+      incoming.owner.admitted(ownHello);
     });
   }
 
@@ -176,8 +176,8 @@ export class IncomingStreams {
   }
 
   #finish(incoming: Incoming, replaced: boolean): void {
-    if (incoming.over) return;
-    incoming.over = true;
+    if (incoming.closed) return;
+    incoming.closed = true;
     this.#admitted.delete(incoming.stream);
     const { node } = incoming.hello;
     if (this.#callers.get(node) === incoming) this.#callers.delete(node);
@@ -190,7 +190,7 @@ function messageStream(process: SimProcess, hello: Hello): StreamHandler {
   return {
     frame(part) {
       if (part.type !== 'message') return;
-      const message = part.carried();
+      const message = part.packed();
       const { from, to, type } = message;
       assert(
         from.node === hello.node && from.directory === hello.directory && to.node === process.node,
@@ -211,40 +211,40 @@ class ForwardedStream implements StreamHandler {
   readonly #network: Network;
   readonly #process: SimProcess;
   readonly #incoming: Incoming;
-  readonly #over: () => void;
+  readonly #onEnd: () => void;
   /** The calls on this stream that await a result. The result of a call from an older stream must not be sent here. */
   readonly #open = new Set<CallId>();
 
-  constructor(network: Network, process: SimProcess, incoming: Incoming, over: () => void) {
+  constructor(network: Network, process: SimProcess, incoming: Incoming, ended: () => void) {
     this.#network = network;
     this.#process = process;
     this.#incoming = incoming;
-    this.#over = over;
+    this.#onEnd = ended;
   }
 
   frame(part: Part): void {
     const { node } = this.#incoming.hello;
     if (part.type === 'call') {
-      const call = part.carried();
+      const call = part.packed();
       this.#open.add(call.id);
       this.#process.emit({ type: 'forwarded', from: node, ...call });
     } else if (part.type === 'cancel') {
-      const id = part.carried();
+      const id = part.packed();
       if (this.#open.delete(id)) this.#process.emit({ type: 'forwardCancelled', from: node, id });
     }
   }
 
   ended(): void {
-    this.#over();
+    this.#onEnd();
     this.#process.emit({ type: 'forwarderLost', node: this.#incoming.hello.node });
   }
 
   /** Sends a result back. Does nothing if the call came on another stream or was cancelled. */
-  answer(id: CallId, result: CallResult): void {
+  sendResult(id: CallId, result: CallResult): void {
     if (!this.#open.delete(id)) return;
-    const carried = this.#network.carriage.result({ id, result });
-    this.#incoming.back(() => {
-      this.#incoming.owner.result?.(carried);
+    const packed = this.#network.codec.result({ id, result });
+    this.#incoming.sendBack(() => {
+      this.#incoming.owner.result?.(packed);
     });
   }
 }

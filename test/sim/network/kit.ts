@@ -7,7 +7,7 @@ import type { Heartbeat, Member, Message } from '../../../src/raft/types.js';
 import type { PeerPort, SnapshotReader } from '../../../src/replica/ports.js';
 import type { Event, Genesis } from '../../../src/replica/types.js';
 import { Coverage } from '../coverage.js';
-import type { Endpoint, Surroundings } from '../ports.js';
+import type { Endpoint, SimRuntime } from '../ports.js';
 import { Scheduler } from '../scheduler.js';
 import { SimNetwork } from './network.js';
 import type { NetworkParameters } from './parameters.js';
@@ -76,7 +76,7 @@ export class TestProcess implements Endpoint {
 
   dispatch(event: Event): void {
     this.events.push(event);
-    this.#world.told.push(`${this.#world.scheduler.now.toFixed(6)} ${this.member.node} ${event.type}`);
+    this.#world.eventLog.push(`${this.#world.scheduler.now.toFixed(6)} ${this.member.node} ${event.type}`);
     this.onEvent(event);
   }
 
@@ -119,21 +119,21 @@ export class TestWorld {
   readonly coverage = new Coverage();
   readonly lines: string[] = [];
   /** The time, node and type of every event. */
-  readonly told: string[] = [];
-  readonly surroundings: Surroundings;
+  readonly eventLog: string[] = [];
+  readonly runtime: SimRuntime;
   readonly network: SimNetwork;
   readonly genesis: Genesis;
   #boots = 100;
 
   constructor(names: readonly string[], parameters: Partial<NetworkParameters> = {}, seed = 1) {
     this.genesis = genesisOf(names);
-    this.surroundings = {
+    this.runtime = {
       scheduler: this.scheduler,
       random: createRandom(seed),
       coverage: this.coverage,
       trace: (line) => this.lines.push(line),
     };
-    this.network = new SimNetwork(this.surroundings, { ...QUIET, ...parameters });
+    this.network = new SimNetwork(this.runtime, { ...QUIET, ...parameters });
   }
 
   /** Starts a process of a member. */

@@ -1,12 +1,12 @@
 import { assert } from '../../../src/base/assert.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Event } from '../../../src/replica/types.js';
-import { CONNECT_TIMEOUT_MS, type LaneKind } from '../../../src/transport/channel.js';
+import { CONNECT_TIMEOUT_MS, type StreamKind } from '../../../src/transport/channel.js';
 import { ForwardIds } from '../../../src/transport/forward-ids.js';
-import { helloFault } from '../../../src/transport/handshake.js';
+import { helloProblem } from '../../../src/transport/handshake.js';
 import { backoffMs, type LinkPhase, type LinkSignal, transition } from '../../../src/transport/peer-link.js';
 import type { ForwardedResult } from '../../../src/wire/peer/forward.js';
-import type { Carried } from './carriage.js';
+import type { Packed } from './carriage.js';
 import type { Dialled, Network } from './dialling.js';
 import type { Part } from './part.js';
 import type { SimProcess } from './process.js';
@@ -15,21 +15,21 @@ import type { SimProcess } from './process.js';
  * Keeps one outgoing stream to one peer open, and redials it when it ends. Simulates `src/transport/peer-link.ts`, with
  * the same state machine and the same events.
  */
-export class Lane {
+export class SimPeerLink {
   readonly #network: Network;
   readonly #process: SimProcess;
   readonly #to: NodeId;
-  readonly #kind: LaneKind;
+  readonly #kind: StreamKind;
   readonly #lost: Event;
   /** Only the forward link uses these ids. */
   readonly forwarded: ForwardIds;
   #phase: LinkPhase = { type: 'idle' };
   #dial: Dialled | undefined;
   #cancelTimer: (() => void) | undefined;
-  #waiting: Part[] = [];
+  #queue: Part[] = [];
   #dropped = false;
 
-  constructor(network: Network, process: SimProcess, to: NodeId, kind: LaneKind) {
+  constructor(network: Network, process: SimProcess, to: NodeId, kind: StreamKind) {
     this.#network = network;
     this.#process = process;
     this.#to = to;
@@ -44,8 +44,8 @@ export class Lane {
   }
 
   /** Closes the stream, drops the pending parts, and stops dialling until the next {@link start}. */
-  rest(): void {
-    this.#signal('rest');
+  suspend(): void {
+    this.#signal('suspend');
   }
 
   get isOpen(): boolean {
@@ -60,12 +60,12 @@ export class Lane {
   /** Queues a part until the stream is open and has room. Returns false if the link is idle or the queue is full. */
   send(part: Part): boolean {
     if (this.#phase.type === 'idle') return false;
-    if (this.#waiting.length >= this.#network.wire.parameters.room) {
-      this.#network.wire.surroundings.coverage.count('dropped for lack of room');
+    if (this.#queue.length >= this.#network.wire.parameters.room) {
+      this.#network.wire.runtime.coverage.count('dropped for lack of room');
       this.#dropped = true;
       return false;
     }
-    this.#waiting.push(part);
+    this.#queue.push(part);
     this.#flush();
     return true;
   }
@@ -93,29 +93,29 @@ export class Lane {
     this.#dial = undefined;
     dial?.stream.close('dialer', 'reset', 'closed by the dialler');
     if (dial === undefined && this.#phase.type === 'connecting') return;
-    const waiting = this.#dropped || this.#waiting.length > 0;
-    this.#waiting = [];
+    const waiting = this.#dropped || this.#queue.length > 0;
+    this.#queue = [];
     this.#dropped = false;
     if (!wasOpen && !waiting) return;
-    if (this.#kind === 'forward') this.#network.wire.surroundings.coverage.count('forward lost');
+    if (this.#kind === 'forward') this.#network.wire.runtime.coverage.count('forward lost');
     this.forwarded.clear();
     this.#process.emit(this.#lost);
   }
 
   #connect(): void {
     const dial: Dialled = this.#network.dial(this.#process, this.#to, this.#kind, {
-      answered: (carried) => {
+      admitted: (packed) => {
         if (this.#dial !== dial) return;
-        if (helloFault(this.#process.hello, carried(), this.#to) === undefined) this.#signal('accepted');
+        if (helloProblem(this.#process.hello, packed(), this.#to) === undefined) this.#signal('accepted');
         else this.#signal('ended');
       },
-      result: (carried) => {
-        if (this.#dial === dial) this.#take(carried);
+      result: (packed) => {
+        if (this.#dial === dial) this.#onResult(packed);
       },
-      message: (carried) => {
-        if (this.#dial === dial) this.#process.emit({ type: 'message', message: carried() });
+      message: (packed) => {
+        if (this.#dial === dial) this.#process.emit({ type: 'message', message: packed() });
       },
-      lifeAsked: () => {
+      challenged: () => {
         if (this.#dial === dial && this.#phase.type === 'open') dial.send({ type: 'nothing' });
       },
       lost: () => {
@@ -133,9 +133,9 @@ export class Lane {
     });
   }
 
-  #take(carried: Carried<ForwardedResult>): void {
+  #onResult(packed: Packed<ForwardedResult>): void {
     assert(this.#kind === 'forward', () => `the result of a forwarded call arrived on the ${this.#kind} stream`);
-    const { id: number, result } = carried();
+    const { id: number, result } = packed();
     const id = this.forwarded.returned(number);
     if (id !== undefined) this.#process.emit({ type: 'forwardResult', from: this.#to, id, result });
   }
@@ -144,13 +144,13 @@ export class Lane {
     const dial = this.#dial;
     if (dial === undefined || this.#phase.type !== 'open') return;
     let sent = 0;
-    for (const part of this.#waiting) {
-      if (dial.stream.underWay('dialer') >= this.#network.wire.parameters.room) break;
+    for (const part of this.#queue) {
+      if (dial.stream.inFlight('dialer') >= this.#network.wire.parameters.room) break;
       dial.send(part);
       sent++;
     }
-    if (sent > 0) this.#waiting = this.#waiting.slice(sent);
-    if (this.#waiting.length > 0 || !this.#dropped) return;
+    if (sent > 0) this.#queue = this.#queue.slice(sent);
+    if (this.#queue.length > 0 || !this.#dropped) return;
     this.#dropped = false;
     // A forwarded call that did not fit has already failed with OVERLOADED.
     if (this.#kind !== 'forward') this.#process.emit(this.#lost);

@@ -61,7 +61,7 @@ describe('streams', () => {
   test('what finds no room is dropped, and that is told once there is room again', async () => {
     const world = new TestWorld(['n1', 'n2'], { room: 10 });
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
-    world.network.clog(n1.member.node, n2.member.node, 100);
+    world.network.stall(n1.member.node, n2.member.node, 100);
     for (const round of upTo(25)) n1.beat(n2, round);
     await world.run(90);
     expect(n1.count('unreachable')).toBe(0);
@@ -188,12 +188,12 @@ describe('links that are cut', () => {
   test('a short cut delays, and nothing is told', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
-    world.network.cut(n1.member.node, n2.member.node);
+    world.network.partition(n1.member.node, n2.member.node);
     for (const round of upTo(5)) n1.beat(n2, round);
     n2.beat(n1, 1);
     await world.run(1_000);
     expect([rounds(n1), rounds(n2)]).toEqual([[1], []]);
-    world.network.mend(n1.member.node, n2.member.node);
+    world.network.healLink(n1.member.node, n2.member.node);
     n1.beat(n2, 6);
     await world.run(5_000);
     expect(rounds(n2)).toEqual(upTo(6));
@@ -206,8 +206,8 @@ describe('links that are cut', () => {
   ])('a long one, %s, is noticed by both ends and left when it heals', async (_name, both) => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
-    world.network.cut(n1.member.node, n2.member.node);
-    if (both) world.network.cut(n2.member.node, n1.member.node);
+    world.network.partition(n1.member.node, n2.member.node);
+    if (both) world.network.partition(n2.member.node, n1.member.node);
     await world.run(10_000);
     expect(sorted(n1.typesSince(3))).toEqual(ALL_ENDED);
     expect(sorted(n2.typesSince(3))).toEqual(ALL_ENDED);
@@ -227,7 +227,7 @@ describe('links that are cut', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new TestWorld(['n1', 'n2'], {}, seed);
       const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
-      world.network.cut(n1.member.node, n2.member.node);
+      world.network.partition(n1.member.node, n2.member.node);
       // n1 has given its streams up and dials again; n2 has not noticed.
       while (n1.count('unreachable') === 0) await world.run(10);
       await world.run(100);
@@ -249,7 +249,7 @@ describe('links that are cut', () => {
   test('killed behind a cut: told when it heals', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
-    world.network.cut(n2.member.node, n1.member.node);
+    world.network.partition(n2.member.node, n1.member.node);
     world.network.detach(n2.member.node, n2.boot, 'closed');
     await world.run(1_000);
     expect(n1.typesSince(3)).toEqual([]);

@@ -14,7 +14,7 @@ const upTo = (n: number): number[] => Array.from({ length: n }, (_, at) => at + 
 async function thousand(parameters: Partial<NetworkParameters>, calm = false): Promise<[TestWorld, number[]]> {
   const world = new TestWorld(['n1', 'n2'], { latencyMs: [1, 5], ...parameters });
   const [n1, n2] = (await world.cluster('n1', 'n2')) as [TestProcess, TestProcess];
-  if (calm) world.network.calm();
+  if (calm) world.network.endRandomFaults();
   for (const round of upTo(1_000)) {
     world.scheduler.after(round, () => {
       n1.beat(n2, round);
@@ -117,7 +117,7 @@ describe('shapes of partitions', () => {
   ): Promise<Set<string>> {
     const world = new TestWorld(names, {}, seed);
     const processes = await world.cluster(...names);
-    shape(new NetworkFaults(world.surroundings, world.network, names as readonly NodeId[]));
+    shape(new NetworkFaults(world.runtime, world.network, names as readonly NodeId[]));
     for (const from of processes) for (const to of processes) if (from !== to) from.beat(to, 1);
     await world.run(100);
     const links = (): string[] =>
@@ -135,7 +135,7 @@ describe('shapes of partitions', () => {
       const got = await heard(
         FIVE,
         (faults) => {
-          faults.halves();
+          faults.splitInTwo();
         },
         seed,
       );
@@ -188,7 +188,7 @@ describe('shapes of partitions', () => {
     });
     expect(way.size).toBe(1);
     const clogged = await heard(['n1', 'n2'], (faults) => {
-      faults.clog(150);
+      faults.stall(150);
     });
     expect(clogged.size).toBe(1);
   });
@@ -197,7 +197,7 @@ describe('shapes of partitions', () => {
     const world = new TestWorld(FIVE);
     const processes = await world.cluster(...FIVE);
     const [n1, ...others] = processes;
-    new NetworkFaults(world.surroundings, world.network, FIVE as NodeId[]).swizzle('n1' as NodeId, 1_000);
+    new NetworkFaults(world.runtime, world.network, FIVE as NodeId[]).swizzle('n1' as NodeId, 1_000);
     const hears = async (): Promise<number> => {
       const before = others.map((each) => each.messages.length);
       for (const each of others) n1?.beat(each, 1);
@@ -243,7 +243,7 @@ describe.each([true, false])('questions while forming, with codecs %s', (codecs)
         answer: (question, respond) => {
           asked.push(question);
           world.scheduler.after(5, () => {
-            respond({ ...question, forming: true });
+            respond({ ...question, bootstrapping: true });
           });
         },
       });
@@ -252,9 +252,9 @@ describe.each([true, false])('questions while forming, with codecs %s', (codecs)
     ask();
     await world.run(50);
     expect(asked).toEqual([request(world)]);
-    expect(answers).toEqual([undefined, { ...request(world), forming: true }]);
+    expect(answers).toEqual([undefined, { ...request(world), bootstrapping: true }]);
 
-    world.network.cut(n2, 'n1' as NodeId);
+    world.network.partition(n2, 'n1' as NodeId);
     ask();
     await world.run(200);
     expect(answers).toHaveLength(2);
@@ -296,17 +296,17 @@ test('equal seeds give equal runs, others give others', async () => {
   const story = async (seed: number): Promise<string> => {
     const world = new TestWorld(['n1', 'n2', 'n3'], wild, seed);
     const processes = await world.cluster('n1', 'n2', 'n3');
-    const faults = new NetworkFaults(world.surroundings, world.network, ['n1', 'n2', 'n3'] as NodeId[]);
+    const faults = new NetworkFaults(world.runtime, world.network, ['n1', 'n2', 'n3'] as NodeId[]);
     for (const round of upTo(100)) {
       for (const from of processes) for (const to of processes) if (from !== to) from.beat(to, round);
-      if (round === 20) faults.halves();
+      if (round === 20) faults.splitInTwo();
       if (round === 40) world.network.heal();
       if (round === 50) faults.swizzle('n2' as NodeId, 500);
       if (round === 70 && processes[2] !== undefined) world.network.detach('n3' as NodeId, processes[2].boot, 'closed');
       if (round === 80) faults.randomGraph(300);
       await world.run(50);
     }
-    return [...world.told, ...world.lines, JSON.stringify([...world.coverage.counts])].join('\n');
+    return [...world.eventLog, ...world.lines, JSON.stringify([...world.coverage.counts])].join('\n');
   };
   const first = await story(5);
   expect(first.length).toBeGreaterThan(10_000);

@@ -2,7 +2,7 @@ import { nextInt } from '../../../src/base/random.js';
 import type { MessagePart, Part } from './part.js';
 import type { Stream } from './stream.js';
 import { messageLine } from './trace.js';
-import type { Manner, Wire } from './wire.js';
+import type { Delivery, Wire } from './wire.js';
 
 /** The number of messages from one member to another that are kept for replay. */
 const REMEMBERED = 64;
@@ -11,10 +11,10 @@ const REMEMBER_ONE_OF = 8;
 /** A duplicate is sent at most this many times the maximum latency after the original. */
 const LATE_FACTOR = 10;
 
-type Deliver = (part: Part, manner: Manner) => void;
+type Deliver = (part: Part, delivery: Delivery) => void;
 
 /** Loses, duplicates, reorders and replays the Raft messages on a stream. It also duplicates snapshot chunks. */
-export class Noise {
+export class MessageFaults {
   readonly #wire: Wire;
   /** The messages kept for replay, by incarnation, sender, sender's directory and recipient. */
   readonly #remembered = new Map<string, MessagePart[]>();
@@ -24,23 +24,23 @@ export class Noise {
   }
 
   /** Sends a part from the dialler of `stream`, which belongs to `incarnation`. `take` receives each delivery. */
-  send(stream: Stream, history: string, part: Part, take: (part: Part) => void): void {
-    const deliver: Deliver = (each, manner) => {
+  send(stream: Stream, incarnation: string, part: Part, take: (part: Part) => void): void {
+    const deliver: Deliver = (each, delivery) => {
       stream.send(
         'dialer',
         () => {
           take(each);
         },
-        manner,
+        delivery,
       );
     };
     if (part.type !== 'message') {
       deliver(part, 'inOrder');
-      if (part.type === 'chunk' && this.#comesTwice(part)) deliver(part, 'inOrder');
+      if (part.type === 'chunk' && this.#duplicatesChunk(part)) deliver(part, 'inOrder');
       return;
     }
-    const { parameters, surroundings } = this.#wire;
-    const { coverage, trace, scheduler } = surroundings;
+    const { parameters, runtime } = this.#wire;
+    const { coverage, trace, scheduler } = runtime;
     if (parameters.loss > 0 && this.#wire.chance(parameters.loss)) {
       coverage.count('message lost');
       trace(`lost ${messageLine(part.sent)}`);
@@ -55,23 +55,23 @@ export class Noise {
         });
       }
     }
-    if (parameters.replay > 0) this.#replay(history, part, deliver);
+    if (parameters.replay > 0) this.#replay(incarnation, part, deliver);
   }
 
-  #comesTwice({ carried }: Extract<Part, { readonly type: 'chunk' }>): boolean {
-    const { parameters, surroundings } = this.#wire;
+  #duplicatesChunk({ packed }: Extract<Part, { readonly type: 'chunk' }>): boolean {
+    const { parameters, runtime } = this.#wire;
     if (parameters.chunkTwice === 0 || !this.#wire.chance(parameters.chunkTwice)) return false;
-    if (carried().total !== undefined) return false;
-    surroundings.coverage.count('chunk doubled');
+    if (packed().total !== undefined) return false;
+    runtime.coverage.count('chunk doubled');
     return true;
   }
 
-  #replay(history: string, part: MessagePart, deliver: Deliver): void {
+  #replay(incarnation: string, part: MessagePart, deliver: Deliver): void {
     const { from, to } = part.sent;
-    const { random, coverage } = this.#wire.surroundings;
-    const between = `${history} ${from.node} ${from.directory} ${to.node}`;
-    let remembered = this.#remembered.get(between);
-    if (remembered === undefined) this.#remembered.set(between, (remembered = []));
+    const { random, coverage } = this.#wire.runtime;
+    const key = `${incarnation} ${from.node} ${from.directory} ${to.node}`;
+    let remembered = this.#remembered.get(key);
+    if (remembered === undefined) this.#remembered.set(key, (remembered = []));
     if (remembered.length > 0 && this.#wire.chance(this.#wire.parameters.replay)) {
       const again = remembered[nextInt(random, 0, remembered.length - 1)];
       if (again !== undefined) {

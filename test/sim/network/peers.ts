@@ -4,11 +4,11 @@ import type { Member, Message } from '../../../src/raft/types.js';
 import type { PeerEffect, PeerPort } from '../../../src/replica/ports.js';
 import type { Event } from '../../../src/replica/types.js';
 import { identityOf, identityRequest } from '../../../src/transport/bootstrap.js';
-import type { LaneKind } from '../../../src/transport/channel.js';
-import { isAnswer } from '../../../src/transport/message-stream.js';
+import type { StreamKind } from '../../../src/transport/channel.js';
+import { isReply } from '../../../src/transport/message-stream.js';
 import type { Network } from './dialling.js';
 import { IncomingStreams } from './incoming.js';
-import { Lane } from './lane.js';
+import { SimPeerLink } from './lane.js';
 import { messagePart } from './part.js';
 import type { SimProcess } from './process.js';
 import { SnapshotSender } from './sender.js';
@@ -18,7 +18,7 @@ const IDENTIFY_TIMEOUT_MS = 2_000;
 /** A probe with no response after this many milliseconds has the outcome `other`. */
 const PROBE_TIMEOUT_MS = 300;
 
-type Lanes = Readonly<Record<LaneKind, Lane>>;
+type PeerLinks = Readonly<Record<StreamKind, SimPeerLink>>;
 type Of<T extends PeerEffect['type']> = Extract<PeerEffect, { readonly type: T }>;
 
 /** The peer port of one process. Simulates `src/transport/transport.ts` and `src/transport/peer.ts`. */
@@ -28,7 +28,7 @@ export class SimPeers implements PeerPort {
   readonly #network: Network;
   /** The nodes that this process dials. */
   #listed: ReadonlySet<NodeId> = new Set();
-  readonly #lanes = new Map<NodeId, Lanes>();
+  readonly #links = new Map<NodeId, PeerLinks>();
   /** The snapshot transfer in progress to each follower. */
   readonly #senders = new Map<NodeId, SnapshotSender>();
 
@@ -36,8 +36,8 @@ export class SimPeers implements PeerPort {
     this.#network = network;
     this.process = process;
     this.incoming = new IncomingStreams(network, process, (node) => {
-      this.#each(node, (lane) => {
-        lane.wake();
+      this.#each(node, (link) => {
+        link.wake();
       });
     });
   }
@@ -55,7 +55,7 @@ export class SimPeers implements PeerPort {
         this.#cancel(effect);
         return;
       case 'forwardResult':
-        this.incoming.answer(effect.to, effect.id, effect.result);
+        this.incoming.sendResult(effect.to, effect.id, effect.result);
         return;
       case 'probe':
         this.#probe(effect.node);
@@ -72,7 +72,7 @@ export class SimPeers implements PeerPort {
       case 'abortSnapshot':
         this.#abortSnapshot(effect.to.node);
         return;
-      case 'refuseChunks':
+      case 'rejectChunks':
         this.#receiver(effect.from)?.refuse(effect.reason);
         return;
       case 'chunksDone':
@@ -88,57 +88,58 @@ export class SimPeers implements PeerPort {
   /** Sets the nodes to keep streams to. The simulator finds a node by its name and ignores addresses. */
   #dial(nodes: ReadonlySet<NodeId>): void {
     this.#listed = nodes;
-    const lane = (node: NodeId, kind: LaneKind): Lane => new Lane(this.#network, this.process, node, kind);
+    const link = (node: NodeId, kind: StreamKind): SimPeerLink =>
+      new SimPeerLink(this.#network, this.process, node, kind);
     for (const node of nodes) {
-      if (!this.#lanes.has(node))
-        this.#lanes.set(node, {
-          control: lane(node, 'control'),
-          append: lane(node, 'append'),
-          forward: lane(node, 'forward'),
+      if (!this.#links.has(node))
+        this.#links.set(node, {
+          control: link(node, 'control'),
+          append: link(node, 'append'),
+          forward: link(node, 'forward'),
         });
       this.#each(node, (each) => {
         each.start();
       });
     }
-    for (const node of this.#lanes.keys())
+    for (const node of this.#links.keys())
       if (!nodes.has(node)) {
         this.#senders.get(node)?.fail();
         this.#each(node, (each) => {
-          each.rest();
+          each.suspend();
         });
       }
   }
 
-  #each(node: NodeId, act: (lane: Lane) => void): void {
-    const lanes = this.#lanes.get(node);
-    if (lanes === undefined) return;
-    act(lanes.control);
-    act(lanes.append);
-    act(lanes.forward);
+  #each(node: NodeId, act: (link: SimPeerLink) => void): void {
+    const links = this.#links.get(node);
+    if (links === undefined) return;
+    act(links.control);
+    act(links.append);
+    act(links.forward);
   }
 
   #send(message: Message): void {
-    const lanes = this.#lanes.get(message.to.node);
-    if (lanes?.control.isOpen !== true && isAnswer(message) && this.incoming.answerMessage(message)) return;
-    lanes?.[laneOf(message)].send(messagePart(message, this.#network.carriage.message(message)));
+    const links = this.#links.get(message.to.node);
+    if (links?.control.isOpen !== true && isReply(message) && this.incoming.sendReply(message)) return;
+    links?.[streamKindOf(message)].send(messagePart(message, this.#network.codec.message(message)));
   }
 
   #cancel({ to, id }: Of<'forwardCancel'>): void {
-    const lane = this.#lanes.get(to)?.forward;
-    const number = lane?.forwarded.take(id);
-    if (number !== undefined) lane?.send({ type: 'cancel', carried: this.#network.carriage.cancel(number) });
+    const link = this.#links.get(to)?.forward;
+    const number = link?.forwarded.take(id);
+    if (number !== undefined) link?.send({ type: 'cancel', packed: this.#network.codec.cancel(number) });
   }
 
   #forward({ to, id, term, principal, timeoutMs, holdMs, call }: Of<'forward'>): void {
-    const lane = this.#lanes.get(to)?.forward;
-    const number = lane?.forwarded.issue(id) ?? 0;
-    const carried = this.#network.carriage.call({ id: number, term, principal, timeoutMs, holdMs, call });
-    if (lane?.send({ type: 'call', carried }) === true) return;
-    lane?.forwarded.take(id);
-    const fault = !this.#listed.has(to)
+    const link = this.#links.get(to)?.forward;
+    const number = link?.forwarded.issue(id) ?? 0;
+    const packed = this.#network.codec.call({ id: number, term, principal, timeoutMs, holdMs, call });
+    if (link?.send({ type: 'call', packed }) === true) return;
+    link?.forwarded.take(id);
+    const error = !this.#listed.has(to)
       ? failure('NO_LEADER', `node ${to} is the leader, but this node does not know its address yet`)
       : failure('OVERLOADED', `too many calls are waiting to be forwarded to node ${to}`);
-    this.#report({ type: 'forwardResult', from: to, id, result: { type: 'failure', failure: fault } });
+    this.#report({ type: 'forwardResult', from: to, id, result: { type: 'failure', failure: error } });
   }
 
   #identify({ node, peerAddress }: Of<'identify'>): void {
@@ -155,20 +156,20 @@ export class SimPeers implements PeerPort {
       this.#report({ type: 'probed', node, outcome: 'other' });
       return;
     }
-    let over = false;
+    let finished = false;
     const finish = (outcome: 'refused' | 'other'): void => {
-      if (over) return;
-      over = true;
+      if (finished) return;
+      finished = true;
       cancelTimer();
-      this.#network.wire.surroundings.coverage.count(`probe ${outcome}`);
+      this.#network.wire.runtime.coverage.count(`probe ${outcome}`);
       this.process.emit({ type: 'probed', node, outcome });
     };
     const cancelTimer = this.process.after(PROBE_TIMEOUT_MS, () => {
       finish('other');
     });
-    this.#network.knock(this.process.node, node, (answer) => {
+    this.#network.tryConnect(this.process.node, node, (result) => {
       this.process.run(() => {
-        finish(answer === 'refused' ? 'refused' : 'other');
+        finish(result === 'refused' ? 'refused' : 'other');
       });
     });
   }
@@ -180,7 +181,7 @@ export class SimPeers implements PeerPort {
       return;
     }
     const sender = new SnapshotSender(this.#network, this.process, { to, term, request }, ({ type, index }) => {
-      const { coverage } = this.#network.wire.surroundings;
+      const { coverage } = this.#network.wire.runtime;
       coverage.count(`snapshot transfer ${type}`);
       if (type === 'aborted') return;
       this.#senders.delete(to.node);
@@ -208,6 +209,6 @@ export class SimPeers implements PeerPort {
 }
 
 /** Entries use their own stream, so that bulk data never delays votes and heartbeats. */
-function laneOf({ type }: Message): 'control' | 'append' {
+function streamKindOf({ type }: Message): 'control' | 'append' {
   return type === 'append' || type === 'installSnapshot' ? 'append' : 'control';
 }

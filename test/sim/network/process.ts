@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Event, Hello } from '../../../src/replica/types.js';
 import { FORMAT } from '../../../src/wire/codec/schema.js';
-import type { Endpoint, Surroundings } from '../ports.js';
+import type { Endpoint, SimRuntime } from '../ports.js';
 
 /**
  * A member's process as the network sees it: running, paused or dead. All its work goes through {@link run}, which
@@ -12,15 +12,15 @@ export class SimProcess {
   readonly node: NodeId;
   /** The identity that the process sends on every stream. */
   readonly hello: Hello;
-  readonly #surroundings: Surroundings;
+  readonly #runtime: SimRuntime;
   #alive = true;
   /** The deferred tasks while the process is paused; otherwise undefined. */
-  #held: (() => void)[] | undefined;
+  #deferred: (() => void)[] | undefined;
   #pauses = 0;
 
-  constructor(surroundings: Surroundings, endpoint: Endpoint) {
+  constructor(runtime: SimRuntime, endpoint: Endpoint) {
     const { member, boot, genesis } = endpoint;
-    this.#surroundings = surroundings;
+    this.#runtime = runtime;
     this.endpoint = endpoint;
     this.node = member.node;
     this.hello = {
@@ -38,19 +38,19 @@ export class SimProcess {
   }
 
   get paused(): boolean {
-    return this.#held !== undefined;
+    return this.#deferred !== undefined;
   }
 
   run(task: () => void): void {
     if (!this.#alive) return;
-    if (this.#held !== undefined) this.#held.push(task);
+    if (this.#deferred !== undefined) this.#deferred.push(task);
     else task();
   }
 
   /** Sets a timer whose task goes through {@link run}. Returns a function that cancels it. */
   after(ms: number, task: () => void): () => void {
     let cancelled = false;
-    const cancel = this.#surroundings.scheduler.after(ms, () => {
+    const cancel = this.#runtime.scheduler.after(ms, () => {
       this.run(() => {
         if (!cancelled) task();
       });
@@ -76,21 +76,21 @@ export class SimProcess {
 
   /** Pauses the process. Returns a function that reports whether this same pause still lasts. */
   pause(): () => boolean {
-    this.#held ??= [];
+    this.#deferred ??= [];
     const pause = ++this.#pauses;
-    return () => this.#held !== undefined && this.#pauses === pause;
+    return () => this.#deferred !== undefined && this.#pauses === pause;
   }
 
   /** Resumes the process and runs the deferred tasks in order. */
   resume(): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
-    for (const task of held) this.run(task);
+    const deferred = this.#deferred ?? [];
+    this.#deferred = undefined;
+    for (const task of deferred) this.run(task);
   }
 
   /** Kills the process and drops the deferred tasks. */
   die(): void {
     this.#alive = false;
-    this.#held = undefined;
+    this.#deferred = undefined;
   }
 }

@@ -16,7 +16,7 @@ export class SnapshotReceiver implements StreamHandler {
   readonly #process: SimProcess;
   readonly #incoming: Incoming;
   readonly #end: (reason: string) => void;
-  readonly #over: () => void;
+  readonly #onEnd: () => void;
   /** The chunks that have arrived but have not been read. */
   readonly #buffer: SnapshotChunk[] = [];
   #awaiting: SnapshotChunk | undefined;
@@ -30,7 +30,7 @@ export class SnapshotReceiver implements StreamHandler {
     process: SimProcess,
     incoming: Incoming,
     end: (reason: string) => void,
-    over: () => void,
+    onEnd: () => void,
   ) {
     const { node, directory } = incoming.hello;
     this.from = { node, directory };
@@ -38,18 +38,18 @@ export class SnapshotReceiver implements StreamHandler {
     this.#process = process;
     this.#incoming = incoming;
     this.#end = end;
-    this.#over = over;
+    this.#onEnd = onEnd;
   }
 
   frame(part: Part): void {
     assert(part.type === 'chunk', () => `a part of type ${part.type} arrived on a snapshot connection`);
-    this.#buffer.push(part.carried());
+    this.#buffer.push(part.packed());
     this.#read();
   }
 
   ended(): void {
-    this.#over();
-    const { coverage } = this.#network.wire.surroundings;
+    this.#onEnd();
+    const { coverage } = this.#network.wire.runtime;
     if (this.#complete !== undefined || this.#settled) return;
     coverage.count('snapshot transfer broken off');
     this.#process.emit({ type: 'chunksEnded', from: this.from });
@@ -66,9 +66,9 @@ export class SnapshotReceiver implements StreamHandler {
   done(request: number): void {
     if (this.#complete !== request) return;
     this.#settled = true;
-    const carried = this.#network.carriage.done(request);
-    this.#incoming.back(() => {
-      this.#incoming.owner.done?.(carried);
+    const packed = this.#network.codec.done(request);
+    this.#incoming.sendBack(() => {
+      this.#incoming.owner.done?.(packed);
     });
     this.#end('done');
   }
@@ -76,18 +76,18 @@ export class SnapshotReceiver implements StreamHandler {
   /** Rejects the transfer. No `chunksEnded` event follows. */
   refuse(reason: string): void {
     this.#settled = true;
-    this.#network.wire.surroundings.coverage.count('snapshot transfer refused');
+    this.#network.wire.runtime.coverage.count('snapshot transfer refused');
     this.#end(reason);
   }
 
   #read(): void {
-    if (this.#awaiting !== undefined || this.#incoming.over) return;
+    if (this.#awaiting !== undefined || this.#incoming.closed) return;
     const chunk = this.#buffer.shift();
     if (chunk === undefined) return;
     assert(this.#complete === undefined, 'a chunk arrived after the last chunk of the snapshot');
     this.#awaiting = chunk;
     if (chunk.total !== undefined) this.#complete = chunk.request;
-    this.#incoming.back(() => this.#incoming.owner.read?.());
+    this.#incoming.sendBack(() => this.#incoming.owner.read?.());
     this.#process.emit({ type: 'chunk', from: this.from, chunk });
   }
 }

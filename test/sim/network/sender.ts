@@ -1,7 +1,7 @@
 import { AssertionFailed } from '../../../src/base/assert.js';
 import type { Member } from '../../../src/raft/types.js';
 import { CONNECT_TIMEOUT_MS } from '../../../src/transport/channel.js';
-import { helloFault } from '../../../src/transport/handshake.js';
+import { helloProblem } from '../../../src/transport/handshake.js';
 import type { Dialled, Network } from './dialling.js';
 import type { SimProcess } from './process.js';
 
@@ -30,7 +30,7 @@ export class SnapshotSender {
   readonly #process: SimProcess;
   readonly #job: SnapshotJob;
   readonly #dial: Dialled;
-  #phase: 'greeting' | 'sending' | 'ended' = 'greeting';
+  #phase: 'handshake' | 'sending' | 'ended' = 'handshake';
   #aborted = false;
   #failed = false;
   #done = false;
@@ -40,25 +40,25 @@ export class SnapshotSender {
   #wake: (() => void) | undefined;
 
   /** Starts the transfer. `onEnd` is called once, asynchronously, when it ends, unless the process has died. */
-  constructor(network: Network, process: SimProcess, job: SnapshotJob, over: (outcome: SnapshotOutcome) => void) {
+  constructor(network: Network, process: SimProcess, job: SnapshotJob, onEnd: (outcome: SnapshotOutcome) => void) {
     this.#network = network;
     this.#process = process;
     this.#job = job;
-    network.wire.surroundings.coverage.count('snapshot transfer begun');
+    network.wire.runtime.coverage.count('snapshot transfer begun');
     this.#dial = network.dial(process, job.to.node, 'snapshot', {
-      answered: (carried) => {
-        const other = carried();
-        const fits = helloFault(process.hello, other, job.to.node) === undefined;
+      admitted: (packed) => {
+        const other = packed();
+        const fits = helloProblem(process.hello, other, job.to.node) === undefined;
         if (!fits || other.directory !== job.to.directory) this.#end('the peer is not the intended recipient');
-        else if (this.#phase === 'greeting') this.#phase = 'sending';
+        else if (this.#phase === 'handshake') this.#phase = 'sending';
         this.#wake?.();
       },
       read: () => {
         this.#unread--;
         this.#wake?.();
       },
-      done: (carried) => {
-        if (carried() === job.request) this.#done = true;
+      done: (packed) => {
+        if (packed() === job.request) this.#done = true;
         this.#wake?.();
       },
       lost: (reason) => {
@@ -67,7 +67,7 @@ export class SnapshotSender {
     });
     const report = (ended: 'done' | 'failed'): void => {
       process.run(() => {
-        over({ type: this.#aborted ? 'aborted' : ended, index: this.#index });
+        onEnd({ type: this.#aborted ? 'aborted' : ended, index: this.#index });
       });
     };
     this.#run().then(
@@ -118,11 +118,11 @@ export class SnapshotSender {
         if (piece === undefined) break;
         this.#index = piece.meta.index;
         complete = piece.total !== undefined;
-        if (this.#isOver()) break;
+        if (this.#hasFailed()) break;
         this.#unread++;
         this.#dial.send({
           type: 'chunk',
-          carried: this.#network.carriage.chunk({ term, request, sequence, ...piece }),
+          packed: this.#network.codec.chunk({ term, request, sequence, ...piece }),
         });
         await this.#until(() => this.#unread < WINDOW);
       }
@@ -142,7 +142,7 @@ export class SnapshotSender {
   }
 
   /** This is a method because TypeScript would keep `#failed` narrowed across an `await`. */
-  #isOver(): boolean {
+  #hasFailed(): boolean {
     return this.#failed;
   }
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../src/base/ids.js';
 import type { IncomingKind } from '../../../src/transport/incoming.js';
 import type { SimProcess } from './process.js';
-import { type Manner, Pipe, type Wire } from './wire.js';
+import { type Delivery, Pipe, type Wire } from './wire.js';
 
 /** The two ends of a stream. */
 export type Side = 'dialer' | 'acceptor';
@@ -17,7 +17,7 @@ export interface End {
 export class Stream {
   readonly kind: IncomingKind;
   readonly #wire: Wire;
-  readonly #over: (stream: Stream) => void;
+  readonly #onClosed: (stream: Stream) => void;
   readonly #nodes: Readonly<Record<Side, NodeId>>;
   /** The outgoing pipe of each side. */
   readonly #pipes: Readonly<Record<Side, Pipe>>;
@@ -25,10 +25,10 @@ export class Stream {
   readonly #ends: Record<Side, End | undefined>;
 
   /** `onClosed` is called once both ends are closed. */
-  constructor(wire: Wire, kind: IncomingKind, dialer: End, acceptor: NodeId, over: (stream: Stream) => void) {
+  constructor(wire: Wire, kind: IncomingKind, dialer: End, acceptor: NodeId, onClosed: (stream: Stream) => void) {
     this.kind = kind;
     this.#wire = wire;
-    this.#over = over;
+    this.#onClosed = onClosed;
     this.#nodes = { dialer: dialer.process.node, acceptor };
     this.#pipes = {
       dialer: new Pipe(wire, dialer.process.node, acceptor),
@@ -43,8 +43,8 @@ export class Stream {
   }
 
   /** Returns the number of packets from this side that have not arrived. */
-  underWay(side: Side): number {
-    return this.#pipes[side].underWay;
+  inFlight(side: Side): number {
+    return this.#pipes[side].inFlight;
   }
 
   /** Calls `drained` whenever a packet from this side has arrived. */
@@ -93,23 +93,23 @@ export class Stream {
   }
 
   /** Sends a packet. On arrival `task` runs in the process at the other end, if that end is still open. */
-  send(from: Side, task: () => void, manner: Manner = 'inOrder'): void {
+  send(from: Side, task: () => void, delivery: Delivery = 'inOrder'): void {
     const to = otherSide(from);
     this.#pipes[from].send(() => {
-      this.#inside(to, task);
-    }, manner);
+      this.#runAt(to, task);
+    }, delivery);
   }
 
   /** Closes this end and notifies the other. After a `reset`, packets in flight may be lost. */
   close(side: Side, how: 'flushed' | 'reset', reason: string): void {
     if (this.#ends[side] === undefined) return;
     this.#ends[side] = undefined;
-    this.tell(side, how, reason);
+    this.notifyClosed(side, how, reason);
     this.#settle();
   }
 
   /** Sends the end opposite `side` a notice that the stream has ended. */
-  tell(side: Side, how: 'flushed' | 'reset', reason: string): void {
+  notifyClosed(side: Side, how: 'flushed' | 'reset', reason: string): void {
     const other = otherSide(side);
     if (this.#ends[other] === undefined) return;
     const lose = (): void => {
@@ -120,9 +120,9 @@ export class Stream {
   }
 
   /** Resets the connection from outside. Both ends are notified after the usual latency. */
-  breakOff(reason: string): void {
-    this.tell('dialer', 'reset', reason);
-    this.tell('acceptor', 'reset', reason);
+  reset(reason: string): void {
+    this.notifyClosed('dialer', 'reset', reason);
+    this.notifyClosed('acceptor', 'reset', reason);
   }
 
   /** Like {@link reset}, but both ends are notified at once and all packets in flight are lost. */
@@ -132,18 +132,18 @@ export class Stream {
   }
 
   /** Closes this end because its keepalive has timed out. */
-  giveUp(side: Side): void {
-    this.#inside(side, (end) => {
-      this.#wire.surroundings.coverage.count('stream ended by keep-alive');
+  timeOut(side: Side): void {
+    this.#runAt(side, (end) => {
+      this.#wire.runtime.coverage.count('stream ended by keep-alive');
       this.#ends[side] = undefined;
-      this.tell(side, 'reset', 'the keepalive of the other end timed out');
+      this.notifyClosed(side, 'reset', 'the keepalive of the other end timed out');
       end.lost('keep-alive');
       this.#settle();
     });
   }
 
   #lose(side: Side, reason: string): void {
-    this.#inside(side, (end) => {
+    this.#runAt(side, (end) => {
       this.#ends[side] = undefined;
       end.lost(reason);
       this.#settle();
@@ -151,7 +151,7 @@ export class Stream {
   }
 
   /** Runs `task` in the process at this end, if the end is still open when the process runs. */
-  #inside(side: Side, task: (end: End) => void): void {
+  #runAt(side: Side, task: (end: End) => void): void {
     this.#ends[side]?.process.run(() => {
       const end = this.#ends[side];
       if (end !== undefined) task(end);
@@ -163,7 +163,7 @@ export class Stream {
     if (dialer?.process.alive === true || acceptor?.process.alive === true) return;
     this.#pipes.dialer.close();
     this.#pipes.acceptor.close();
-    this.#over(this);
+    this.#onClosed(this);
   }
 }
 

@@ -18,7 +18,9 @@ function bodyText(m: Message): string {
     case 'append':
       return ` prev ${positionText(m.prev)} [${termsText(m.entries)}] commit ${m.commit}`;
     case 'appendReply':
-      return m.result.type === 'proved' ? ` proved ${m.result.index}` : ` conflict hint ${positionText(m.result.hint)}`;
+      return m.result.type === 'matched'
+        ? ` proved ${m.result.index}`
+        : ` conflict hint ${positionText(m.result.hint)}`;
     case 'heartbeat':
       return ` round ${m.round} commit ${m.commit}`;
     case 'heartbeatReply':

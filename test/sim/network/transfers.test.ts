@@ -198,10 +198,10 @@ test('a refusal ends it at the sender, and nothing is told at the receiver', asy
   );
   send(n1, 1);
   await world.run(100);
-  n2.peers.perform({ type: 'refuseChunks', from: member('n1', 9), reason: 'another directory' });
+  n2.peers.perform({ type: 'rejectChunks', from: member('n1', 9), reason: 'another directory' });
   await world.run(100);
   expect(n1.count('snapshotSent')).toBe(0);
-  n2.peers.perform({ type: 'refuseChunks', from: n1.member, reason: 'an old term' });
+  n2.peers.perform({ type: 'rejectChunks', from: n1.member, reason: 'an old term' });
   await world.run(100);
   expect(n1.all('snapshotSent')).toEqual([{ type: 'snapshotSent', to: member('n2'), index: 4_711, ok: false }]);
   expect(snapshot.closed).toBe(1);
@@ -252,7 +252,7 @@ describe('transfers that fail', () => {
       send(n1, 1);
       await world.run(100);
       if (break_ === 'refuse') world.network.refuse(n2.member.node, true);
-      else world.network.cut(n1.member.node, n2.member.node);
+      else world.network.partition(n1.member.node, n2.member.node);
       await world.run(8_000);
       expect(n1.all('snapshotSent').map(({ ok }) => ok)).toEqual([false]);
       expect(n2.count('chunksEnded')).toBe(1);

@@ -20,7 +20,7 @@ const FAULTS: readonly (readonly [FaultKind, number])[] = [
  * Profile: the cluster bootstraps several times in one run. Power is lost at any step, disks are wiped, and the clocks
  * differ by nearly the allowed spread or by more.
  */
-export function forming(random: Random, drawn: Parameters): Parameters {
+export function repeatedBootstrap(random: Random, drawn: Parameters): Parameters {
   const { electionMinMs } = drawn.replica;
   const apart = chance(random, 400);
   return {

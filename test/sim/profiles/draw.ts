@@ -2,15 +2,15 @@
  * Chooses the profile of a seed. A profile focuses a run on one area, to reach rules that matter for only a few
  * milliseconds. It overrides some of the values from `drawParameters` and keeps the rest.
  */
-import { PLOTS } from '../faults/scripted/scenarios.js';
+import { SCENARIOS } from '../faults/scripted/scenarios.js';
 import { drawParameters, type Parameters } from '../parameters.js';
 import { chance, stream, weighted } from '../random.js';
-import { forming } from './bootstrap.js';
+import { repeatedBootstrap } from './bootstrap.js';
 import { hardOnDisks } from './disks.js';
 import { elections } from './elections.js';
 import { endings } from './endings.js';
 import { members } from './members.js';
-import { plotted } from './scripted.js';
+import { scripted } from './scripted.js';
 import { snapshots } from './snapshots.js';
 import { takeover } from './takeover.js';
 import { transfer } from './transfer.js';
@@ -34,7 +34,7 @@ const TAKEOVER = 4;
  * Of the remaining seeds, the multiples of this number run the scripted scenarios in turn. A random choice could miss a
  * scenario for a thousand seeds.
  */
-const PLOT_EVERY = 11;
+const SCENARIO_EVERY = 11;
 
 /** Returns the parameters of `seed`, with its profile applied. */
 export function parametersOf(seed: number): Parameters {
@@ -42,14 +42,14 @@ export function parametersOf(seed: number): Parameters {
   const own = stream(seed, 'members');
   if (chance(own, MEMBERS)) return members(own, drawn);
   if (chance(stream(seed, 'takeover'), TAKEOVER)) return takeover(drawn);
-  const plot = seed % PLOT_EVERY === 0 ? PLOTS[(seed / PLOT_EVERY) % PLOTS.length] : undefined;
-  if (plot !== undefined) return plotted(stream(seed, 'plotted'), drawn, plot);
+  const scenario = seed % SCENARIO_EVERY === 0 ? SCENARIOS[(seed / SCENARIO_EVERY) % SCENARIOS.length] : undefined;
+  if (scenario !== undefined) return scripted(stream(seed, 'plotted'), drawn, scenario);
   const random = stream(seed, 'profile');
   switch (weighted(random, PROFILES)) {
     case 'everything':
       return drawn;
     case 'forming':
-      return forming(random, drawn);
+      return repeatedBootstrap(random, drawn);
     case 'transfer':
       return transfer(random, drawn);
     case 'disks':

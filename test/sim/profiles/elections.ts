@@ -28,11 +28,11 @@ export function elections(random: Random, drawn: Parameters): Parameters {
       reorder: false,
     },
     disk: { ...drawn.disk, syncMs: [0.5, 0.5], stepMs: [0.05, 0.05] },
-    clients: { ...clients, workers: 3, raws: 4, pauseMs: [1, 20], loss: 0 },
+    clients: { ...clients, workers: 3, rawSessions: 4, pauseMs: [1, 20], loss: 0 },
     turnMs: 0,
     holdMs: 0,
     durationMs,
-    toTheLastLease: false,
+    waitForAllLeases: false,
     faultEveryMs: durationMs / 4,
     // Each run has one kind of fault. Otherwise a leader change could hide a leadership transfer that is stuck.
     faultWeights: [[pick(random, FAULTS), 1]],

@@ -10,10 +10,10 @@ export function endings(random: Random, drawn: Parameters): Parameters {
     clients: {
       ...clients,
       workers: nextInt(random, 1, 2),
-      raws: nextInt(random, 3, 4),
+      rawSessions: nextInt(random, 3, 4),
       domains: 24,
       sleeps: skewedInt(random, 20, 300),
-      toTheEnd: 700,
+      leftToExpire: 700,
     },
     durationMs: between(random, 1.9, 2.5) * clients.ttlMs[0],
     faultWeights: [...drawn.faultWeights, ['followers stall', 20]],

@@ -57,8 +57,8 @@ export function members(random: Random, drawn: Parameters): Parameters {
       maxUncommittedBytes: 16 * 1024 * 1024,
       maxUnappliedEntries: 50_000,
       // A new member then usually needs a snapshot, whose configuration is no longer in any log.
-      cutBytes: short ? skewedInt(random, 50, 500) : replica.cutBytes,
-      cutMs: short ? skewedInt(random, 2, 40) : replica.cutMs,
+      snapshotAfterBytes: short ? skewedInt(random, 50, 500) : replica.snapshotAfterBytes,
+      snapshotAfterMs: short ? skewedInt(random, 2, 40) : replica.snapshotAfterMs,
       logKeepBytes: short ? skewedInt(random, 1, 100) : replica.logKeepBytes,
     },
     // Old messages are not replayed, so the leader soon notices that a member with a lost disk is silent.
@@ -66,7 +66,7 @@ export function members(random: Random, drawn: Parameters): Parameters {
     clients: {
       ...clients,
       workers: 1,
-      raws: nextInt(random, 1, 2),
+      rawSessions: nextInt(random, 1, 2),
       limitsEveryMs: 0,
       membersEveryMs: skewed(random, 0.1, 1) * electionMaxMs,
     },
@@ -76,7 +76,7 @@ export function members(random: Random, drawn: Parameters): Parameters {
     durationMs: between(random, 8, 20) * electionMaxMs,
     // A membership change takes many steps, and each sends messages to all members.
     safetyEvents: (nodes > 5 ? 4 : 2) * drawn.safetyEvents,
-    toTheLastLease: false,
+    waitForAllLeases: false,
     faultEveryMs: between(random, 0.5, 3) * electionMaxMs,
     faultMs: [0.1 * electionMaxMs, 3 * electionMaxMs],
     faultWeights: FAULTS,

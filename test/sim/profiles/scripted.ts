@@ -1,6 +1,6 @@
 import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Random } from '../../../src/base/random.js';
-import { DOMAIN, type Plot, QUEUE, TTL_MS } from '../faults/scripted/stage.js';
+import { DOMAIN, type Scenario, QUEUE, TTL_MS } from '../faults/scripted/stage.js';
 import type { Parameters } from '../parameters.js';
 import { between, chance } from '../random.js';
 import { sameMachines } from './alike.js';
@@ -9,13 +9,13 @@ import { sameMachines } from './alike.js';
  * Profile: one scenario of `faults/scripted/` runs alongside the usual clients, with the production timeouts and a fast
  * network. It is usually the only fault.
  */
-export function plotted(random: Random, drawn: Parameters, plot: Plot): Parameters {
+export function scripted(random: Random, drawn: Parameters, scenario: Scenario): Parameters {
   const { replica, network, disk, clients } = drawn;
   const latencyMs = [0.05, between(random, 0.2, 3)] as const;
   const parameters: Parameters = {
     ...drawn,
     ...sameMachines(3),
-    plot: plot.name,
+    scenario: scenario.name,
     replica: {
       ...replica,
       tickMs: 50,
@@ -30,7 +30,7 @@ export function plotted(random: Random, drawn: Parameters, plot: Plot): Paramete
     clients: {
       ...clients,
       workers: 2,
-      raws: 1,
+      rawSessions: 1,
       domains: 24,
       reserved: [DOMAIN, QUEUE],
       ttlMs: [TTL_MS, TTL_MS],
@@ -48,5 +48,5 @@ export function plotted(random: Random, drawn: Parameters, plot: Plot): Paramete
     faultWeights: chance(random, 200) ? drawn.faultWeights : [],
     onceFaults: [['plot', 1_000, 0]],
   };
-  return { ...parameters, ...plot.needs?.(parameters) };
+  return { ...parameters, ...scenario.overrides?.(parameters) };
 }

@@ -28,8 +28,8 @@ export function transfer(random: Random, drawn: Parameters): Parameters {
     codecs: chance(random, 900),
     replica: {
       ...drawn.replica,
-      cutBytes: skewedInt(random, 50, 500),
-      cutMs: skewedInt(random, 2, 40),
+      snapshotAfterBytes: skewedInt(random, 50, 500),
+      snapshotAfterMs: skewedInt(random, 2, 40),
       logKeepBytes: skewedInt(random, 1, 100),
       maxUncommittedBytes: 16 * 1024 * 1024,
       maxUnappliedEntries: 50_000,
@@ -38,7 +38,7 @@ export function transfer(random: Random, drawn: Parameters): Parameters {
     clients: {
       ...drawn.clients,
       workers: 1,
-      raws: nextInt(random, 5, 10),
+      rawSessions: nextInt(random, 5, 10),
       domains: 12,
       pauseMs: [1, skewed(random, 8, 30)],
     },

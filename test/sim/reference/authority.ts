@@ -11,9 +11,9 @@ import type { CallResult } from '../../../src/replica/types.js';
 import { type Calls, type Decided, type OpenCall, subjectOf } from './calls.js';
 import { sameEnd } from './contents.js';
 import { type LeaderClock, leaseKey } from './leader-clock.js';
-import type { Reign } from './leader-term.js';
+import type { LeaderTerm } from './leader-term.js';
 import type { LeaseModel, Outcome } from './lease-model.js';
-import { isSame } from './limits.js';
+import { sameLimits } from './limits.js';
 import type { RaftModel } from './raft-state.js';
 import type { Leaving } from './waits.js';
 
@@ -21,35 +21,36 @@ import type { Leaving } from './waits.js';
 const EPSILON_MS = 1e-6;
 
 /** The model state that a response is checked against. */
-export interface Grounds {
+export interface ResponseContext {
   readonly model: RaftModel;
   readonly leases: LeaseModel;
   readonly calls: Calls;
   /** The leader term that the process has, or lost in this step. Undefined until its no-op is applied. */
-  readonly reign: Reign | undefined;
+  readonly leaderTerm: LeaderTerm | undefined;
   readonly step: number;
   readonly nowMs: number;
   readonly fail: (text: string) => void;
 }
 
-type Answered = Extract<CallResult, { readonly type: 'answer' }>;
+type SuccessResult = Extract<CallResult, { readonly type: 'answer' }>;
 
 /** Checks a result that this process produced itself, as opposed to one that it relays from the leader. */
-export function checkAuthority(grounds: Grounds, call: OpenCall, result: CallResult): void {
-  if (result.type === 'answer') checkAnswer(grounds, call, result);
+export function checkAuthority(context: ResponseContext, call: OpenCall, result: CallResult): void {
+  if (result.type === 'answer') checkResponse(context, call, result);
   else {
     const outcome = result.type === 'failure' ? result.failure.outcome : result.outcome;
-    if (outcome === 'not-done') checkNotDone(grounds, call);
+    if (outcome === 'not-done') checkNotDone(context, call);
     if (result.type !== 'failure') return;
     const { reason } = result.failure;
-    if (reason === 'REQUEST_TOO_OLD') needDecision(grounds, call, 'REQUEST_TOO_OLD', ({ type }) => type === 'tooOld');
+    if (reason === 'REQUEST_TOO_OLD')
+      requireDecision(context, call, 'REQUEST_TOO_OLD', ({ type }) => type === 'tooOld');
     if (reason === 'REQUEST_ID_REUSED')
-      needDecision(grounds, call, 'REQUEST_ID_REUSED', ({ type }) => type === 'reused');
+      requireDecision(context, call, 'REQUEST_ID_REUSED', ({ type }) => type === 'reused');
   }
 }
 
 /** A call may be reported as `not-done` only if it cannot have taken effect. */
-function checkNotDone({ calls, fail }: Grounds, call: OpenCall): void {
+function checkNotDone({ calls, fail }: ResponseContext, call: OpenCall): void {
   if (call.attempted || call.forwardedTo !== undefined)
     fail(`reports call ${call.id} as not done, although it was forwarded`);
   const subject = subjectOf(call.call);
@@ -62,8 +63,8 @@ function checkNotDone({ calls, fail }: Grounds, call: OpenCall): void {
     fail(`reports call ${call.id} as not done, although its entry took effect`);
 }
 
-function checkAnswer(grounds: Grounds, call: OpenCall, result: Answered): void {
-  const { step, fail } = grounds;
+function checkResponse(context: ResponseContext, call: OpenCall, result: SuccessResult): void {
+  const { step, fail } = context;
   const { type } = call.call;
   const local = ('freshness' in call.call && call.call.freshness === 'local') || type.startsWith('getSta');
   if (local) {
@@ -72,48 +73,48 @@ function checkAnswer(grounds: Grounds, call: OpenCall, result: Answered): void {
     return;
   }
   if (type === 'transferLeadership') return;
-  const reign = leading(grounds, call, result);
-  if (reign === undefined) return;
-  const { clock } = reign;
+  const leaderTerm = requireLeaderTerm(context, call, result);
+  if (leaderTerm === undefined) return;
+  const { clock } = leaderTerm;
   const { answer } = result;
   switch (answer.type) {
     case 'verify':
     case 'get':
     case 'list':
-      needRound(grounds, clock, call);
+      requireRound(context, clock, call);
       return;
     case 'renew':
-      needRound(grounds, clock, call);
+      requireRound(context, clock, call);
       if (call.call.type !== 'renew') return;
       for (const [at, ref] of call.call.leases.entries()) {
-        if (answer.results[at]?.type === 'live') needFate(grounds, clock, call, ref);
+        if (answer.results[at]?.type === 'live') requireNotEnding(context, clock, call, ref);
       }
       return;
     case 'acquire': {
-      checkAcquired(grounds, reign, call, result, answer.outcome);
+      checkAcquired(context, leaderTerm, call, result, answer.outcome);
       return;
     }
     case 'release':
-      needDecision(grounds, call, 'released', (own) => {
+      requireDecision(context, call, 'released', (own) => {
         if (own.type !== 'released' || own.released !== answer.released) return false;
         if (own.ended === undefined || answer.ended === undefined) return own.ended === answer.ended;
         return sameEnd(own.ended, answer.ended);
       });
       return;
     case 'withdraw':
-      needDecision(grounds, call, 'withdrawn', (own) => own.type === 'withdrawn');
+      requireDecision(context, call, 'withdrawn', (own) => own.type === 'withdrawn');
       return;
     case 'forceRelease':
-      needDecision(grounds, call, 'force-released', (own) => {
+      requireDecision(context, call, 'force-released', (own) => {
         return (
           own.type === 'forceReleased' && own.released === answer.released && own.currentToken === answer.currentToken
         );
       });
       return;
     case 'changeLimits':
-      needDecision(grounds, call, 'limitsChanged', (own) => {
+      requireDecision(context, call, 'limitsChanged', (own) => {
         if (own.type !== 'limitsChanged') return false;
-        return isSame(own.before, answer.before) && isSame(own.after, answer.after);
+        return sameLimits(own.before, answer.before) && sameLimits(own.after, answer.after);
       });
       return;
     case 'getStatus':
@@ -125,14 +126,14 @@ function checkAnswer(grounds: Grounds, call: OpenCall, result: Answered): void {
 
 /** Checks an Acquire's outcome. It must come from the call's own entry, or from the entry that dequeued its request. */
 function checkAcquired(
-  grounds: Grounds,
-  reign: Reign,
+  context: ResponseContext,
+  leaderTerm: LeaderTerm,
   call: OpenCall,
-  { revision }: Answered,
+  { revision }: SuccessResult,
   outcome: AcquireAnswer['outcome'],
 ): void {
-  const { leases, step, nowMs, fail } = grounds;
-  const { waits, clock } = reign;
+  const { leases, step, nowMs, fail } = context;
+  const { waits, clock } = leaderTerm;
   const { requestId } = call.call as AcquireCall;
   if (waits.isEnding(requestId, step, revision - leases.base + leases.start)) {
     fail(`responds ${outcome.type} to call ${call.id} while an EndWait for ${requestId} is pending`);
@@ -141,8 +142,8 @@ function checkAcquired(
     case 'granted': {
       const { token } = outcome.lease;
       const own = (decided: Outcome): boolean => decided.type === 'granted' && decided.token === token;
-      needDecisionOr(grounds, reign, call, 'granted', own);
-      needFate(grounds, clock, call, outcome.lease);
+      requireDecisionOrDequeue(context, leaderTerm, call, 'granted', own);
+      requireNotEnding(context, clock, call, outcome.lease);
       clock.renew(outcome.lease, call.arrivedAt);
       return;
     }
@@ -153,14 +154,20 @@ function checkAcquired(
       }
       return;
     case 'ended':
-      needDecisionOr(grounds, reign, call, 'ended', ({ type }) => type === 'ended' || type === 'granted');
+      requireDecisionOrDequeue(
+        context,
+        leaderTerm,
+        call,
+        'ended',
+        ({ type }) => type === 'ended' || type === 'granted',
+      );
       return;
     case 'notGranted': {
       const { reason } = outcome;
       const current = outcome.current?.token ?? 0;
-      if (reason === 'wait_over') needDecisionOr(grounds, reign, call, 'waitOver', () => false);
+      if (reason === 'wait_over') requireDecisionOrDequeue(context, leaderTerm, call, 'waitOver', () => false);
       else {
-        needDecision(grounds, call, reason, (own) => {
+        requireDecision(context, call, reason, (own) => {
           return own.type === 'notGranted' && own.reason === reason && own.token === current;
         });
       }
@@ -172,34 +179,38 @@ function checkAcquired(
  * Requires that the call's own entry, or the entry that dequeued its request, produced this outcome. If that entry
  * precedes the call, a later ReadIndex round must confirm the leadership.
  */
-function needDecisionOr(
-  grounds: Grounds,
-  { waits, clock }: Reign,
+function requireDecisionOrDequeue(
+  context: ResponseContext,
+  { waits, clock }: LeaderTerm,
   call: OpenCall,
   how: Leaving['how'],
   fits: (outcome: Outcome) => boolean,
 ): void {
-  if (decisionOf(grounds, call, fits) !== undefined) return;
+  if (decisionOf(context, call, fits) !== undefined) return;
   const { requestId } = call.call as AcquireCall;
-  const leaving = waits.groundFor(requestId, how);
+  const leaving = waits.leavingFor(requestId, how);
   if (leaving === undefined)
-    grounds.fail(`responds ${how} to call ${call.id}, but none of its entries had that outcome`);
-  else if (leaving.index <= call.since.index) needRound(grounds, clock, call);
+    context.fail(`responds ${how} to call ${call.id}, but none of its entries had that outcome`);
+  else if (leaving.index <= call.since.index) requireRound(context, clock, call);
 }
 
 /** Returns the leader term behind a response. The leader must be ready and must not have stepped down earlier. */
-function leading({ model, leases, reign, fail }: Grounds, call: OpenCall, result: Answered): Reign | undefined {
-  if (reign === undefined || !model.facts.led.has(reign.term)) {
+function requireLeaderTerm(
+  { model, leases, leaderTerm, fail }: ResponseContext,
+  call: OpenCall,
+  result: SuccessResult,
+): LeaderTerm | undefined {
+  if (leaderTerm === undefined || !model.facts.led.has(leaderTerm.term)) {
     fail(`responds to call ${call.id}, but is not the leader or has not applied its no-op`);
     return undefined;
   }
   const index = result.revision - leases.base + leases.start;
   const { lostAt } = model.facts;
   if (lostAt !== undefined && index > lostAt) fail(`responds to call ${call.id} after it stepped down`);
-  return reign;
+  return leaderTerm;
 }
 
-function needRound({ model, fail }: Grounds, clock: LeaderClock, call: OpenCall): void {
+function requireRound({ model, fail }: ResponseContext, clock: LeaderClock, call: OpenCall): void {
   const confirmed = model.facts.led.get(clock.term)?.confirmed ?? 0;
   const sent = clock.rounds[confirmed] ?? 0;
   if (sent < call.since.step) {
@@ -209,14 +220,19 @@ function needRound({ model, fail }: Grounds, clock: LeaderClock, call: OpenCall)
   }
 }
 
-function needDecision(grounds: Grounds, call: OpenCall, what: string, fits: (outcome: Outcome) => boolean): void {
-  const found = decisionOf(grounds, call, fits);
+function requireDecision(
+  context: ResponseContext,
+  call: OpenCall,
+  what: string,
+  fits: (outcome: Outcome) => boolean,
+): void {
+  const found = decisionOf(context, call, fits);
   if (found === undefined)
-    grounds.fail(`responds ${what} to call ${call.id}, but none of its later entries had that outcome`);
+    context.fail(`responds ${what} to call ${call.id}, but none of its later entries had that outcome`);
 }
 
 function decisionOf(
-  { calls, model }: Grounds,
+  { calls, model }: ResponseContext,
   call: OpenCall,
   fits: (outcome: Outcome) => boolean,
 ): Decided | undefined {
@@ -228,8 +244,8 @@ function decisionOf(
 }
 
 /** A leader must not confirm a lease while a pending Expire or an uncleared checkpoint could end it early. */
-function needFate(
-  { leases, step, fail }: Grounds,
+function requireNotEnding(
+  { leases, step, fail }: ResponseContext,
   clock: LeaderClock,
   call: OpenCall,
   lease: { readonly domain: string; readonly token: number },
@@ -238,14 +254,14 @@ function needFate(
   const expire = clock.expires.get(key);
   if (expire !== undefined && expire.step < step)
     fail(`says that ${key} is live while its Expire at index ${expire.index} is pending`);
-  if (!call.flagged.has(key)) return;
+  if (!call.checkpointed.has(key)) return;
   const live = leases.live.get(lease.domain);
   // The lease ended later in this step.
   if (live?.token !== lease.token) return;
-  const { voided, leftMs, checkpointed } = live;
+  const { cleared, leftMs, checkpointed } = live;
   // A repeated Acquire is confirmed by its own entry, so any ClearCheckpoint before that entry is enough.
   const open = leftMs !== undefined && checkpointed <= call.since.index;
-  const missed = voided?.term !== clock.term || voided.index <= call.since.index;
+  const missed = cleared?.term !== clock.term || cleared.index <= call.since.index;
   if (call.call.type === 'acquire' ? open : missed) {
     fail(
       `says that ${key} is live, but it was checkpointed when call ${call.id} arrived and no ClearCheckpoint followed`,

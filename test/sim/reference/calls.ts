@@ -1,6 +1,6 @@
 /** The reference model of a process's open calls and their forwarding. */
 import type { Call } from '../../../src/base/api.js';
-import { ANSWER_BEFORE_DEADLINE_MS, MAX_HOLD_MS, MEMBER_CHANGE_HOLD_MS } from '../../../src/base/limits.js';
+import { RESPOND_BEFORE_DEADLINE_MS, MAX_LONG_POLL_MS, MEMBER_CHANGE_POLL_MS } from '../../../src/base/limits.js';
 import type { Command } from '../../../src/lease/commands.js';
 import type { ChangeableLimits } from '../../../src/lease/types.js';
 import type { CallResult, Effect, Event, Principal } from '../../../src/replica/types.js';
@@ -22,22 +22,22 @@ export interface OpenCall {
   /** The seen revision that an acquire must carry from here on. Undefined for other calls. */
   readonly seen: number | undefined;
   /** Another open call had the same id on arrival, so a response could belong to either. */
-  readonly twin: boolean;
+  readonly duplicateId: boolean;
   /** The step and log index at which the call could first be served. Earlier entries and rounds do not confirm it. */
   since: { step: number; index: number };
   /** The call's leases that were checkpointed on arrival, as `domain token`. */
-  readonly flagged: Set<string>;
+  readonly checkpointed: Set<string>;
   /** The term that the forwarding node addressed. Undefined for a client of this node. */
-  readonly meantFor: number | undefined;
+  readonly forwardedTerm: number | undefined;
   forwardedTo: string | undefined;
   /** The call was forwarded in the step in which that link broke. The order is unknown, so it may be back here. */
-  doubtful: boolean;
+  mayBeBack: boolean;
   /** An earlier forwarding attempt has ended and may have reached a log. */
   attempted: boolean;
   /** The result that came back from the node that the call was forwarded to. */
-  passed: CallResult | undefined;
+  forwardResult: CallResult | undefined;
   /** The call got its response or was cancelled. It is removed after this step. */
-  over: boolean;
+  ended: boolean;
   answered: boolean;
 }
 
@@ -48,7 +48,7 @@ export interface Decided {
   readonly outcome: Outcome;
 }
 
-type Taken = Extract<Event, { readonly type: 'call' | 'forwarded' }>;
+type CallEvent = Extract<Event, { readonly type: 'call' | 'forwarded' }>;
 
 /** Returns the key that links a call to its log entry, or undefined if the call or command has no such counterpart. */
 export function subjectOf(call: Call | Command): string | undefined {
@@ -80,7 +80,7 @@ export function subjectOf(call: Call | Command): string | undefined {
     case 'endWait':
     case 'endCoolDown':
     case 'checkpoint':
-    case 'void':
+    case 'clearCheckpoint':
     case 'endHold':
       return undefined;
   }
@@ -96,16 +96,16 @@ function limitsSubject(change: { readonly [K in keyof ChangeableLimits]?: Change
  * Returns when a call's long poll ends, counted at the node that received it from the client. An acquire is held for
  * half its TTL and at most 20 s, a membership change for 1 s. Both end shortly before the call's deadline.
  */
-function holdUntil(event: Taken, now: number): number {
+function holdUntil(event: CallEvent, now: number): number {
   const { call, timeoutMs } = event;
   if (event.type === 'forwarded') return now + event.holdMs;
-  const before = timeoutMs - Math.min(ANSWER_BEFORE_DEADLINE_MS, timeoutMs / 4);
-  if (call.type === 'changeMembers') return now + Math.min(MEMBER_CHANGE_HOLD_MS, before);
-  return call.type === 'acquire' ? now + Math.min(call.ttlMs / 2, MAX_HOLD_MS, before) : now;
+  const before = timeoutMs - Math.min(RESPOND_BEFORE_DEADLINE_MS, timeoutMs / 4);
+  if (call.type === 'changeMembers') return now + Math.min(MEMBER_CHANGE_POLL_MS, before);
+  return call.type === 'acquire' ? now + Math.min(call.ttlMs / 2, MAX_LONG_POLL_MS, before) : now;
 }
 
 /** Whether a leader may hold this kind of call open as a long poll. */
-function isHeld({ type }: Call): boolean {
+function isLongPoll({ type }: Call): boolean {
   return type === 'acquire' || type === 'changeMembers';
 }
 
@@ -122,7 +122,7 @@ export class Calls {
   /** The nodes whose forwarding link broke in the current step. */
   readonly #lost = new Set<string>();
 
-  take(event: Taken, arrivedAt: number, step: number, index: number, seen: number | undefined): OpenCall {
+  take(event: CallEvent, arrivedAt: number, step: number, index: number, seen: number | undefined): OpenCall {
     const from = event.type === 'call' ? '' : event.from;
     const { id, principal, call, timeoutMs } = event;
     const taken: OpenCall = {
@@ -135,15 +135,15 @@ export class Calls {
       holdUntil: holdUntil(event, arrivedAt),
       arrivalIndex: index,
       seen,
-      twin: this.find(from, id).length > 0,
+      duplicateId: this.find(from, id).length > 0,
       since: { step, index },
-      flagged: new Set(),
-      meantFor: event.type === 'forwarded' ? event.term : undefined,
+      checkpointed: new Set(),
+      forwardedTerm: event.type === 'forwarded' ? event.term : undefined,
       forwardedTo: undefined,
-      doubtful: false,
+      mayBeBack: false,
       attempted: false,
-      passed: undefined,
-      over: false,
+      forwardResult: undefined,
+      ended: false,
       answered: false,
     };
     const subject = subjectOf(call);
@@ -165,7 +165,7 @@ export class Calls {
 
   /** Marks the call as ended. No response to it is allowed after this step. */
   end(call: OpenCall): void {
-    call.over = true;
+    call.ended = true;
   }
 
   all(): readonly OpenCall[] {
@@ -175,8 +175,8 @@ export class Calls {
   /** Runs at the end of a step and removes the calls that ended in it. */
   settle(): void {
     if (this.#lost.size > 0) this.#lost.clear();
-    if (!this.#open.some(({ over }) => over)) return;
-    this.#open = this.#open.filter(({ over }) => !over);
+    if (!this.#open.some(({ ended }) => ended)) return;
+    this.#open = this.#open.filter(({ ended }) => !ended);
     if (this.decided.size === 0) return;
     const subjects = new Set<string | undefined>();
     for (const { call } of this.all()) subjects.add(subjectOf(call));
@@ -188,7 +188,7 @@ export class Calls {
     for (const call of this.find('', id)) {
       if (call.forwardedTo !== from) continue;
       call.forwardedTo = undefined;
-      if (result.type !== 'notLeader') call.passed = result;
+      if (result.type !== 'notLeader') call.forwardResult = result;
       else if (result.outcome === 'unknown') call.attempted = true;
     }
   }
@@ -216,7 +216,7 @@ export class Calls {
       return;
     }
     if (call.forwardedTo !== undefined) {
-      if (!call.doubtful) fail(`forwards call ${effect.id} to two nodes`);
+      if (!call.mayBeBack) fail(`forwards call ${effect.id} to two nodes`);
       call.attempted = true;
     }
     if (!leaders.includes(effect.to)) fail(`forwards call ${effect.id} to ${effect.to}, which is not the leader`);
@@ -233,17 +233,17 @@ export class Calls {
       fail(`forwards call ${effect.id} with a long poll of ${effect.holdMs} ms, more than the call has left`);
     }
     call.forwardedTo = effect.to;
-    call.passed = undefined;
-    call.doubtful = this.#lost.has(effect.to);
+    call.forwardResult = undefined;
+    call.mayBeBack = this.#lost.has(effect.to);
   }
 
   /** Checks that local calls get a response before their deadline. The replica checks deadlines every 20 ms. */
   checkDeadlines(nowMs: number, fail: (text: string) => void): void {
-    for (const { from, id, over, arrivedAt, timeoutMs, call } of this.all()) {
-      if (from !== '' || over) continue;
-      const marginMs = Math.min(ANSWER_BEFORE_DEADLINE_MS, timeoutMs / 4);
+    for (const { from, id, ended, arrivedAt, timeoutMs, call } of this.all()) {
+      if (from !== '' || ended) continue;
+      const marginMs = Math.min(RESPOND_BEFORE_DEADLINE_MS, timeoutMs / 4);
       // A leader may hold a long poll until the margin begins, so its response needs part of the margin to come back.
-      const answerBy = arrivedAt + timeoutMs - (isHeld(call) ? 0.6 : 1) * marginMs;
+      const answerBy = arrivedAt + timeoutMs - (isLongPoll(call) ? 0.6 : 1) * marginMs;
       if (nowMs - answerBy >= 20) fail(`has not responded to call ${id}, which was due ${nowMs - answerBy} ms ago`);
     }
   }

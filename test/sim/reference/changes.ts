@@ -6,7 +6,7 @@ import type { LeaseModel } from './lease-model.js';
 
 /** Returns the changes of the entry that produced `state`, in API order: ended leases, then grants, then queues. */
 export function changesOf(state: LeaseModel): ChangeView[] {
-  const { granted, left, over, waiting } = state;
+  const { granted, left, finished: over, waiting } = state;
   const revision = state.revision as Revision;
   const changes: ChangeView[] = [];
   let first = over.length;

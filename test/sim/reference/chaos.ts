@@ -5,13 +5,13 @@ import { STATE_LIMITS } from '../../../src/base/limits.js';
 import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type { ClusterCall } from '../../support/cluster-node.js';
-import type { Fault, Observer } from '../observation.js';
+import type { Violation, Observer } from '../observation.js';
 import { ObservedCluster } from './observed-cluster.js';
-import { Relation } from './refinement.js';
+import { RefinementChecker } from './refinement.js';
 
 /** The result of one run. */
 export interface ChaosResult {
-  readonly fault: Fault | undefined;
+  readonly violation: Violation | undefined;
   /** An error that the product or the cluster harness threw, such as a failed assertion. */
   readonly error: Error | undefined;
   readonly steps: number;
@@ -36,23 +36,23 @@ const KINDS = [
 export async function runChaos(
   seed: number,
   virtualMs: number,
-  between: (relation: Observer) => Observer = (relation) => relation,
+  between: (checker: Observer) => Observer = (checker) => checker,
   waiting = false,
 ): Promise<ChaosResult> {
   const random = createRandom(seed);
-  let fault: Fault | undefined;
+  let violation: Violation | undefined;
   let error: Error | undefined;
-  const relation = new Relation((found) => {
-    fault = found;
+  const checker = new RefinementChecker((found) => {
+    violation = found;
   });
-  const cluster = new ObservedCluster(between(relation), {
+  const cluster = new ObservedCluster(between(checker), {
     seed,
     nodes: [3, 5, 3, 1, 3, 4][seed % 6] ?? 3,
     limits: { ...STATE_LIMITS, finishedRequests: nextInt(random, 3, 50) },
     holdMs: nextInt(random, 0, 3) === 0 ? 2_000 : 0,
     options: {
-      cutMs: nextInt(random, 10, 500),
-      cutBytes: 2_000,
+      snapshotAfterMs: nextInt(random, 10, 500),
+      snapshotAfterBytes: 2_000,
       logKeepBytes: nextInt(random, 200, 5_000),
       maxInflightAppends: nextInt(random, 1, 8),
       maxAppendBytes: nextInt(random, 100, 4_000),
@@ -70,14 +70,14 @@ export async function runChaos(
       await cluster.run(nextInt(random, 1, 60));
       for (const client of clients) client.act();
       if (nextInt(random, 0, 29) === 0) breakSomething(cluster, random);
-      if (fault !== undefined) throw new Stop();
+      if (violation !== undefined) throw new Stop();
     }
   } catch (cause) {
     if (!(cause instanceof Stop)) error = cause instanceof Error ? cause : new Error(String(cause));
   }
   let grants = 0;
   for (const client of clients) grants += client.grants;
-  return { fault, error, steps: cluster.steps, grants, at: cluster.now };
+  return { violation, error, steps: cluster.steps, grants, at: cluster.now };
 }
 
 class ChaosClient {
@@ -192,7 +192,7 @@ function breakSomething(cluster: ObservedCluster, random: Random): void {
       for (const each of names) if (cluster.node(each).paused) cluster.resume(each);
       break;
     case 5:
-      cluster.cut(name, ...names.filter((other) => other !== name && nextInt(random, 0, 1) === 0));
+      cluster.partition(name, ...names.filter((other) => other !== name && nextInt(random, 0, 1) === 0));
       break;
     case 6:
       cluster.heal();

@@ -16,7 +16,7 @@ import {
 import { sameMetadata } from './lease-compare.js';
 import type { LeaseModel } from './lease-model.js';
 import type { Live } from './lease-state.js';
-import { isSame } from './limits.js';
+import { sameLimits } from './limits.js';
 
 /** Checks a response against `model`, which must be at its revision. `authority.ts` checks the outcomes of entries. */
 export function checkContents(model: LeaseModel, call: Call, answer: Answer, fail: (text: string) => void): void {
@@ -43,7 +43,7 @@ export function checkContents(model: LeaseModel, call: Call, answer: Answer, fai
     });
     if (answer.waiters.length !== waiters.length || !same) fail(`shows the wrong waiters for ${call.domain}`);
   }
-  if (answer.type === 'getStatus' && (answer.limits === undefined || !isSame(model.limits, answer.limits))) {
+  if (answer.type === 'getStatus' && (answer.limits === undefined || !sameLimits(model.limits, answer.limits))) {
     fail('shows limits that differ from the current ones');
   }
   if (answer.type === 'list' && call.type === 'list') checkList(model, call, answer, fail);
@@ -58,7 +58,7 @@ function checkAcquired(
 ): void {
   if (answered !== requestId) fail(`responds to request ${requestId} with the id ${answered}`);
   const known = model.ids.get(requestId);
-  const inTheWay = model.inTheWay(domain);
+  const blocker = model.blockingLease(domain);
   switch (outcome.type) {
     case 'granted': {
       const { lease } = outcome;
@@ -72,13 +72,13 @@ function checkAcquired(
       if (outcome.position !== position || position === 0) {
         fail(`says that ${requestId} is number ${outcome.position} in the queue, not ${position}`);
       }
-      if (!sameView(inTheWay, outcome.current)) fail(`says that ${outcome.current?.token ?? 'nobody'} holds ${domain}`);
+      if (!sameView(blocker, outcome.current)) fail(`says that ${outcome.current?.token ?? 'nobody'} holds ${domain}`);
       return;
     }
     case 'notGranted': {
       const { reason, current, queueLength, coolDownLeftMs } = outcome;
-      if (!sameView(inTheWay, current) || (reason === 'held' && !model.isTaken(domain))) {
-        fail(`says that ${domain} is held by ${current?.token ?? 'nobody'}, not ${inTheWay?.token ?? 'nobody'}`);
+      if (!sameView(blocker, current) || (reason === 'held' && !model.isTaken(domain))) {
+        fail(`says that ${domain} is held by ${current?.token ?? 'nobody'}, not ${blocker?.token ?? 'nobody'}`);
       }
       if (queueLength !== model.queueOf(domain).length) fail(`says that ${domain} has ${queueLength} waiters`);
       if (coolDownLeftMs > 0 && !model.coolsDown(domain)) fail(`says that ${domain} is in cool-down`);
@@ -86,8 +86,8 @@ function checkAcquired(
         held: true,
         wait_over: known !== undefined && 'finishedAt' in known && known.reason === 'left_queue',
         queue_full: model.queueOf(domain).length >= model.limits.queue,
-        cool_down: inTheWay === undefined && model.coolsDown(domain),
-        slots_differ: model.isOtherwise(domain, slots),
+        cool_down: blocker === undefined && model.coolsDown(domain),
+        slots_differ: model.hasSlotsConflict(domain, slots),
         recovering: model.holding,
       };
       if (!holds[reason]) fail(`rejects the acquire of ${domain} with ${reason}, which does not apply`);

@@ -7,11 +7,11 @@ const EPSILON_MS = 1e-6;
 /** Milliseconds that a leader may be late: it checks its timers only at ticks, and retries a rejected proposal. */
 const LATE_MS = 60;
 
-interface Closed {
+interface CoolDownTimer {
   readonly since: number;
   readonly until: number;
   /** The index of the pending EndCoolDown. */
-  opening: number | undefined;
+  endIndex: number | undefined;
   /** The step at whose end the cool-down was first found overdue. */
   overdueIn: number | undefined;
 }
@@ -22,7 +22,7 @@ interface Closed {
  */
 export class CoolDowns {
   readonly #term: number;
-  readonly #closed = new Map<string, Closed>();
+  readonly #closed = new Map<string, CoolDownTimer>();
 
   constructor(term: number, leases: LeaseModel, nowMs: number) {
     this.#term = term;
@@ -36,7 +36,7 @@ export class CoolDowns {
     }
     for (const { domain, since, ms } of leases.closed.values()) {
       if (this.#closed.has(domain)) continue;
-      this.#closed.set(domain, { since, until: nowMs + ms, opening: undefined, overdueIn: undefined });
+      this.#closed.set(domain, { since, until: nowMs + ms, endIndex: undefined, overdueIn: undefined });
     }
   }
 
@@ -55,18 +55,18 @@ export class CoolDowns {
         continue;
       }
       if (nowMs < closed.until - EPSILON_MS) fail(`ends the cool-down of ${domain} ${closed.until - nowMs} ms early`);
-      if (closed.opening !== undefined) fail(`ends the cool-down of ${domain} twice`);
-      closed.opening = index;
+      if (closed.endIndex !== undefined) fail(`ends the cool-down of ${domain} twice`);
+      closed.endIndex = index;
     }
   }
 
   /** Runs at the end of a step. `blockedAt` is the last time at which the leader was unable to propose. */
-  checkOverdue(step: number, nowMs: number, quietAt: number, ticked: boolean, fail: (text: string) => void): void {
+  checkOverdue(step: number, nowMs: number, blockedAt: number, ticked: boolean, fail: (text: string) => void): void {
     for (const [domain, closed] of this.#closed) {
-      const { until, opening, overdueIn } = closed;
-      const over = opening === undefined && nowMs > Math.max(until, quietAt) + LATE_MS;
-      closed.overdueIn = over ? (overdueIn ?? step) : undefined;
-      if (over && ticked && overdueIn !== undefined && overdueIn < step) {
+      const { until, endIndex, overdueIn } = closed;
+      const overdue = endIndex === undefined && nowMs > Math.max(until, blockedAt) + LATE_MS;
+      closed.overdueIn = overdue ? (overdueIn ?? step) : undefined;
+      if (overdue && ticked && overdueIn !== undefined && overdueIn < step) {
         fail(`keeps ${domain} in cool-down ${nowMs - until} ms longer than requested`);
       }
     }

@@ -4,7 +4,7 @@ import type { Command } from '../../../src/lease/commands.js';
 import type { LeaseModel } from './lease-model.js';
 import type { Live } from './lease-state.js';
 
-interface Timed {
+interface LeaseTimer {
   readonly token: number;
   readonly ttlMs: number;
   deadline: number;
@@ -26,7 +26,7 @@ export function leaseKey({ domain, token }: { readonly domain: string; readonly 
 }
 
 /** Returns how long a leader keeps a lease after a renewal arrives: TTL × 1.01 + 100 ms. */
-export function patience(ttlMs: number): number {
+export function expiryDelayMs(ttlMs: number): number {
   return ttlMs * (1 + CLOCK_DRIFT) + EXPIRY_MARGIN_MS;
 }
 
@@ -38,46 +38,46 @@ export function patience(ttlMs: number): number {
 export class LeaderClock {
   readonly term: number;
   readonly readyAt: number;
-  readonly timed = new Map<string, Timed>();
+  readonly timers = new Map<string, LeaseTimer>();
   /** This leader's unapplied Expire, ClearCheckpoint and Checkpoint entries, by lease key. */
   readonly expires = new Map<string, { readonly index: number; readonly step: number }>();
-  readonly voids = new Map<string, { readonly index: number }>();
+  readonly clears = new Map<string, { readonly index: number }>();
   readonly checkpoints = new Map<string, number>();
   /** The step in which each ReadIndex round was first sent, by round number. */
   readonly rounds: number[] = [0];
   /** When a leadership transfer was last in progress. The leader cannot propose during a transfer. */
-  handoverAt = -Infinity;
+  transferAt = -Infinity;
   /** The ticks left until the leader must have started a timer for every inherited lease. */
-  #ticksToAll: number;
+  #ticksToScan: number;
 
   /** Starts every lease's timer at `nowMs`, with its full time or with its checkpointed remainder. */
-  constructor(term: number, state: LeaseModel, nowMs: number, timedPerTick: number) {
+  constructor(term: number, state: LeaseModel, nowMs: number, timersPerTick: number) {
     this.term = term;
     this.readyAt = nowMs;
-    this.#ticksToAll = Math.ceil(state.live.size / timedPerTick);
+    this.#ticksToScan = Math.ceil(state.live.size / timersPerTick);
     for (const lease of state.live.values()) {
-      const leftMs = lease.leftMs ?? patience(lease.ttlMs);
+      const leftMs = lease.leftMs ?? expiryDelayMs(lease.ttlMs);
       this.#start(lease, nowMs, nowMs + leftMs, nowMs + leftMs);
     }
   }
 
   #start({ domain, token, ttlMs }: Live, from: number, deadline: number, latest: number): void {
-    this.timed.set(domain, { token, ttlMs, deadline, renewedAt: from, latest, overdueIn: undefined });
+    this.timers.set(domain, { token, ttlMs, deadline, renewedAt: from, latest, overdueIn: undefined });
   }
 
   /** Records an applied entry of this term. */
   applied(state: LeaseModel, command: Command, arrivedAt: (requestId: string) => number, nowMs: number): void {
     for (const domain of state.touched) {
-      if (this.timed.get(domain)?.token !== state.live.get(domain)?.token) this.timed.delete(domain);
+      if (this.timers.get(domain)?.token !== state.live.get(domain)?.token) this.timers.delete(domain);
     }
     for (const lease of state.granted) {
       // A waiter's lease time starts at its grant, not at the arrival of its call.
       const waited = state.left.some(({ requestId }) => requestId === lease.requestId);
       const from = waited ? nowMs : arrivedAt(lease.requestId);
-      this.#start(lease, from, from + patience(lease.ttlMs), nowMs + patience(lease.ttlMs));
+      this.#start(lease, from, from + expiryDelayMs(lease.ttlMs), nowMs + expiryDelayMs(lease.ttlMs));
     }
     if (command.type === 'expire') this.#close(this.expires, command, state.index);
-    if (command.type === 'void') this.#close(this.voids, command, state.index);
+    if (command.type === 'clearCheckpoint') this.#close(this.clears, command, state.index);
     if (command.type !== 'checkpoint') return;
     for (const key of command.leases) {
       if (this.checkpoints.get(leaseKey(key)) === state.index) this.checkpoints.delete(leaseKey(key));
@@ -86,7 +86,7 @@ export class LeaderClock {
 
   #close(
     open: Map<string, { readonly index: number }>,
-    { leases }: Extract<Command, { readonly type: 'expire' | 'void' }>,
+    { leases }: Extract<Command, { readonly type: 'expire' | 'clearCheckpoint' }>,
     index: number,
   ): void {
     for (const key of leases) if (open.get(leaseKey(key))?.index === index) open.delete(leaseKey(key));
@@ -94,16 +94,16 @@ export class LeaderClock {
 
   /** Records a renewal that arrived at `at`. It has no effect while an Expire of the lease is pending. */
   renew(lease: { readonly domain: string; readonly token: number }, at: number): void {
-    const timed = this.timed.get(lease.domain);
-    if (timed?.token !== lease.token || this.expires.has(leaseKey(lease))) return;
-    timed.deadline = Math.max(timed.deadline, at + patience(timed.ttlMs));
-    timed.renewedAt = Math.max(timed.renewedAt, at);
+    const timer = this.timers.get(lease.domain);
+    if (timer?.token !== lease.token || this.expires.has(leaseKey(lease))) return;
+    timer.deadline = Math.max(timer.deadline, at + expiryDelayMs(timer.ttlMs));
+    timer.renewedAt = Math.max(timer.renewedAt, at);
   }
 
   /** Records that a call that may renew the lease was here at `at`, whatever its outcome. */
-  named(lease: { readonly domain: string; readonly token: number }, at: number): void {
-    const timed = this.timed.get(lease.domain);
-    if (timed?.token === lease.token) timed.latest = Math.max(timed.latest, at + patience(timed.ttlMs));
+  mayRenew(lease: { readonly domain: string; readonly token: number }, at: number): void {
+    const timer = this.timers.get(lease.domain);
+    if (timer?.token === lease.token) timer.latest = Math.max(timer.latest, at + expiryDelayMs(timer.ttlMs));
   }
 
   /**
@@ -111,23 +111,23 @@ export class LeaderClock {
    * takeover bound would not hold. `ticked` tells whether this step had a tick.
    */
   checkOverdue(step: number, nowMs: number, ticked: boolean, fail: (text: string) => void): void {
-    if (this.#ticksToAll > 0) {
-      if (ticked) this.#ticksToAll--;
+    if (this.#ticksToScan > 0) {
+      if (ticked) this.#ticksToScan--;
       return;
     }
-    for (const [domain, timed] of this.timed) {
-      const { token, latest, overdueIn } = timed;
-      const over =
-        nowMs > Math.max(latest, this.handoverAt) + RETRY_MS && !this.expires.has(leaseKey({ domain, token }));
-      timed.overdueIn = over ? (overdueIn ?? step) : undefined;
-      if (over && ticked && overdueIn !== undefined && overdueIn < step) {
+    for (const [domain, timer] of this.timers) {
+      const { token, latest, overdueIn } = timer;
+      const overdue =
+        nowMs > Math.max(latest, this.transferAt) + RETRY_MS && !this.expires.has(leaseKey({ domain, token }));
+      timer.overdueIn = overdue ? (overdueIn ?? step) : undefined;
+      if (overdue && ticked && overdueIn !== undefined && overdueIn < step) {
         fail(`has not expired ${leaseKey({ domain, token })}, which was due ${nowMs - latest} ms ago`);
       }
     }
   }
 
   /** Whether the lease has a Checkpoint that is pending, or is applied and not yet cleared. */
-  isFlagged(lease: Live | undefined): boolean {
+  isCheckpointed(lease: Live | undefined): boolean {
     return lease !== undefined && (lease.leftMs !== undefined || this.checkpoints.has(leaseKey(lease)));
   }
 
@@ -145,9 +145,9 @@ export class LeaderClock {
       case 'expire':
         if (command.term !== this.term) fail(`proposes an Expire of term ${command.term} in term ${this.term}`);
         for (const key of command.leases) {
-          const timed = this.#timed(state, key, 'Expire', fail);
-          if (timed !== undefined && nowMs < timed.deadline - EPSILON_MS) {
-            fail(`expires ${leaseKey(key)} ${timed.deadline - nowMs} ms early`);
+          const timer = this.#timerOf(state, key, 'Expire', fail);
+          if (timer !== undefined && nowMs < timer.deadline - EPSILON_MS) {
+            fail(`expires ${leaseKey(key)} ${timer.deadline - nowMs} ms early`);
           }
           const version = state.live.get(key.domain)?.version;
           if (version !== key.version)
@@ -158,22 +158,22 @@ export class LeaderClock {
         return;
       case 'checkpoint':
         for (const key of command.leases) {
-          const timed = this.#timed(state, key, 'Checkpoint', fail);
+          const timer = this.#timerOf(state, key, 'Checkpoint', fail);
           this.checkpoints.set(leaseKey(key), index);
-          if (timed === undefined) continue;
-          const silent = nowMs - timed.renewedAt;
-          if (silent < timed.ttlMs / 2 - EPSILON_MS)
+          if (timer === undefined) continue;
+          const silent = nowMs - timer.renewedAt;
+          if (silent < timer.ttlMs / 2 - EPSILON_MS)
             fail(`checkpoints ${leaseKey(key)} only ${silent} ms after a renewal`);
-          const left = Math.max(0, timed.deadline - nowMs - EPSILON_MS);
+          const left = Math.max(0, timer.deadline - nowMs - EPSILON_MS);
           if (key.leftMs < left || !Number.isInteger(key.leftMs)) {
             fail(`checkpoints ${leaseKey(key)} with ${key.leftMs} ms, but ${left} ms are left`);
           }
         }
         return;
-      case 'void':
+      case 'clearCheckpoint':
         for (const key of command.leases) {
-          this.#timed(state, key, 'ClearCheckpoint', fail);
-          this.voids.set(leaseKey(key), { index });
+          this.#timerOf(state, key, 'ClearCheckpoint', fail);
+          this.clears.set(leaseKey(key), { index });
         }
         return;
       case 'endHold':
@@ -193,14 +193,14 @@ export class LeaderClock {
     }
   }
 
-  #timed(
+  #timerOf(
     state: LeaseModel,
     key: { readonly domain: string; readonly token: number },
     what: string,
     fail: (text: string) => void,
-  ): Timed | undefined {
-    const timed = this.timed.get(key.domain);
-    if (timed?.token === key.token && state.live.get(key.domain)?.token === key.token) return timed;
+  ): LeaseTimer | undefined {
+    const timer = this.timers.get(key.domain);
+    if (timer?.token === key.token && state.live.get(key.domain)?.token === key.token) return timer;
     fail(`proposes ${what} for ${leaseKey(key)}, which is not live`);
     return undefined;
   }

@@ -6,18 +6,18 @@ import { CoolDowns } from './cool-downs.js';
 import { LeaderClock } from './leader-clock.js';
 import type { LeaseModel, Outcome } from './lease-model.js';
 import { asksFor } from './matching.js';
-import { type Moment, Waits } from './waits.js';
+import { type StepConditions, Waits } from './waits.js';
 
 /** When a leader began to serve, and the member's settings that the model needs. */
-interface Begun {
+interface TermStart {
   readonly nowMs: number;
   readonly step: number;
   readonly graceMs: number;
-  readonly timedPerTick: number;
+  readonly timersPerTick: number;
 }
 
 /** Holds a leader's lease timers, waiters and cool-downs, from the step in which its no-op is applied. */
-export class Reign {
+export class LeaderTerm {
   readonly term: number;
   readonly clock: LeaderClock;
   readonly waits: Waits;
@@ -29,19 +29,19 @@ export class Reign {
     term: number,
     leases: LeaseModel,
     calls: Calls,
-    { nowMs, step, graceMs, timedPerTick }: Begun,
+    { nowMs, step, graceMs, timersPerTick }: TermStart,
     fail: (text: string) => void,
   ) {
     this.term = term;
     this.#calls = calls;
     this.#fail = fail;
-    this.clock = new LeaderClock(term, leases, nowMs, timedPerTick);
+    this.clock = new LeaderClock(term, leases, nowMs, timersPerTick);
     this.waits = new Waits(term, leases, nowMs, graceMs, step);
     this.coolDowns = new CoolDowns(term, leases, nowMs);
   }
 
   /** Records an applied entry of this term and its `outcome`. */
-  applied(leases: LeaseModel, command: Command, outcome: Outcome, at: Pick<Moment, 'step' | 'nowMs'>): void {
+  applied(leases: LeaseModel, command: Command, outcome: Outcome, at: Pick<StepConditions, 'step' | 'nowMs'>): void {
     const { nowMs } = at;
     const subject = subjectOf(command);
     if (subject !== undefined) {
@@ -57,12 +57,12 @@ export class Reign {
   }
 
   /** Records a call that this leader serves. */
-  came(call: OpenCall): void {
-    this.waits.came(call);
+  callArrived(call: OpenCall): void {
+    this.waits.callArrived(call);
   }
 
   /** Checks an entry that this leader appended at `index`. A call or a timer must justify it. */
-  proposed(command: Command, index: number, leases: LeaseModel, moment: Moment, holdMs: number): void {
+  proposed(command: Command, index: number, leases: LeaseModel, moment: StepConditions, holdMs: number): void {
     if (isPlanted(command)) return;
     const subject = subjectOf(command);
     const { step, nowMs } = moment;
@@ -77,12 +77,12 @@ export class Reign {
   }
 
   /** Runs the checks for the end of a step. */
-  settle(leases: LeaseModel, moment: Moment): void {
-    const { step, nowMs, ticked, handover } = moment;
-    if (handover) this.clock.handoverAt = nowMs;
+  settle(leases: LeaseModel, moment: StepConditions): void {
+    const { step, nowMs, ticked, transferring } = moment;
+    if (transferring) this.clock.transferAt = nowMs;
     this.clock.checkOverdue(step, nowMs, ticked, this.#fail);
     this.waits.settle(leases, moment, this.#fail);
-    this.coolDowns.checkOverdue(step, nowMs, this.clock.handoverAt, ticked, this.#fail);
+    this.coolDowns.checkOverdue(step, nowMs, this.clock.transferAt, ticked, this.#fail);
   }
 
   /** Returns the request ids that had an open acquire at this leader during the current step. */
@@ -94,7 +94,7 @@ export class Reign {
     return ids;
   }
 
-  #isHere({ from, forwardedTo, meantFor }: OpenCall): boolean {
+  #isHere({ from, forwardedTo, forwardedTerm: meantFor }: OpenCall): boolean {
     return from === '' ? forwardedTo === undefined : meantFor === this.term;
   }
 }

@@ -3,7 +3,7 @@ import type { Domain, RequestId } from '../../../src/base/ids.js';
 import type { State } from '../../../src/lease/state.js';
 import type {
   CoolDown,
-  CountingName,
+  Semaphore,
   FinishedRequest,
   Lease,
   RecordKey,
@@ -11,9 +11,9 @@ import type {
   StateRecord,
   Waiter,
 } from '../../../src/lease/types.js';
-import type { Cut } from '../../../src/replica/types.js';
+import type { SnapshotWrite } from '../../../src/replica/types.js';
 import type { LeaseModel } from './lease-model.js';
-import type { Known, Live, Over } from './lease-state.js';
+import type { Known, Live, Finished } from './lease-state.js';
 import { limitsText } from './limits.js';
 
 /** Compares the parts that changed since the previous comparison, or the whole state if `all` is true. */
@@ -35,12 +35,13 @@ export function compareLeases(model: LeaseModel, state: State, all: boolean, fai
   if (state.coolDowns.size !== model.closed.size) {
     fail(`has ${state.coolDowns.size} domains in cool-down, not ${model.closed.size}`);
   }
-  if (state.slots.size !== model.counting.size) fail(`has ${state.slots.size} semaphores, not ${model.counting.size}`);
+  if (state.slots.size !== model.semaphores.size)
+    fail(`has ${state.slots.size} semaphores, not ${model.semaphores.size}`);
   if (state.queues.size !== new Set(model.waiting.map(({ domain }) => domain)).size) {
     fail(`has ${state.queues.size} queues, unlike the model`);
   }
-  if (state.requests.order.length !== model.over.length) {
-    fail(`has ${state.requests.order.length} finished requests, not ${model.over.length}`);
+  if (state.requests.order.length !== model.finished.length) {
+    fail(`has ${state.requests.order.length} finished requests, not ${model.finished.length}`);
   }
   if (state.requests.forgotten !== model.forgotten) {
     fail(`has forgotten requests up to revision ${state.requests.forgotten}, not ${model.forgotten}`);
@@ -71,8 +72,8 @@ function compareDomain(model: LeaseModel, state: State, name: string, fail: (tex
   const closed = state.coolDowns.get(domain);
   if (!sameCoolDown(model.closed.get(name), closed))
     fail(`${name} has ${closed === undefined ? 'no cool-down' : 'a wrong cool-down'}`);
-  const counting = state.slots.get(domain)?.counting;
-  if (!sameName(model.counting.get(name), counting)) fail(`${name} has ${counting?.slots ?? 'no'} slots`);
+  const semaphore = state.slots.get(domain)?.semaphore;
+  if (!sameSemaphore(model.semaphores.get(name), semaphore)) fail(`${name} has ${semaphore?.slots ?? 'no'} slots`);
 }
 
 /** The on-disk table that a member's incremental snapshots build up. It has finished requests up to `revision`. */
@@ -89,25 +90,30 @@ export function recordsOf(model: LeaseModel): Set<string> {
   return new Set([
     ...[...model.live.keys()].map((domain) => `domain ${domain}`),
     ...[...model.closed.keys()].map((domain) => `coolDown ${domain}`),
-    ...[...model.counting.keys()].map((name) => `counting ${name}`),
+    ...[...model.semaphores.keys()].map((name) => `counting ${name}`),
     ...model.waiting.map(({ queuedAt }) => `waiter ${queuedAt}`),
   ]);
 }
 
 /** Checks that a snapshot has every change since the previous one, so that the table equals the state at its index. */
-export function checkCut(model: LeaseModel, table: Table, { changes }: Cut, fail: (text: string) => void): void {
+export function checkSnapshot(
+  model: LeaseModel,
+  table: Table,
+  { changes }: SnapshotWrite,
+  fail: (text: string) => void,
+): void {
   const { summary, put, remove } = changes;
   if (summary.forgotten !== model.forgotten || summary.holding !== model.holding)
     fail('a snapshot has a wrong summary');
   compareLimits(model, summary.limits, fail);
-  const over = new Set<Known>();
+  const finished = new Set<Known>();
   const fresh = new Set<string>();
   for (const record of put) {
     if (record.type === 'finished') {
       for (const request of record.requests) {
         const own = model.ids.get(request.requestId);
         if (own === undefined || !sameKnown(own, request)) fail(`a snapshot has a wrong end of ${request.requestId}`);
-        else over.add(own);
+        else finished.add(own);
       }
       continue;
     }
@@ -128,8 +134,8 @@ export function checkCut(model: LeaseModel, table: Table, { changes }: Cut, fail
   const wanted = recordsOf(model);
   for (const key of table.records) if (!wanted.has(key)) fail(`the table has an obsolete record for ${key}`);
   for (const key of wanted) if (!table.records.has(key)) fail(`the table lacks ${key}`);
-  for (const request of model.over) {
-    if (request.finishedAt > table.revision && !over.has(request))
+  for (const request of model.finished) {
+    if (request.finishedAt > table.revision && !finished.has(request))
       fail(`a snapshot lacks the end of ${request.requestId}`);
   }
   table.changed.clear();
@@ -146,14 +152,14 @@ function sameRecord(model: LeaseModel, record: Exclude<StateRecord, { readonly t
       return sameLease(model.live.get(record.domain), record.lease);
     case 'coolDown':
       return sameCoolDown(model.closed.get(record.domain), record.coolDown);
-    case 'counting':
-      return sameName(model.counting.get(record.domain), record.counting);
+    case 'semaphore':
+      return sameSemaphore(model.semaphores.get(record.domain), record.semaphore);
     case 'waiter':
       return sameKnown(model.ids.get(record.waiter.requestId), record.waiter);
   }
 }
 
-function sameName(own: CountingName | undefined, other: CountingName | undefined): boolean {
+function sameSemaphore(own: Semaphore | undefined, other: Semaphore | undefined): boolean {
   return own?.name === other?.name && own?.slots === other?.slots && own?.principal === other?.principal;
 }
 
@@ -166,13 +172,13 @@ function sameKnown(own: Known | undefined, known: string | Waiter | FinishedRequ
   if (own === undefined || known === undefined) return own === known;
   if ('version' in own) return known === own.domain;
   if (typeof known === 'string') return false;
-  if ('finishedAt' in own) return 'finishedAt' in known && sameOver(own, known);
+  if ('finishedAt' in own) return 'finishedAt' in known && sameFinished(own, known);
   return !('finishedAt' in known) && sameWaiter(own, known);
 }
 
 function sameWaiter(own: Waiter, other: Waiter): boolean {
   return (
-    sameAsked(own, other) &&
+    sameRequest(own, other) &&
     own.queuedAt === other.queuedAt &&
     own.slots === other.slots &&
     own.waitMs === other.waitMs &&
@@ -180,7 +186,7 @@ function sameWaiter(own: Waiter, other: Waiter): boolean {
   );
 }
 
-function sameAsked(own: Waiter | Live, other: Waiter | Lease): boolean {
+function sameRequest(own: Waiter | Live, other: Waiter | Lease): boolean {
   return (
     own.domain === other.domain &&
     own.requestId === other.requestId &&
@@ -201,7 +207,7 @@ export function sameMetadata(own: Lease['metadata'], other: Lease['metadata']): 
 function sameLease(own: Live | undefined, lease: Lease | undefined): boolean {
   if (own === undefined || lease === undefined) return own === lease;
   return (
-    sameAsked(own, lease) &&
+    sameRequest(own, lease) &&
     own.token === lease.token &&
     own.grantedAtUnixMs === lease.grantedAtUnixMs &&
     own.version === lease.version &&
@@ -209,7 +215,7 @@ function sameLease(own: Live | undefined, lease: Lease | undefined): boolean {
   );
 }
 
-function sameOver(own: Over, request: FinishedRequest): boolean {
+function sameFinished(own: Finished, request: FinishedRequest): boolean {
   return (
     own.requestId === request.requestId &&
     own.domain === request.domain &&

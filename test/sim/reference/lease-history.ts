@@ -5,7 +5,7 @@ import { LeaseModel, type Outcome } from './lease-model.js';
 import { sameEntry } from './log.js';
 
 /** The number of entries between two cached copies of the state. */
-const EVERY = 64;
+const COPY_EVERY = 64;
 
 interface Recorded {
   readonly entry: Entry;
@@ -16,7 +16,7 @@ interface Recorded {
  * Is called once for each entry, in order, with the resulting state and the entry's outcome. `command` is undefined for
  * a no-op or a configuration.
  */
-export type Decided = (command: Command | undefined, state: LeaseModel, outcome: Outcome) => void;
+export type AppliedListener = (command: Command | undefined, state: LeaseModel, outcome: Outcome) => void;
 
 /** Collects the entries that members apply, and checks that all members apply the same ones. */
 export class LeaseHistory {
@@ -24,11 +24,11 @@ export class LeaseHistory {
   readonly #states = new Map<number, LeaseModel>();
   readonly #frontier: LeaseModel;
   readonly #first: number;
-  readonly #decided: Decided;
+  readonly #onApplied: AppliedListener;
 
   /** `state` is the incarnation's initial state. */
-  constructor(state: LeaseModel, decided: Decided) {
-    this.#decided = decided;
+  constructor(state: LeaseModel, onApplied: AppliedListener) {
+    this.#onApplied = onApplied;
     this.#first = state.index;
     this.#frontier = state;
     this.#states.set(state.index, state.copy());
@@ -50,8 +50,8 @@ export class LeaseHistory {
     const frontier = this.#frontier;
     for (let next = this.#entries.get(frontier.index + 1); next !== undefined;) {
       const outcome = frontier.apply(next.entry.term, next.command);
-      this.#decided(next.command, frontier, outcome);
-      if (frontier.index % EVERY === 0) this.#states.set(frontier.index, frontier.copy());
+      this.#onApplied(next.command, frontier, outcome);
+      if (frontier.index % COPY_EVERY === 0) this.#states.set(frontier.index, frontier.copy());
       next = this.#entries.get(frontier.index + 1);
     }
     return command;
@@ -60,8 +60,8 @@ export class LeaseHistory {
   /** Rebuilds the state at `index` from the log. Returns undefined if some of the entries were never seen. */
   stateAt(index: number): LeaseModel | undefined {
     if (index < this.#first || index > this.#frontier.index) return undefined;
-    let from = index - (index % EVERY);
-    while (!this.#states.has(from) && from > this.#first) from -= EVERY;
+    let from = index - (index % COPY_EVERY);
+    while (!this.#states.has(from) && from > this.#first) from -= COPY_EVERY;
     const state = (this.#states.get(from) ?? this.#states.get(this.#first))?.copy();
     if (state === undefined) return undefined;
     while (state.index < index) {

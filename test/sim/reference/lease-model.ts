@@ -1,16 +1,16 @@
 /** An independent and deliberately naive implementation of the lease state machine (docs/internals/leases.md). */
 import type { EndedView } from '../../../src/base/api.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
-import type { Command, Passing } from '../../../src/lease/commands.js';
-import type { CoolDown, RefusalReason, StateLimits, Waiter } from '../../../src/lease/types.js';
+import type { Command, SkipList } from '../../../src/lease/commands.js';
+import type { CoolDown, RejectReason, StateLimits, Waiter } from '../../../src/lease/types.js';
 import type { Loaded } from '../../../src/replica/types.js';
-import { LeaseState, type Live, nameOf, type Over } from './lease-state.js';
+import { LeaseState, type Live, nameOf, type Finished } from './lease-state.js';
 
 /** The result of an entry for the call that requested it. */
 export type Outcome =
   | { readonly type: 'granted'; readonly token: number }
   | { readonly type: 'queued' }
-  | { readonly type: 'notGranted'; readonly reason: RefusalReason; readonly token: number }
+  | { readonly type: 'notGranted'; readonly reason: RejectReason; readonly token: number }
   | { readonly type: 'overQuota' }
   | { readonly type: 'ended'; readonly ended: EndedView }
   | { readonly type: 'tooOld' }
@@ -48,12 +48,12 @@ export class LeaseModel extends LeaseState {
     this.granted = [];
     this.left = [];
     if (command === undefined) return DONE;
-    const outcome = this.#carryOut(term, command);
+    const outcome = this.#execute(term, command);
     this.#forget();
     return outcome;
   }
 
-  #carryOut(term: number, command: Command): Outcome {
+  #execute(term: number, command: Command): Outcome {
     switch (command.type) {
       case 'acquire':
         return this.#acquire(command);
@@ -67,7 +67,7 @@ export class LeaseModel extends LeaseState {
           return { type: 'forceReleased', released: false, currentToken: this.tokenOf(command.domain) };
         }
         this.#end(lease, 'force_released', command.by, command.note);
-        this.#handOver([command.domain], [command], command.atUnixMs);
+        this.#handOff([command.domain], [command], command.atUnixMs);
         return { type: 'forceReleased', released: true, currentToken: ZERO_REVISION };
       }
       case 'limits': {
@@ -83,13 +83,13 @@ export class LeaseModel extends LeaseState {
         return DONE;
       case 'endCoolDown': {
         if (command.term !== term) return DONE;
-        const over = command.domains.filter(({ domain, since }) => this.closed.get(domain)?.since === since);
-        for (const { domain } of over) {
+        const finished = command.domains.filter(({ domain, since }) => this.closed.get(domain)?.since === since);
+        for (const { domain } of finished) {
           this.closed.delete(domain);
           this.touched.add(domain);
         }
-        this.#handOver(
-          over.map(({ domain }) => domain),
+        this.#handOff(
+          finished.map(({ domain }) => domain),
           command.domains,
           command.atUnixMs,
         );
@@ -101,10 +101,10 @@ export class LeaseModel extends LeaseState {
           if (lease !== undefined) lease.checkpointed = this.index;
         }
         return DONE;
-      case 'void':
+      case 'clearCheckpoint':
         for (const key of command.leases) {
           const lease = this.#mark(key, undefined);
-          if (lease !== undefined) lease.voided = { index: this.index, term };
+          if (lease !== undefined) lease.cleared = { index: this.index, term };
         }
         return DONE;
       case 'endHold':
@@ -116,34 +116,35 @@ export class LeaseModel extends LeaseState {
   #acquire(command: CommandOf<'acquire'>): Outcome {
     const { requestId, domain, slots, atUnixMs } = command;
     const known = this.ids.get(requestId);
-    const place = this.holding ? undefined : this.freePlace(domain);
+    const slot = this.holding ? undefined : this.freeSlot(domain);
     if (known !== undefined) {
       const field = this.difference(known, command);
       if (field !== undefined) return { type: 'reused', field };
       if ('version' in known) return { type: 'granted', token: known.token };
       if ('finishedAt' in known) return { type: 'ended', ended: this.viewOf(known) };
-      if (place === undefined) return { type: 'queued' };
+      if (slot === undefined) return { type: 'queued' };
       this.#leave(known);
-      return this.#grant(place, known, atUnixMs);
+      return this.#grant(slot, known, atUnixMs);
     }
     if (command.seenRevision < this.forgotten) return { type: 'tooOld' };
-    if (this.isOtherwise(domain, slots)) return this.#refuse(domain, 'slots_differ');
-    const begins = slots > 1 && !this.counting.has(domain);
-    if (place === undefined) return this.#queue(command, begins);
-    if ((begins && this.isFullOfNames(command)) || this.isFullOfLeases(command)) return { type: 'overQuota' };
-    if (begins) {
-      this.counting.set(domain, { name: domain, slots, principal: command.principal });
+    if (this.hasSlotsConflict(domain, slots)) return this.#reject(domain, 'slots_differ');
+    const createsSemaphore = slots > 1 && !this.semaphores.has(domain);
+    if (slot === undefined) return this.#queue(command, createsSemaphore);
+    if ((createsSemaphore && this.exceedsSemaphoreQuota(command)) || this.exceedsLeaseQuota(command))
+      return { type: 'overQuota' };
+    if (createsSemaphore) {
+      this.semaphores.set(domain, { name: domain, slots, principal: command.principal });
       this.touchedNames.add(domain);
     }
-    return this.#grant(begins ? `${domain}#0` : place, command, atUnixMs);
+    return this.#grant(createsSemaphore ? `${domain}#0` : slot, command, atUnixMs);
   }
 
-  #queue(command: CommandOf<'acquire'>, begins: boolean): Outcome {
+  #queue(command: CommandOf<'acquire'>, createsSemaphore: boolean): Outcome {
     const { domain, requestId, waitMs } = command;
-    if (waitMs === 0) return this.#refuse(domain, this.#whyNot(domain));
-    if (begins) return this.#refuse(domain, 'recovering');
-    if (this.queueOf(domain).length >= this.limits.queue) return this.#refuse(domain, 'queue_full');
-    if (this.isFullOfWaiters(command)) return { type: 'overQuota' };
+    if (waitMs === 0) return this.#reject(domain, this.#rejectionReason(domain));
+    if (createsSemaphore) return this.#reject(domain, 'recovering');
+    if (this.queueOf(domain).length >= this.limits.queue) return this.#reject(domain, 'queue_full');
+    if (this.exceedsWaiterQuota(command)) return { type: 'overQuota' };
     const { holder, ttlMs, coolDownMs, slots, metadata, owner, principal, atUnixMs: queuedAtUnixMs } = command;
     const queuedAt = this.revision as Waiter['queuedAt'];
     const asked = { domain, requestId, holder, ttlMs, waitMs, coolDownMs, slots, metadata, owner, principal };
@@ -155,24 +156,24 @@ export class LeaseModel extends LeaseState {
     return { type: 'queued' };
   }
 
-  #whyNot(name: string): RefusalReason {
+  #rejectionReason(name: string): RejectReason {
     if (this.holding) return 'recovering';
-    return this.inTheWay(name) === undefined ? 'cool_down' : 'held';
+    return this.blockingLease(name) === undefined ? 'cool_down' : 'held';
   }
 
-  #refuse(name: string, reason: RefusalReason): Outcome {
-    return { type: 'notGranted', reason, token: this.inTheWay(name)?.token ?? 0 };
+  #reject(name: string, reason: RejectReason): Outcome {
+    return { type: 'notGranted', reason, token: this.blockingLease(name)?.token ?? 0 };
   }
 
   #grant(
-    place: string,
+    slot: string,
     asked: Pick<Waiter, 'requestId' | 'holder' | 'metadata' | 'ttlMs' | 'coolDownMs' | 'owner' | 'principal'>,
     grantedAtUnixMs: number,
   ): Outcome {
     const { requestId, holder, metadata, ttlMs, coolDownMs, owner, principal } = asked;
     const token = this.revision as Live['token'];
     const lease: Live = {
-      domain: place as Live['domain'],
+      domain: slot as Live['domain'],
       token,
       requestId,
       holder,
@@ -185,9 +186,9 @@ export class LeaseModel extends LeaseState {
       version: 0,
       leftMs: undefined,
       checkpointed: 0,
-      voided: undefined,
+      cleared: undefined,
     };
-    this.live.set(place, lease);
+    this.live.set(slot, lease);
     this.ids.set(requestId, lease);
     this.granted.push(lease);
     this.#touch(lease);
@@ -198,17 +199,17 @@ export class LeaseModel extends LeaseState {
    * Grants the free domains and slots of the names in `freed` to their waiters, in queue order and lowest slot first.
    * Skips every waiter that one of the entry's `lists` marks as disconnected.
    */
-  #handOver(freed: readonly string[], lists: readonly Passing[], atUnixMs: number): void {
+  #handOff(freed: readonly string[], lists: readonly SkipList[], atUnixMs: number): void {
     if (this.holding) return;
     const detached = lists.flatMap((list) => list.detached);
     for (const domain of freed) {
       const name = nameOf(domain);
       for (;;) {
-        const place = this.freePlace(name);
+        const slot = this.freeSlot(name);
         const next = this.queueOf(name).find(({ requestId }) => !detached.includes(requestId));
-        if (place === undefined || next === undefined) break;
+        if (slot === undefined || next === undefined) break;
         this.#leave(next);
-        this.#grant(place, next, atUnixMs);
+        this.#grant(slot, next, atUnixMs);
       }
     }
   }
@@ -230,7 +231,7 @@ export class LeaseModel extends LeaseState {
       if (ms > 0) this.closed.set(domain, { domain, since: this.revision as CoolDown['since'], ms });
       else freed.push(domain);
     }
-    this.#handOver(freed, command.leases, command.atUnixMs);
+    this.#handOff(freed, command.leases, command.atUnixMs);
   }
 
   #endWait(command: CommandOf<'endWait'>): void {
@@ -243,7 +244,7 @@ export class LeaseModel extends LeaseState {
         freed.push(known.domain);
       } else this.#endWaiter(known, 'left_queue');
     }
-    this.#handOver(freed, command.waits, command.atUnixMs);
+    this.#handOff(freed, command.waits, command.atUnixMs);
   }
 
   #endWaiter(waiter: Waiter, reason: 'withdrawn' | 'left_queue'): void {
@@ -265,20 +266,21 @@ export class LeaseModel extends LeaseState {
     if (nameOf(known.domain) !== domain) return { type: 'reused', field: 'domain' };
     if ('version' in known) {
       this.#end(known, 'withdrawn');
-      this.#handOver([command.domain], [command], command.atUnixMs);
+      this.#handOff([command.domain], [command], command.atUnixMs);
     } else if (!('finishedAt' in known)) this.#endWaiter(known, 'withdrawn');
     return { type: 'withdrawn' };
   }
 
   #release(command: CommandOf<'release'>): Outcome {
     const lease = this.find(command);
-    const over = this.over.find((each) => each.token === command.token && each.domain === command.domain);
-    const owner = lease?.owner ?? over?.owner ?? '';
+    const finished = this.finished.find((each) => each.token === command.token && each.domain === command.domain);
+    const owner = lease?.owner ?? finished?.owner ?? '';
     if (owner !== '' && owner !== command.owner) return { type: 'reused', field: 'owner' };
     if (lease !== undefined) {
       this.#end(lease, 'released');
-      this.#handOver([command.domain], [command], command.atUnixMs);
-    } else if (over?.reason !== 'released') return { type: 'released', released: false, ended: this.endOf(command) };
+      this.#handOff([command.domain], [command], command.atUnixMs);
+    } else if (finished?.reason !== 'released')
+      return { type: 'released', released: false, ended: this.endOf(command) };
     return { type: 'released', released: true, ended: undefined };
   }
 
@@ -291,7 +293,7 @@ export class LeaseModel extends LeaseState {
     return lease;
   }
 
-  #end(lease: Live, reason: Over['reason'], by = '', note = ''): void {
+  #end(lease: Live, reason: Finished['reason'], by = '', note = ''): void {
     const { requestId, domain, token, owner, ttlMs, holder, coolDownMs } = lease;
     this.live.delete(domain);
     this.touched.add(domain);
@@ -299,22 +301,22 @@ export class LeaseModel extends LeaseState {
     this.#remember({ requestId, domain, token, reason, by, note, owner, asked });
   }
 
-  #remember({ requestId, domain, token, reason, by, note, owner, asked }: Omit<Over, 'finishedAt'>): void {
-    const finishedAt = this.revision as Over['finishedAt'];
-    const over: Over = { requestId, domain, token, reason, by, note, owner, asked, finishedAt };
-    this.over.push(over);
-    this.ids.set(over.requestId, over);
-    this.touchedIds.add(over.requestId);
+  #remember({ requestId, domain, token, reason, by, note, owner, asked }: Omit<Finished, 'finishedAt'>): void {
+    const finishedAt = this.revision as Finished['finishedAt'];
+    const finished: Finished = { requestId, domain, token, reason, by, note, owner, asked, finishedAt };
+    this.finished.push(finished);
+    this.ids.set(finished.requestId, finished);
+    this.touchedIds.add(finished.requestId);
   }
 
   /** Drops the oldest finished requests, a whole revision at a time, as long as the configured number remains. */
   #forget(): void {
     const keep = this.limits.finishedRequests;
-    while (this.over.length > keep) {
-      const oldest = this.over[0]?.finishedAt;
-      const gone = this.over.filter(({ finishedAt }) => finishedAt === oldest);
-      if (oldest === undefined || this.over.length - gone.length < keep) return;
-      this.over = this.over.slice(gone.length);
+    while (this.finished.length > keep) {
+      const oldest = this.finished[0]?.finishedAt;
+      const gone = this.finished.filter(({ finishedAt }) => finishedAt === oldest);
+      if (oldest === undefined || this.finished.length - gone.length < keep) return;
+      this.finished = this.finished.slice(gone.length);
       for (const { requestId } of gone) {
         this.ids.delete(requestId);
         this.touchedIds.add(requestId);

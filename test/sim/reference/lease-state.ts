@@ -3,7 +3,7 @@ import type { EndedView, EndReason, LeaseRef } from '../../../src/base/api.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type {
   CoolDown,
-  CountingName,
+  Semaphore,
   FinishedRequest,
   Lease,
   StateLimits,
@@ -19,17 +19,17 @@ export interface Live extends Omit<Lease, 'version' | 'checkpointLeftMs'> {
   /** The index of the last applied Checkpoint. */
   checkpointed: number;
   /** The index and term of the last applied ClearCheckpoint. */
-  voided: { readonly index: number; readonly term: number } | undefined;
+  cleared: { readonly index: number; readonly term: number } | undefined;
 }
 
 /** A finished request. */
-export type Over = FinishedRequest;
+export type Finished = FinishedRequest;
 
 /** The state of a known request id. */
-export type Known = Live | Waiter | Over;
+export type Known = Live | Waiter | Finished;
 
 /** The principal and domain that decide which quotas apply to a request. */
-interface Asking {
+interface QuotaKey {
   readonly principal: string;
   readonly domain: string;
 }
@@ -51,10 +51,10 @@ export class LeaseState {
   /** The domains and slots in cool-down. */
   readonly closed = new Map<string, CoolDown>();
   /** The semaphores by name. */
-  readonly counting = new Map<string, CountingName>();
+  readonly semaphores = new Map<string, Semaphore>();
   readonly ids = new Map<string, Known>();
   /** The finished requests, oldest first. */
-  over: Over[] = [];
+  finished: Finished[] = [];
 
   constructor(history: { readonly start: number; readonly base: number }, index: number, summary: StateSummary) {
     this.start = history.start;
@@ -79,11 +79,11 @@ export class LeaseState {
     for (const record of records) {
       switch (record.type) {
         case 'finished':
-          this.over.push(...record.requests.filter((request) => request.finishedAt > this.forgotten));
+          this.finished.push(...record.requests.filter((request) => request.finishedAt > this.forgotten));
           break;
         case 'domain': {
           const { checkpointLeftMs: leftMs, ...lease } = record.lease;
-          const live: Live = { ...lease, leftMs, checkpointed: this.index, voided: undefined };
+          const live: Live = { ...lease, leftMs, checkpointed: this.index, cleared: undefined };
           this.live.set(live.domain, live);
           this.ids.set(live.requestId, live);
           break;
@@ -95,13 +95,13 @@ export class LeaseState {
         case 'coolDown':
           this.closed.set(record.domain, record.coolDown);
           break;
-        case 'counting':
-          this.counting.set(record.domain, record.counting);
+        case 'semaphore':
+          this.semaphores.set(record.domain, record.semaphore);
       }
     }
     this.waiting.sort((left, right) => left.queuedAt - right.queuedAt);
-    this.over.sort((left, right) => left.finishedAt - right.finishedAt);
-    for (const request of this.over) this.ids.set(request.requestId, request);
+    this.finished.sort((left, right) => left.finishedAt - right.finishedAt);
+    for (const request of this.finished) this.ids.set(request.requestId, request);
   }
 
   /** Fills the state with a copy of `other`. */
@@ -111,16 +111,16 @@ export class LeaseState {
       this.live.set(own.domain, own);
       this.ids.set(own.requestId, own);
     }
-    for (const [name, counting] of other.counting) this.counting.set(name, counting);
+    for (const [name, semaphore] of other.semaphores) this.semaphores.set(name, semaphore);
     for (const [domain, coolDown] of other.closed) this.closed.set(domain, coolDown);
     this.waiting = [...other.waiting];
-    this.over = [...other.over];
-    for (const request of [...this.waiting, ...this.over]) this.ids.set(request.requestId, request);
+    this.finished = [...other.finished];
+    for (const request of [...this.waiting, ...this.finished]) this.ids.set(request.requestId, request);
   }
 
   /** Returns how a lease ended. The lease must not be live. */
   endOf({ domain, token }: { readonly domain: string; readonly token: number }): EndedView {
-    const request = this.over.find((each) => each.token === token && each.domain === domain);
+    const request = this.finished.find((each) => each.token === token && each.domain === domain);
     if (request !== undefined) return this.viewOf(request);
     let reason: EndReason = 'unspecified';
     if (token <= this.base) reason = 'earlier_history';
@@ -128,7 +128,7 @@ export class LeaseState {
     return { lease: { domain, token } as LeaseRef, reason, by: '', note: '', currentToken: this.tokenOf(domain) };
   }
 
-  viewOf({ domain, token, reason, by, note }: Over): EndedView {
+  viewOf({ domain, token, reason, by, note }: Finished): EndedView {
     const lease = token === undefined ? undefined : { domain, token };
     return { lease, reason, by, note, currentToken: this.tokenOf(domain) };
   }
@@ -139,30 +139,30 @@ export class LeaseState {
   }
 
   /** Returns the domains that an acquire of `name` can get: `name` itself, or a semaphore's slots, lowest first. */
-  placesOf(name: string): readonly string[] {
-    const slots = this.counting.get(name)?.slots;
+  slotDomainsOf(name: string): readonly string[] {
+    const slots = this.semaphores.get(name)?.slots;
     return slots === undefined ? [name] : Array.from({ length: slots }, (_, at) => `${name}#${at}`);
   }
 
   /** Returns the first slot of `name` that is neither held nor in cool-down. An exclusive lock is its own only slot. */
-  freePlace(name: string): string | undefined {
-    return this.placesOf(name).find((place) => !this.live.has(place) && !this.closed.has(place));
+  freeSlot(name: string): string | undefined {
+    return this.slotDomainsOf(name).find((slot) => !this.live.has(slot) && !this.closed.has(slot));
   }
 
   /** Whether no slot of `name` is free and at least one is in cool-down. */
   coolsDown(name: string): boolean {
-    return this.isTaken(name) && this.placesOf(name).some((place) => this.closed.has(place));
+    return this.isTaken(name) && this.slotDomainsOf(name).some((slot) => this.closed.has(slot));
   }
 
   /** Whether every slot of `name` is held or in cool-down. */
   isTaken(name: string): boolean {
-    return this.freePlace(name) === undefined;
+    return this.freeSlot(name) === undefined;
   }
 
   /** Returns the lease on the lowest held slot of `name`. */
-  inTheWay(name: string): Live | undefined {
-    for (const place of this.placesOf(name)) {
-      const lease = this.live.get(place);
+  blockingLease(name: string): Live | undefined {
+    for (const slot of this.slotDomainsOf(name)) {
+      const lease = this.live.get(slot);
       if (lease !== undefined) return lease;
     }
     return undefined;
@@ -178,38 +178,38 @@ export class LeaseState {
   }
 
   /** Whether `slots` conflicts with the use of `name`. A name is a lock or a semaphore, and a slot count is fixed. */
-  isOtherwise(name: string, slots: number): boolean {
-    const known = this.counting.get(name);
+  hasSlotsConflict(name: string, slots: number): boolean {
+    const known = this.semaphores.get(name);
     if (known !== undefined) return known.slots !== slots;
     const exclusive = this.live.has(name) || this.closed.has(name) || this.queueOf(name).length > 0;
     return slots > 1 && exclusive;
   }
 
   /** Whether one more lease would exceed the principal's quota or a prefix quota. */
-  isFullOfLeases(asked: Asking): boolean {
-    return this.#hasAll(asked) || this.#isFullBelow(asked, 'leases', [...this.live.values()]);
+  exceedsLeaseQuota(asked: QuotaKey): boolean {
+    return this.#atPrincipalQuota(asked) || this.#atPrefixQuota(asked, 'leases', [...this.live.values()]);
   }
 
   /** Whether one more waiter would exceed a quota. A waiter also counts against the principal's lease quota. */
-  isFullOfWaiters(asked: Asking): boolean {
+  exceedsWaiterQuota(asked: QuotaKey): boolean {
     const own = this.waiting.filter(({ principal }) => principal === asked.principal);
     if (own.length >= this.limits.waitersPerPrincipal) return true;
-    return this.#hasAll(asked) || this.#isFullBelow(asked, 'waiters', this.waiting);
+    return this.#atPrincipalQuota(asked) || this.#atPrefixQuota(asked, 'waiters', this.waiting);
   }
 
   /** Whether the principal may not create another semaphore. It must own fewer than remain available. */
-  isFullOfNames({ principal }: Asking): boolean {
-    const left = this.limits.countingNames - this.counting.size;
-    const own = [...this.counting.values()].filter((each) => each.principal === principal);
+  exceedsSemaphoreQuota({ principal }: QuotaKey): boolean {
+    const left = this.limits.semaphores - this.semaphores.size;
+    const own = [...this.semaphores.values()].filter((each) => each.principal === principal);
     return left <= 0 || own.length >= left;
   }
 
-  #hasAll(asked: Asking): boolean {
+  #atPrincipalQuota(asked: QuotaKey): boolean {
     const own = [...this.live.values(), ...this.waiting].filter(({ principal }) => principal === asked.principal);
     return own.length >= this.limits.leasesPerPrincipal;
   }
 
-  #isFullBelow(asked: Asking, what: 'leases' | 'waiters', has: readonly Asking[]): boolean {
+  #atPrefixQuota(asked: QuotaKey, what: 'leases' | 'waiters', has: readonly QuotaKey[]): boolean {
     return this.limits.prefixes.some((quota) => {
       const below = has.filter(({ domain }) => domain.startsWith(quota.prefix)).length;
       return asked.domain.startsWith(quota.prefix) && below >= quota[what];
@@ -233,7 +233,7 @@ export class LeaseState {
   }
 
   slotsOf(domain: string): number {
-    return this.counting.get(nameOf(domain))?.slots ?? 1;
+    return this.semaphores.get(nameOf(domain))?.slots ?? 1;
   }
 }
 

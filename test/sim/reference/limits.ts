@@ -9,8 +9,8 @@ const texts = new WeakMap<StateLimits, string>();
 export function limitsText(limits: StateLimits): string {
   const known = texts.get(limits);
   if (known !== undefined) return known;
-  const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, countingNames, prefixes } = limits;
-  const numbers = [finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, countingNames];
+  const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores, prefixes } = limits;
+  const numbers = [finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores];
   const quotas = prefixes.map(({ prefix, leases, waiters }) => `${prefix}=${leases}/${waiters}`);
   const text = [...numbers, ...quotas].join(' ');
   texts.set(limits, text);
@@ -18,7 +18,7 @@ export function limitsText(limits: StateLimits): string {
 }
 
 /** Whether the limits that a response reports to an operator match `own`. */
-export function isSame(own: StateLimits, told: SharedLimits): boolean {
-  const { queueLimit: queue, leasesPerPrincipal, waitersPerPrincipal, prefixQuotas: prefixes } = told;
+export function sameLimits(own: StateLimits, reported: SharedLimits): boolean {
+  const { queueLimit: queue, leasesPerPrincipal, waitersPerPrincipal, prefixQuotas: prefixes } = reported;
   return limitsText(own) === limitsText({ ...own, queue, leasesPerPrincipal, waitersPerPrincipal, prefixes });
 }

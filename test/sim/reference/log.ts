@@ -3,28 +3,28 @@ import type { Entry, Position } from '../../../src/raft/types.js';
 
 /** The entries after the compaction point. Earlier entries are committed and covered by a durable snapshot. */
 export class ModelLog {
-  anchor: Position;
+  compactionPoint: Position;
   readonly entries: Entry[];
 
-  constructor(anchor: Position, entries: readonly Entry[]) {
-    this.anchor = anchor;
+  constructor(compactionPoint: Position, entries: readonly Entry[]) {
+    this.compactionPoint = compactionPoint;
     this.entries = [...entries];
   }
 
   get last(): number {
-    return this.anchor.index + this.entries.length;
+    return this.compactionPoint.index + this.entries.length;
   }
 
   get lastTerm(): number {
-    return this.entries.at(-1)?.term ?? this.anchor.term;
+    return this.entries.at(-1)?.term ?? this.compactionPoint.term;
   }
 
   at(index: number): Entry | undefined {
-    return this.entries[index - this.anchor.index - 1];
+    return this.entries[index - this.compactionPoint.index - 1];
   }
 
   termAt(index: number): number | undefined {
-    return index === this.anchor.index ? this.anchor.term : this.at(index)?.term;
+    return index === this.compactionPoint.index ? this.compactionPoint.term : this.at(index)?.term;
   }
 
   push(entry: Entry): void {
@@ -32,21 +32,21 @@ export class ModelLog {
   }
 
   /** Removes the entries from index `from` on. */
-  cut(from: number): void {
-    this.entries.length = Math.max(0, from - this.anchor.index - 1);
+  truncate(from: number): void {
+    this.entries.length = Math.max(0, from - this.compactionPoint.index - 1);
   }
 
   /** Removes the entries up to and including `index`. */
   compact(index: number): void {
     const term = this.termAt(index) ?? 0;
-    this.entries.splice(0, index - this.anchor.index);
-    this.anchor = { index, term };
+    this.entries.splice(0, index - this.compactionPoint.index);
+    this.compactionPoint = { index, term };
   }
 
   /** Empties the log, which then continues after a snapshot. */
   reset({ index, term }: Position): void {
     this.entries.length = 0;
-    this.anchor = { index, term };
+    this.compactionPoint = { index, term };
   }
 }
 

@@ -29,30 +29,35 @@ export interface Electorate {
   readonly index: number;
   readonly configuration: Configuration;
   /** One set of voters, or the incoming and the outgoing voters of a joint configuration. */
-  readonly halves: readonly (readonly string[])[];
+  readonly voterSets: readonly (readonly string[])[];
   /** All members, including learners. */
   readonly listed: ReadonlySet<string>;
 }
 
 /** Prepares the configuration of the entry at `index`. */
 export function electorate(index: number, configuration: Configuration): Electorate {
-  const halves = [configuration.voters, configuration.outgoing].filter((half) => half.length > 0);
+  const voterSets = [configuration.voters, configuration.outgoing].filter((voterSet) => voterSet.length > 0);
   const all = [...configuration.voters, ...configuration.outgoing, ...configuration.learners];
-  return { index, configuration, halves: halves.map((half) => half.map(keyOf)), listed: new Set(all.map(keyOf)) };
+  return {
+    index,
+    configuration,
+    voterSets: voterSets.map((voterSet) => voterSet.map(keyOf)),
+    listed: new Set(all.map(keyOf)),
+  };
 }
 
 /** Whether a majority of every voter set satisfies `yes`. */
-export function majority({ halves }: Electorate, yes: (voter: string) => boolean): boolean {
-  return halves.every((half) => 2 * half.filter(yes).length > half.length);
+export function majority({ voterSets }: Electorate, yes: (voter: string) => boolean): boolean {
+  return voterSets.every((voterSet) => 2 * voterSet.filter(yes).length > voterSet.length);
 }
 
 /** Returns the highest value that a majority of every voter set has reached, or 0 if there is none. */
-export function reached(who: Electorate, valueOf: (voter: string) => number): number {
+export function reached(config: Electorate, valueOf: (voter: string) => number): number {
   let best = 0;
-  for (const half of who.halves) {
-    for (const voter of half) {
+  for (const voterSet of config.voterSets) {
+    for (const voter of voterSet) {
       const value = valueOf(voter);
-      if (value > best && majority(who, (other) => valueOf(other) >= value)) best = value;
+      if (value > best && majority(config, (other) => valueOf(other) >= value)) best = value;
     }
   }
   return best;

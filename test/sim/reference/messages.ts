@@ -54,7 +54,7 @@ export function checkSent(model: RaftModel, message: Message, fail: (text: strin
       return;
     case 'appendReply':
       checkTerm(model, message, fail);
-      checkProof(model, message, fail);
+      checkAcknowledgement(model, message, fail);
       return;
     case 'heartbeat': {
       const leading = leadingOf(model, message, fail);
@@ -81,7 +81,8 @@ export function checkSent(model: RaftModel, message: Message, fail: (text: strin
     case 'notMember': {
       const leading = leadingOf(model, message, fail);
       // A node that this step adds may have sent its request earlier in the step, so use the previous configuration.
-      if (isMember(model, to, leading?.who.index)) fail(`sends notMember to ${message.to.node}, which is a member`);
+      if (isMember(model, to, leading?.electorate.index))
+        fail(`sends notMember to ${message.to.node}, which is a member`);
       return;
     }
     case 'installSnapshot':
@@ -116,7 +117,7 @@ function checkAppend(model: RaftModel, message: Append, fail: (text: string) => 
   if (model.leading !== leading) return;
   const { log } = model;
   const { prev, entries } = message;
-  if (prev.index >= log.anchor.index && log.termAt(prev.index) !== prev.term) {
+  if (prev.index >= log.compactionPoint.index && log.termAt(prev.index) !== prev.term) {
     fail(
       `sends entries after ${prev.index} of term ${prev.term}, but its own log has term ${log.termAt(prev.index) ?? 'none'}`,
     );
@@ -131,13 +132,13 @@ function checkAppend(model: RaftModel, message: Append, fail: (text: string) => 
 }
 
 /** An acknowledgement may only cover entries that its own request matched and that are durable. */
-function checkProof(model: RaftModel, message: AppendReply, fail: (text: string) => void): void {
+function checkAcknowledgement(model: RaftModel, message: AppendReply, fail: (text: string) => void): void {
   const { result, request, durable } = message;
   if (durable > model.facts.stable) fail(`says that index ${durable} is durable, but only ${model.facts.stable} is`);
   if (result.type === 'conflict') return;
-  const proved = model.proofs.get(message.term)?.get(request);
-  if (proved === undefined || result.index > proved) {
-    fail(`acknowledges index ${result.index} for request ${request}, which matched ${proved ?? 'nothing'}`);
+  const matched = model.matches.get(message.term)?.get(request);
+  if (matched === undefined || result.index > matched) {
+    fail(`acknowledges index ${result.index} for request ${request}, which matched ${matched ?? 'nothing'}`);
   }
   if (result.index > model.facts.stable) {
     fail(`acknowledges index ${result.index}, but only ${model.facts.stable} is durable`);

@@ -9,7 +9,7 @@ import type { LeaseModel } from './lease-model.js';
 import type { RaftModel } from './raft-state.js';
 
 /** The model state that the obligations are checked against. */
-export interface Ledger {
+export interface ObligationContext {
   readonly model: RaftModel;
   readonly leases: LeaseModel;
   readonly calls: Calls;
@@ -18,12 +18,12 @@ export interface Ledger {
 }
 
 /** Runs after each step. */
-export function checkOwed(ledger: Ledger): void {
-  const { model, clock } = ledger;
-  if (model.leading === undefined) checkHandedBack(ledger);
-  else checkMeantFor(ledger, model.leading.term);
+export function checkObligations(context: ObligationContext): void {
+  const { model, clock } = context;
+  if (model.leading === undefined) checkForwardedReturned(context);
+  else checkForwardedTerm(context, model.leading.term);
   if (model.leading !== undefined && clock !== undefined && model.ready) {
-    checkFatesTold(ledger, clock, model.leading);
+    checkEndedRenewals(context, clock, model.leading);
   }
 }
 
@@ -31,9 +31,9 @@ export function checkOwed(ledger: Ledger): void {
  * A node that is not the leader must have no forwarded call open: it returns such calls when it steps down. A
  * leadership transfer is exempt, because it gets its response when it ends.
  */
-function checkHandedBack({ calls, fail }: Ledger): void {
-  for (const { from, id, over, twin, call } of calls.all()) {
-    if (from === '' || over || twin || call.type === 'transferLeadership') continue;
+function checkForwardedReturned({ calls, fail }: ObligationContext): void {
+  for (const { from, id, ended, duplicateId, call } of calls.all()) {
+    if (from === '' || ended || duplicateId || call.type === 'transferLeadership') continue;
     fail(`keeps call ${id} from ${from} although it is not the leader`);
   }
 }
@@ -42,10 +42,17 @@ function checkHandedBack({ calls, fail }: Ledger): void {
  * A leader must not keep a call that was forwarded for another term. The forwarder may have sent it to an intermediate
  * leader and already have a response. A leadership transfer is exempt.
  */
-function checkMeantFor({ calls, fail }: Ledger, term: number): void {
-  for (const { from, id, over, twin, call, meantFor } of calls.all()) {
-    if (meantFor === undefined || over || twin || meantFor === term || call.type === 'transferLeadership') continue;
-    fail(`serves call ${id} from ${from} in term ${term}, although it was forwarded for term ${meantFor}`);
+function checkForwardedTerm({ calls, fail }: ObligationContext, term: number): void {
+  for (const { from, id, ended, duplicateId, call, forwardedTerm } of calls.all()) {
+    if (
+      forwardedTerm === undefined ||
+      ended ||
+      duplicateId ||
+      forwardedTerm === term ||
+      call.type === 'transferLeadership'
+    )
+      continue;
+    fail(`serves call ${id} from ${from} in term ${term}, although it was forwarded for term ${forwardedTerm}`);
   }
 }
 
@@ -53,15 +60,15 @@ function checkMeantFor({ calls, fail }: Ledger, term: number): void {
  * A renewal whose leases have all ended must get its response once a later ReadIndex round is confirmed. It must not
  * keep waiting for an Expire or a ClearCheckpoint that has already been applied.
  */
-function checkFatesTold(
-  { leases, calls, fail }: Ledger,
+function checkEndedRenewals(
+  { leases, calls, fail }: ObligationContext,
   clock: LeaderClock,
   { confirmed, issued }: NonNullable<RaftModel['leading']>,
 ): void {
-  for (const { call, id, over, twin, forwardedTo, since } of calls.all()) {
-    if (call.type !== 'renew' || over || twin || forwardedTo !== undefined) continue;
+  for (const { call, id, ended, duplicateId, forwardedTo, since } of calls.all()) {
+    if (call.type !== 'renew' || ended || duplicateId || forwardedTo !== undefined) continue;
     const waits = ({ domain, token }: LeaseRef): boolean =>
-      leases.live.get(domain)?.token === token || clock.voids.has(leaseKey({ domain, token }));
+      leases.live.get(domain)?.token === token || clock.clears.has(leaseKey({ domain, token }));
     if (call.leases.some(waits)) continue;
     // If one step sent several rounds, the model cannot tell which of them the call waits for.
     const sent = clock.rounds[confirmed] ?? 0;

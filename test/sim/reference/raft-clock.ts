@@ -3,7 +3,7 @@ import type { Context } from '../../../src/replica/state.js';
 import { majority } from './members.js';
 import { advance } from './raft-messages.js';
 import { askPreVotes, askWhetherListed, countVote, follow, mayCampaign } from './raft-roles.js';
-import { inForce, type RaftModel } from './raft-state.js';
+import { currentElectorate, type RaftModel } from './raft-state.js';
 
 /** Checks that a process counts ticks no faster than its clock runs. */
 export class TickCount {
@@ -52,7 +52,7 @@ export function passTicks(model: RaftModel, count: number): void {
       const heard = (voter: string): boolean =>
         voter === model.key || model.ticks - (heardAt.get(voter) ?? 0) < model.minTicks;
       // Check-quorum: a leader that does not hear from a majority steps down (Raft thesis §6.2).
-      if (!majority(inForce(model), heard)) follow(model, model.term, undefined);
+      if (!majority(currentElectorate(model), heard)) follow(model, model.term, undefined);
       continue;
     }
     model.elapsed++;

@@ -5,7 +5,7 @@ import { sameEntry } from './log.js';
 import { checkChange, checkMembersSettled } from './member-changes.js';
 import { electorate, optionalKey } from './members.js';
 import { append } from './raft-roles.js';
-import { inForce, type RaftModel } from './raft-state.js';
+import { currentElectorate, type RaftModel } from './raft-state.js';
 
 type Persist = Extract<Effect, { readonly type: 'persist' }>['write'];
 
@@ -15,14 +15,14 @@ type Persist = Extract<Effect, { readonly type: 'persist' }>['write'];
  */
 export function adopt(model: RaftModel, context: Readonly<Context>, fail: (text: string) => void): void {
   const { raft } = context;
-  const { entries, anchor } = raft.log;
-  const last = anchor.index + entries.length;
+  const { entries, compactionPoint } = raft.log;
+  const last = compactionPoint.index + entries.length;
   if (model.facts.unsure) {
-    takeOver(model, context, fail);
+    adoptState(model, context, fail);
     return;
   }
   for (let index = model.log.last + 1; index <= last; index++) {
-    const entry = entries[index - anchor.index - 1];
+    const entry = entries[index - compactionPoint.index - 1];
     if (entry === undefined) break;
     if (!model.facts.led.has(entry.term)) {
       fail(`has entry ${index} of term ${entry.term} in its log, which no leader sent`);
@@ -35,19 +35,19 @@ export function adopt(model: RaftModel, context: Readonly<Context>, fail: (text:
 }
 
 /** Accepts the member's state if it is plausible. The step's outcome depends on an order that was not observable. */
-function takeOver(model: RaftModel, context: Readonly<Context>, fail: (text: string) => void): void {
+function adoptState(model: RaftModel, context: Readonly<Context>, fail: (text: string) => void): void {
   const { raft } = context;
-  if (raft.commit < model.commit && raft.log.anchor.index < model.commit)
+  if (raft.commit < model.commit && raft.log.compactionPoint.index < model.commit)
     fail(`lowered its commit index to ${raft.commit}`);
-  model.log.reset(raft.log.anchor);
+  model.log.reset(raft.log.compactionPoint);
   for (const entry of raft.log.entries) model.log.push(entry);
   model.electorates = raft.configurations.map(({ index, configuration }) => electorate(index, configuration));
   model.commit = raft.commit;
   model.vote = optionalKey(raft.hard.vote);
   model.stable = raft.persistence.stable;
   model.facts.stable = Math.max(model.facts.stable, model.stable);
-  model.handed = raft.persistence.handedTo;
-  model.cutFrom = raft.persistence.cutFrom;
+  model.submitted = raft.persistence.submittedTo;
+  model.truncateFrom = raft.persistence.truncateFrom;
   model.elapsed = raft.timer.elapsed;
   model.timeout = raft.timer.timeout;
   model.random.state = raft.random.state;
@@ -59,17 +59,19 @@ export function takeWrite(model: RaftModel, write: Persist, nowMs: number, fail:
   if (model.write !== undefined) fail(`submits write ${write.seq} while write ${model.write.seq} is in flight`);
   if (write.seq !== model.seq + 1) fail(`write ${write.seq} follows write ${model.seq}`);
   if (write.hard.term !== model.term || vote !== model.vote) {
-    fail(`write ${write.seq} has term ${write.hard.term}, vote ${vote ?? 'none'}; ${told(model)}`);
+    fail(`write ${write.seq} has term ${write.hard.term}, vote ${vote ?? 'none'}; ${describeModel(model)}`);
   }
   let end = write.entries.at(-1)?.index;
   if (!model.facts.unsure) {
-    if (write.cutFrom !== model.cutFrom) {
-      fail(`write ${write.seq} truncates from ${write.cutFrom ?? 'nothing'}, not from ${model.cutFrom ?? 'nothing'}`);
+    if (write.truncateFrom !== model.truncateFrom) {
+      fail(
+        `write ${write.seq} truncates from ${write.truncateFrom ?? 'nothing'}, not from ${model.truncateFrom ?? 'nothing'}`,
+      );
     }
     if (write.install?.index !== model.install?.index) {
       fail(`write ${write.seq} installs the wrong snapshot: ${write.install?.index ?? 'nothing'}`);
     }
-    let next = model.handed + 1;
+    let next = model.submitted + 1;
     for (const entry of write.entries) {
       if (entry.index !== next || !sameEntry(entry, model.log.at(next))) {
         fail(`write ${write.seq} has an entry ${entry.index} that differs from the log at index ${next}`);
@@ -77,7 +79,7 @@ export function takeWrite(model: RaftModel, write: Persist, nowMs: number, fail:
       }
       next++;
     }
-    end ??= model.handed;
+    end ??= model.submitted;
   }
   model.seq = write.seq;
   model.write = {
@@ -85,11 +87,11 @@ export function takeWrite(model: RaftModel, write: Persist, nowMs: number, fail:
     term: write.hard.term,
     vote,
     install: write.install !== undefined,
-    end: end ?? model.handed,
+    end: end ?? model.submitted,
   };
-  model.handed = model.write.end;
-  model.hardWaits = false;
-  model.cutFrom = undefined;
+  model.submitted = model.write.end;
+  model.hardStateDirty = false;
+  model.truncateFrom = undefined;
   model.install = undefined;
   model.pendingWrites.set(`log ${write.seq}`, nowMs);
 }
@@ -105,46 +107,52 @@ export function compareRaft(
   const { raft } = context;
   const vote = optionalKey(raft.hard.vote);
   if (raft.hard.term !== model.term || vote !== model.vote) {
-    fail(`is in term ${raft.hard.term}, vote ${vote ?? 'none'}; ${told(model)}`);
+    fail(`is in term ${raft.hard.term}, vote ${vote ?? 'none'}; ${describeModel(model)}`);
   }
   const role = raft.role.type === 'candidate' ? raft.role.stage : raft.role.type;
   const leader = optionalKey(raft.leader);
-  if (role !== model.role || leader !== model.leader) fail(`is ${role} under ${leader ?? 'nobody'}; ${told(model)}`);
+  if (role !== model.role || leader !== model.leader)
+    fail(`is ${role} under ${leader ?? 'nobody'}; ${describeModel(model)}`);
   const members = raft.configurations.at(-1)?.index;
-  if (members !== inForce(model).index) fail(`uses the configuration at ${members ?? 'nowhere'}; ${told(model)}`);
-  checkMembersSettled(model, raft.role.type === 'leader' && raft.role.handover !== undefined, fail);
+  if (members !== currentElectorate(model).index)
+    fail(`uses the configuration at ${members ?? 'nowhere'}; ${describeModel(model)}`);
+  checkMembersSettled(model, raft.role.type === 'leader' && raft.role.transfer !== undefined, fail);
   const { timeout } = raft.timer;
   if (timeout !== model.timeout) fail(`has an election timeout of ${timeout} ticks, not the drawn ${model.timeout}`);
-  if (raft.attempt !== model.attempt) fail(`has campaigned ${raft.attempt} times; ${told(model)}`);
-  if (raft.commit !== model.commit) fail(`has committed ${raft.commit}; ${told(model)}`);
+  if (raft.attempt !== model.attempt) fail(`has campaigned ${raft.attempt} times; ${describeModel(model)}`);
+  if (raft.commit !== model.commit) fail(`has committed ${raft.commit}; ${describeModel(model)}`);
   if (context.applied !== model.commit) fail(`has applied ${context.applied} of ${model.commit} committed`);
   if (raft.persistence.stable !== model.stable) {
     fail(`treats index ${raft.persistence.stable} as durable, but the durable index is ${model.stable}`);
   }
   compareLog(model, context, all ? 0 : from, fail);
   if (model.write !== undefined) return;
-  const { hardWaits, cutFrom, install, handed, log } = model;
-  if (hardWaits || cutFrom !== undefined || install !== undefined || handed < log.last) {
-    fail(`has unsaved changes up to index ${log.last}, but submits no write after index ${handed}`);
+  const { hardStateDirty: hardWaits, truncateFrom, install, submitted, log } = model;
+  if (hardWaits || truncateFrom !== undefined || install !== undefined || submitted < log.last) {
+    fail(`has unsaved changes up to index ${log.last}, but submits no write after index ${submitted}`);
   }
 }
 
 function compareLog(model: RaftModel, { raft }: Readonly<Context>, from: number, fail: (text: string) => void): void {
-  const { anchor, entries } = raft.log;
+  const { compactionPoint, entries } = raft.log;
   const { log } = model;
-  if (anchor.index !== log.anchor.index) {
-    if (anchor.index < log.anchor.index || anchor.index > model.cut) {
-      fail(`compacted its log up to ${anchor.index}, but the newest durable snapshot is at ${model.cut}`);
+  if (compactionPoint.index !== log.compactionPoint.index) {
+    if (compactionPoint.index < log.compactionPoint.index || compactionPoint.index > model.snapshotIndex) {
+      fail(
+        `compacted its log up to ${compactionPoint.index}, but the newest durable snapshot is at ${model.snapshotIndex}`,
+      );
       return;
     }
-    log.compact(anchor.index);
-    while ((model.electorates[1]?.index ?? Infinity) <= model.cut) model.electorates.shift();
+    log.compact(compactionPoint.index);
+    while ((model.electorates[1]?.index ?? Infinity) <= model.snapshotIndex) model.electorates.shift();
   }
-  if (anchor.term !== log.anchor.term || entries.length !== log.entries.length) {
-    fail(`has a log from ${anchor.index} (term ${anchor.term}) to ${anchor.index + entries.length}; ${told(model)}`);
+  if (compactionPoint.term !== log.compactionPoint.term || entries.length !== log.entries.length) {
+    fail(
+      `has a log from ${compactionPoint.index} (term ${compactionPoint.term}) to ${compactionPoint.index + entries.length}; ${describeModel(model)}`,
+    );
     return;
   }
-  for (let at = Math.max(0, from - anchor.index); at < entries.length; at++) {
+  for (let at = Math.max(0, from - compactionPoint.index); at < entries.length; at++) {
     const entry = entries[at];
     if (entry === undefined || entry === log.entries[at]) continue;
     if (!sameEntry(entry, log.entries[at])) {
@@ -157,7 +165,7 @@ function compareLog(model: RaftModel, { raft }: Readonly<Context>, from: number,
   }
 }
 
-function told({ term, vote, role, leader, attempt, commit, log }: RaftModel): string {
+function describeModel({ term, vote, role, leader, attempt, commit, log }: RaftModel): string {
   return (
     `in the model it is ${role} of term ${term} under ${leader ?? 'nobody'}, vote ${vote ?? 'none'}, ` +
     `${attempt} campaigns, log to ${log.last}, ${commit} committed`

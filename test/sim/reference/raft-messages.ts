@@ -2,8 +2,18 @@
 import { nextInt } from '../../../src/base/random.js';
 import type { Append, InstallSnapshot, Message } from '../../../src/raft/types.js';
 import { electorate, keyOf, nodeOf, reached } from './members.js';
-import { append, askVotes, countVote, follow, hear, installing, mayCampaign, sticky, upToDate } from './raft-roles.js';
-import { inForce, isMember, type RaftModel } from './raft-state.js';
+import {
+  append,
+  askVotes,
+  countVote,
+  follow,
+  hear,
+  installing,
+  mayCampaign,
+  hasRecentLeader,
+  upToDate,
+} from './raft-roles.js';
+import { currentElectorate, isMember, type RaftModel } from './raft-state.js';
 
 /** Applies one message to the model. `installed` is called with the index of an accepted snapshot. */
 export function receive(model: RaftModel, message: Message, installed: (index: number) => void): void {
@@ -13,7 +23,7 @@ export function receive(model: RaftModel, message: Message, installed: (index: n
   switch (message.type) {
     case 'preVote':
       if (model.role === 'leader' && !isMember(model, from)) return;
-      if (message.term > model.term && !sticky(model) && upToDate(model, message.last)) {
+      if (message.term > model.term && !hasRecentLeader(model) && upToDate(model, message.last)) {
         model.facts.preVotes.add(`${from} ${message.term} ${message.attempt}`);
       }
       return;
@@ -30,13 +40,13 @@ export function receive(model: RaftModel, message: Message, installed: (index: n
       if (model.role === 'leader' && !isMember(model, from)) return;
       if (message.term > model.term) {
         // A member that hears from a leader ignores vote requests, except in a leadership transfer (thesis §4.2.3).
-        if (!message.transfer && sticky(model)) return;
+        if (!message.transfer && hasRecentLeader(model)) return;
         follow(model, message.term, undefined);
       }
       if (message.term < model.term || model.leader !== undefined) return;
       if ((model.vote ?? from) !== from || !upToDate(model, message.last)) return;
       follow(model, model.term, undefined);
-      if (model.vote === undefined) model.hardWaits = true;
+      if (model.vote === undefined) model.hardStateDirty = true;
       model.vote = from;
       model.elapsed = 0;
       return;
@@ -53,7 +63,7 @@ export function receive(model: RaftModel, message: Message, installed: (index: n
       return;
     case 'notMember':
       if (message.term < model.term || model.leader !== undefined) return;
-      model.expelled = true;
+      model.removed = true;
       if (model.role !== 'follower') follow(model, model.term, undefined);
       return;
     case 'append':
@@ -89,34 +99,34 @@ function takeEntries(model: RaftModel, { prev, entries, commit, request, term }:
     before = entry;
   }
   if (before.term > term) return;
-  if (prev.index >= log.anchor.index && log.termAt(prev.index) !== prev.term) return;
+  if (prev.index >= log.compactionPoint.index && log.termAt(prev.index) !== prev.term) return;
   for (const entry of entries) {
-    if (entry.index <= log.anchor.index) continue;
+    if (entry.index <= log.compactionPoint.index) continue;
     const own = log.at(entry.index);
     if (own?.term === entry.term) continue;
-    if (own !== undefined) cutAt(model, entry.index);
+    if (own !== undefined) truncateAt(model, entry.index);
     append(model, entry);
   }
-  const proved = prev.index + entries.length;
-  prove(model, request, proved);
-  model.commit = Math.max(model.commit, Math.min(commit, proved));
+  const matched = prev.index + entries.length;
+  recordMatch(model, request, matched);
+  model.commit = Math.max(model.commit, Math.min(commit, matched));
 }
 
-function prove(model: RaftModel, request: number, index: number): void {
-  let proofs = model.proofs.get(model.term);
-  if (proofs === undefined) model.proofs.set(model.term, (proofs = new Map<number, number>()));
+function recordMatch(model: RaftModel, request: number, index: number): void {
+  let proofs = model.matches.get(model.term);
+  if (proofs === undefined) model.matches.set(model.term, (proofs = new Map<number, number>()));
   proofs.set(request, Math.max(proofs.get(request) ?? 0, index));
 }
 
 /** Truncates the log from `from` on. Copies of those entries on disk or in flight no longer count as durable. */
-function cutAt(model: RaftModel, from: number): void {
-  model.log.cut(from);
+function truncateAt(model: RaftModel, from: number): void {
+  model.log.truncate(from);
   model.electorates = model.electorates.filter((each, at) => at === 0 || each.index < from);
   model.stable = Math.min(model.stable, from - 1);
   if (model.write !== undefined) model.write.end = Math.min(model.write.end, from - 1);
-  if (from > model.handed) return;
-  model.handed = from - 1;
-  model.cutFrom = Math.min(model.cutFrom ?? from, from);
+  if (from > model.submitted) return;
+  model.submitted = from - 1;
+  model.truncateFrom = Math.min(model.truncateFrom ?? from, from);
 }
 
 function takeSnapshot(model: RaftModel, { meta, request }: InstallSnapshot, installed: (index: number) => void): void {
@@ -124,18 +134,18 @@ function takeSnapshot(model: RaftModel, { meta, request }: InstallSnapshot, inst
   if (meta.index > model.commit && installing(model)) return;
   if (meta.index <= model.commit || model.log.termAt(meta.index) === meta.term) {
     model.commit = Math.max(model.commit, meta.index);
-    prove(model, request, model.commit);
+    recordMatch(model, request, model.commit);
     return;
   }
   model.log.reset(meta);
   model.electorates = [electorate(meta.configurationIndex, meta.configuration)];
   model.stable = Math.min(model.stable, meta.index - 1);
   if (model.write !== undefined) model.write.end = Math.min(model.write.end, meta.index - 1);
-  model.handed = meta.index;
-  model.cutFrom = undefined;
+  model.submitted = meta.index;
+  model.truncateFrom = undefined;
   model.install = meta;
   model.commit = meta.index;
-  prove(model, request, meta.index);
+  recordMatch(model, request, meta.index);
   installed(meta.index);
 }
 
@@ -155,13 +165,13 @@ function takeReply(
   }
   if (message.request > (leading.request.get(from) ?? 0)) return;
   leading.heardAt.set(from, model.ticks);
-  if (message.result.type !== 'proved') return;
+  if (message.result.type !== 'matched') return;
   leading.match.set(from, Math.max(leading.match.get(from) ?? 0, message.result.index));
   advance(model);
 }
 
 /** Confirms the ReadIndex rounds that a quorum acknowledged in this term. The leader counts only if it is a voter. */
-export function confirm(model: RaftModel, who = inForce(model)): void {
+export function confirm(model: RaftModel, who = currentElectorate(model)): void {
   const { leading } = model;
   if (leading === undefined || leading.confirmed === leading.issued) return;
   const confirmed = reached(who, (voter) => (voter === model.key ? leading.issued : (leading.round.get(voter) ?? 0)));
@@ -173,7 +183,7 @@ export function confirm(model: RaftModel, who = inForce(model)): void {
 export function advance(model: RaftModel): void {
   const { leading } = model;
   if (leading === undefined || model.commit === model.log.last) return;
-  const index = reached(inForce(model), (voter) =>
+  const index = reached(currentElectorate(model), (voter) =>
     voter === model.key ? model.stable : (leading.match.get(voter) ?? 0),
   );
   if (index > model.commit && model.log.termAt(index) === model.term) model.commit = index;

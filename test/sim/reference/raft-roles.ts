@@ -2,14 +2,14 @@
 import { nextInt } from '../../../src/base/random.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { electorate, majority } from './members.js';
-import { type Campaign, inForce, openElectorates, type RaftModel } from './raft-state.js';
+import { type Campaign, currentElectorate, openElectorates, type RaftModel } from './raft-state.js';
 
 /** Becomes a follower in `term`. A higher term starts without a vote and without contact from a leader. */
 export function follow(model: RaftModel, term: number, leader: string | undefined): void {
   if (term > model.term) {
     model.term = term;
     model.vote = undefined;
-    model.hardWaits = true;
+    model.hardStateDirty = true;
     model.heardAt = undefined;
     model.early.dueAt = undefined;
   }
@@ -33,11 +33,11 @@ export function hear(model: RaftModel, leader: string): void {
   model.elapsed = 0;
   model.heardAt = model.ticks;
   model.early.dueAt = undefined;
-  model.expelled = false;
+  model.removed = false;
 }
 
 /** Whether this member is the leader, or heard from a leader within the minimum election timeout. */
-export function sticky(model: RaftModel): boolean {
+export function hasRecentLeader(model: RaftModel): boolean {
   return model.role === 'leader' || (model.heardAt !== undefined && model.ticks - model.heardAt < model.minTicks);
 }
 
@@ -55,13 +55,13 @@ export function installing(model: RaftModel): boolean {
 
 /** Whether the member may campaign. It must be a voter that is not removed, stalled or installing a snapshot. */
 export function mayCampaign(model: RaftModel): boolean {
-  if (model.role === 'leader' || model.expelled || model.stalled || installing(model)) return false;
-  return mayBeNeeded(model);
+  if (model.role === 'leader' || model.removed || model.stalled || installing(model)) return false;
+  return isVoter(model);
 }
 
 /** Whether the member is a voter, or was one and its removal is not yet committed. */
-function mayBeNeeded(model: RaftModel): boolean {
-  return openElectorates(model).some(({ halves }) => halves.some((half) => half.includes(model.key)));
+function isVoter(model: RaftModel): boolean {
+  return openElectorates(model).some(({ voterSets }) => voterSets.some((voterSet) => voterSet.includes(model.key)));
 }
 
 /** Draws a new election timeout for each attempt, so that split votes do not repeat. */
@@ -88,7 +88,7 @@ function begin(model: RaftModel, stage: 'pre' | 'real', term: number, transfer: 
 
 /** A non-voter sends pre-vote requests without campaigning, only so that the leader can report its removal. */
 export function askWhetherListed(model: RaftModel): void {
-  if (model.expelled || mayBeNeeded(model)) return;
+  if (model.removed || isVoter(model)) return;
   restartTimer(model);
   ask(model, 'pre', model.term + 1, false);
 }
@@ -121,7 +121,7 @@ export function countVote(model: RaftModel, voter: string, granted: boolean): vo
 function decide(model: RaftModel): void {
   const { campaign } = model;
   if (campaign === undefined) return;
-  const who = inForce(model);
+  const who = currentElectorate(model);
   if (majority(who, (voter) => campaign.votes.get(voter) === true)) {
     if (campaign.stage === 'real') lead(model);
     else if (mayCampaign(model)) askVotes(model, false);
@@ -131,7 +131,7 @@ function decide(model: RaftModel): void {
 
 function lead(model: RaftModel): void {
   const { log, term } = model;
-  const who = inForce(model);
+  const who = currentElectorate(model);
   const others = new Set([...who.listed].filter((each) => each !== model.key));
   model.role = 'leader';
   model.leader = model.key;
@@ -140,7 +140,7 @@ function lead(model: RaftModel): void {
   model.leading = {
     term,
     termStart: log.last + 1,
-    who,
+    electorate: who,
     others,
     match: new Map(),
     round: new Map(),

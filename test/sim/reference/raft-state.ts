@@ -22,7 +22,7 @@ export interface Leading {
   readonly term: number;
   readonly termStart: number;
   /** The configuration whose `others` the leader replicates to. A newly appended one applies from the next step. */
-  who: Electorate;
+  electorate: Electorate;
   others: ReadonlySet<string>;
   readonly match: Map<string, number>;
   readonly round: Map<string, number>;
@@ -44,7 +44,7 @@ export interface Write {
 }
 
 /** The events of the current step. The step's effects are checked against them at its end. */
-export interface Facts {
+export interface StepFacts {
   /** The granted pre-votes, as `candidate term attempt`. */
   readonly preVotes: Set<string>;
   readonly campaigns: Campaign[];
@@ -82,10 +82,10 @@ export interface RaftModel {
   ready: boolean;
   seq: number;
   write: Write | undefined;
-  handed: number;
+  submitted: number;
   stable: number;
-  hardWaits: boolean;
-  cutFrom: number | undefined;
+  hardStateDirty: boolean;
+  truncateFrom: number | undefined;
   install: SnapshotMeta | undefined;
   durable: { term: number; vote: string | undefined };
   /** The durable votes, by term. */
@@ -95,7 +95,7 @@ export interface RaftModel {
   /** The known leader of each term. */
   readonly leaders: Map<number, string>;
   /** The index that each append request matched, by term and request number. */
-  readonly proofs: Map<number, Map<number, number>>;
+  readonly matches: Map<number, Map<number, number>>;
   /** The highest ReadIndex round received in each term. */
   readonly rounds: Map<number, number>;
   ticks: number;
@@ -105,15 +105,15 @@ export interface RaftModel {
   readonly random: Random;
   heardAt: number | undefined;
   early: { dueAt: number | undefined; term: number | undefined; lastAt: number | undefined };
-  expelled: boolean;
+  removed: boolean;
   stalled: boolean;
   lastStepAt: number | undefined;
   firstStepAt: number | undefined;
   /** The index of the newest durable snapshot. */
-  cut: number;
+  snapshotIndex: number;
   readonly pendingWrites: Map<string, number>;
   readonly peers: Map<string, { boot: string | undefined; silent: boolean }>;
-  readonly facts: Facts;
+  readonly facts: StepFacts;
 }
 
 /** Resets the facts for a new step. All steps reuse one object, because they are numerous and mostly empty. */
@@ -135,7 +135,7 @@ export function resetFacts(model: RaftModel): void {
 /** Returns the model of a process that has just started: a follower that knows only the contents of its disk. */
 export function startRaft(self: Member, loaded: Loaded, context: Readonly<Context>): RaftModel {
   const { hard, snapshot } = loaded;
-  const log = new ModelLog(loaded.anchor, loaded.entries);
+  const log = new ModelLog(loaded.compactionPoint, loaded.entries);
   const electorates = [electorate(snapshot.configurationIndex, snapshot.configuration)];
   for (const entry of loaded.entries) {
     if (entry.configuration !== undefined && entry.index > snapshot.index) {
@@ -162,16 +162,16 @@ export function startRaft(self: Member, loaded: Loaded, context: Readonly<Contex
     ready: false,
     seq: 0,
     write: undefined,
-    handed: log.last,
+    submitted: log.last,
     stable: log.last,
-    hardWaits: false,
-    cutFrom: undefined,
+    hardStateDirty: false,
+    truncateFrom: undefined,
     install: undefined,
     durable: { term: hard.term, vote },
     votes: new Map(vote === undefined ? [] : [[hard.term, vote]]),
     campaigns: new Map(),
     leaders: new Map(),
-    proofs: new Map(),
+    matches: new Map(),
     rounds: new Map(),
     ticks: 0,
     elapsed: 0,
@@ -179,11 +179,11 @@ export function startRaft(self: Member, loaded: Loaded, context: Readonly<Contex
     random: { ...context.raft.random },
     heardAt: undefined,
     early: { dueAt: undefined, term: undefined, lastAt: undefined },
-    expelled: false,
+    removed: false,
     stalled: false,
     lastStepAt: undefined,
     firstStepAt: undefined,
-    cut: snapshot.index,
+    snapshotIndex: snapshot.index,
     pendingWrites: new Map(),
     peers: new Map(),
     facts: {
@@ -200,7 +200,7 @@ export function startRaft(self: Member, loaded: Loaded, context: Readonly<Contex
 }
 
 /** Returns the current configuration, which is the newest one in the log. */
-export function inForce(model: RaftModel): Electorate {
+export function currentElectorate(model: RaftModel): Electorate {
   const last = model.electorates.at(-1);
   if (last === undefined) throw new Error('the reference model has no configuration');
   return last;

@@ -114,8 +114,8 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     'an acknowledgement of more than was proved',
     /acknowledges/,
     sent('appendReply', (reply) =>
-      reply.result.type === 'proved'
-        ? { ...reply, result: { type: 'proved', index: reply.result.index + 1 } }
+      reply.result.type === 'matched'
+        ? { ...reply, result: { type: 'matched', index: reply.result.index + 1 } }
         : undefined,
     ),
   ],
@@ -175,8 +175,8 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     'a snapshot that lacks a change',
     /a snapshot lacks|the table has/,
     effects((effect) =>
-      effect.type === 'cut' && effect.cut.changes.put.length > 0
-        ? [{ ...effect, cut: { ...effect.cut, changes: { ...effect.cut.changes, put: [] } } }]
+      effect.type === 'saveSnapshot' && effect.snapshot.changes.put.length > 0
+        ? [{ ...effect, snapshot: { ...effect.snapshot, changes: { ...effect.snapshot.changes, put: [] } } }]
         : undefined,
     ),
   ],
@@ -184,8 +184,16 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     'a snapshot that is ahead',
     /saves a snapshot at/,
     effects((effect) =>
-      effect.type === 'cut'
-        ? [{ ...effect, cut: { ...effect.cut, meta: { ...effect.cut.meta, index: effect.cut.meta.index + 1 } } }]
+      effect.type === 'saveSnapshot'
+        ? [
+            {
+              ...effect,
+              snapshot: {
+                ...effect.snapshot,
+                meta: { ...effect.snapshot.meta, index: effect.snapshot.meta.index + 1 },
+              },
+            },
+          ]
         : undefined,
     ),
   ],
@@ -280,7 +288,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
 
 describe('the refinement check', () => {
   it.each([1, 2, 3, 4, 5, 6])('accepts what the product does under faults, seed %i', async (seed) => {
-    const { error, fault, at, steps, grants } = await runChaos(seed, 8_000);
+    const { error, violation: fault, at, steps, grants } = await runChaos(seed, 8_000);
     expect(error).toBeUndefined();
     expect(fault, `at ${at} ms`).toBeUndefined();
     expect(at).toBeGreaterThanOrEqual(8_000);
@@ -293,7 +301,7 @@ describe('the refinement check', () => {
     let fault: string | undefined;
     for (let seed = 1; seed <= 6 && fault === undefined; seed++) {
       const result = await runChaos(seed, 10_000, (relation) => (shown = new Tampering(relation, tamper)));
-      fault = result.fault?.text;
+      fault = result.violation?.text;
     }
     expect(shown?.changed, 'steps that were shown otherwise').toBeGreaterThan(0);
     expect(fault).toMatch(text);

@@ -7,24 +7,24 @@
 import type { Context } from '../../../src/replica/state.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
-import { type Decided, LeaseHistory } from './lease-history.js';
+import { type AppliedListener, LeaseHistory } from './lease-history.js';
 import { stateOnDisk } from './lease-model.js';
-import { Watched } from './watched.js';
+import { ProcessChecker } from './watched.js';
 
 /** Like {@link AppliedListener}, but for all incarnations. */
-export type DecidedIn = (...of: [...Parameters<Decided>, incarnation: string]) => void;
+export type IncarnationAppliedListener = (...of: [...Parameters<AppliedListener>, incarnation: string]) => void;
 
 /** Runs the refinement check. It reports only the first violation (REL), because later ones follow from that one. */
-export class Relation implements Observer {
+export class RefinementChecker implements Observer {
   readonly #report: Report;
-  readonly #decided: DecidedIn;
-  readonly #running = new Map<number, Watched>();
+  readonly #onApplied: IncarnationAppliedListener;
+  readonly #running = new Map<number, ProcessChecker>();
   readonly #histories = new Map<string, LeaseHistory>();
   #failed = false;
 
-  constructor(report: Report, decided: DecidedIn = () => undefined) {
+  constructor(report: Report, onApplied: IncarnationAppliedListener = () => undefined) {
     this.#report = report;
-    this.#decided = decided;
+    this.#onApplied = onApplied;
   }
 
   started(process: Process, loaded: Loaded, context: Readonly<Context>): void {
@@ -33,14 +33,14 @@ export class Relation implements Observer {
     let history = this.#histories.get(incarnation);
     if (history === undefined) {
       history = new LeaseHistory(stateOnDisk(loaded), (command, state, outcome) => {
-        this.#decided(command, state, outcome, incarnation);
+        this.#onApplied(command, state, outcome, incarnation);
       });
       this.#histories.set(incarnation, history);
     }
     const fail = (text: string): void => {
-      this.#fault(`${process.member.node} ${text}`);
+      this.#violation(`${process.member.node} ${text}`);
     };
-    this.#running.set(process.run, new Watched(process, loaded, context, history, fail));
+    this.#running.set(process.run, new ProcessChecker(process, loaded, context, history, fail));
   }
 
   stepped(step: Step): void {
@@ -51,7 +51,7 @@ export class Relation implements Observer {
     this.#running.delete(process.run);
   }
 
-  #fault(text: string): void {
+  #violation(text: string): void {
     if (this.#failed) return;
     this.#failed = true;
     this.#report({ code: 'REL', text });
@@ -59,6 +59,6 @@ export class Relation implements Observer {
 }
 
 /** Creates the refinement checker for one run. */
-export function createReference(report: Report, decided: DecidedIn): Observer {
-  return new Relation(report, decided);
+export function createReference(report: Report, onApplied: IncarnationAppliedListener): Observer {
+  return new RefinementChecker(report, onApplied);
 }

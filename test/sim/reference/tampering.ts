@@ -10,26 +10,26 @@ export type Tamper = (step: Step) => Step;
 export class Tampering implements Observer {
   /** The number of altered steps. */
   changed = 0;
-  readonly #relation: Observer;
+  readonly #checker: Observer;
   readonly #tamper: Tamper;
 
-  constructor(relation: Observer, tamper: Tamper) {
-    this.#relation = relation;
+  constructor(checker: Observer, tamper: Tamper) {
+    this.#checker = checker;
     this.#tamper = tamper;
   }
 
   started(process: Process, loaded: Loaded, context: Readonly<Context>): void {
-    this.#relation.started(process, loaded, context);
+    this.#checker.started(process, loaded, context);
   }
 
   stepped(step: Step): void {
     const shown = this.#tamper(step);
     if (shown !== step) this.changed++;
-    this.#relation.stepped(shown);
+    this.#checker.stepped(shown);
   }
 
   ended(process: Process): void {
-    this.#relation.ended(process);
+    this.#checker.ended(process);
   }
 }
 

@@ -141,7 +141,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
       const more = new Map(
         [...slots].map(([name, each]) => [
           name,
-          { ...each, counting: { ...each.counting, slots: each.counting.slots + 1 } },
+          { ...each, semaphore: { ...each.semaphore, slots: each.semaphore.slots + 1 } },
         ]),
       );
       return slots.size === 0 ? undefined : { slots: more };
@@ -186,7 +186,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
 
 describe('the refinement check, where clients wait', () => {
   it.each([1, 2, 3, 4, 5, 6])('accepts what the product does under faults, seed %i', async (seed) => {
-    const { error, fault, at, grants } = await runChaos(seed, 12_000, undefined, true);
+    const { error, violation: fault, at, grants } = await runChaos(seed, 12_000, undefined, true);
     expect(error).toBeUndefined();
     expect(fault, `at ${at} ms`).toBeUndefined();
     expect(grants).toBeGreaterThan(0);
@@ -197,7 +197,7 @@ describe('the refinement check, where clients wait', () => {
     let fault: string | undefined;
     for (let seed = 1; seed <= 30 && (fault === undefined || !text.test(fault)); seed++) {
       const result = await runChaos(seed, 12_000, (relation) => new Tampering(relation, tamper), true);
-      fault = result.fault?.text ?? fault;
+      fault = result.violation?.text ?? fault;
     }
     expect(fault).toMatch(text);
   });

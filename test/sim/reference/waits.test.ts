@@ -4,7 +4,7 @@ import type { Command } from '../../../src/lease/commands.js';
 import type { Waiter } from '../../../src/lease/types.js';
 import type { OpenCall } from './calls.js';
 import type { LeaseModel } from './lease-model.js';
-import { type Moment, Waits } from './waits.js';
+import { type StepConditions, Waits } from './waits.js';
 
 const GRACE_MS = 5_000;
 const ID = 'r1';
@@ -33,7 +33,7 @@ class Leader {
 
   came(id: number, step: number): void {
     const call = { id, call: { type: 'acquire', requestId: ID }, ended: false, since: { step }, holdUntil: Infinity };
-    this.#waits.came(call as unknown as OpenCall);
+    this.#waits.callArrived(call as unknown as OpenCall);
   }
 
   appended(command: Command, index: number, step: number): void {
@@ -48,9 +48,9 @@ class Leader {
     this.#waits.settle(this.#model, this.#moment(step), (text) => this.faults.push(text));
   }
 
-  #moment(step: number): Moment {
+  #moment(step: number): StepConditions {
     const called = new Set([ID]);
-    return { step, nowMs: 10 * step, ticked: true, handover: false, loaded: false, called };
+    return { step, nowMs: 10 * step, ticked: true, transferring: false, loaded: false, called };
   }
 }
 

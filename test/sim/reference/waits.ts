@@ -15,7 +15,7 @@ export interface Ending {
   readonly index: number;
   readonly step: number;
   /** True if the wait had timed out at the proposal. False if the waiter was dropped because it had stopped calling. */
-  readonly over: boolean;
+  readonly timedOut: boolean;
 }
 
 /** How a request left its queue during this leader's term. */
@@ -26,7 +26,7 @@ export interface Leaving {
   readonly how: 'granted' | 'waitOver' | 'ended';
 }
 
-interface Place {
+interface TrackedWaiter {
   readonly waiter: Waiter;
   /** The step in which this leader first saw the waiter. */
   readonly joinedIn: number;
@@ -46,12 +46,12 @@ interface Place {
 }
 
 /** The conditions at the end of a step that the rules depend on. */
-export interface Moment {
+export interface StepConditions {
   readonly step: number;
   readonly nowMs: number;
   readonly ticked: boolean;
   /** A leadership transfer is in progress, so the leader cannot propose. */
-  readonly handover: boolean;
+  readonly transferring: boolean;
   /** The leader may have rejected work because of load. */
   readonly loaded: boolean;
   /** The request ids that had an open acquire at this leader during the step. */
@@ -69,7 +69,7 @@ export interface Moment {
 export class Waits {
   readonly endings = new Map<string, Ending>();
   readonly leavings = new Map<string, Leaving>();
-  readonly #places = new Map<string, Place>();
+  readonly #waiters = new Map<string, TrackedWaiter>();
   readonly #term: number;
   readonly #readyAt: number;
   readonly #graceMs: number;
@@ -79,34 +79,34 @@ export class Waits {
   readonly #appendedIn = new Map<number, number>();
   /** Since which step and time each domain has been free although one of its waiters has a held call. */
   readonly #free = new Map<string, { readonly step: number; readonly at: number }>();
-  #quietAt = -Infinity;
+  #blockedAt = -Infinity;
   /** The ticks left until the leader must have scanned all inherited waiters. It scans at least one per tick. */
-  #ticksToAll: number;
+  #ticksToScan: number;
 
   /** Every inherited waiter counts as connected for the grace period, so that it can find the new leader. */
   constructor(term: number, leases: LeaseModel, nowMs: number, graceMs: number, step: number) {
     this.#term = term;
     this.#readyAt = nowMs;
     this.#graceMs = graceMs;
-    this.#ticksToAll = leases.waiting.length;
+    this.#ticksToScan = leases.waiting.length;
     for (const waiter of leases.waiting) this.#join(waiter, nowMs, step, false);
   }
 
-  #join(waiter: Waiter, nowMs: number, step: number, seen: boolean): Place {
+  #join(waiter: Waiter, nowMs: number, step: number, seen: boolean): TrackedWaiter {
     const { requestId, waitMs } = waiter;
     const about = { waiter, joinedIn: step, waitUntil: nowMs + waitMs, silentSince: nowMs, maySeen: seen, seen };
-    const place: Place = { ...about, held: new Set(), calledAt: nowMs, overdueIn: undefined };
-    this.#places.set(requestId, place);
-    return place;
+    const tracked: TrackedWaiter = { ...about, held: new Set(), calledAt: nowMs, overdueIn: undefined };
+    this.#waiters.set(requestId, tracked);
+    return tracked;
   }
 
   /** Records a call that arrived, or a parked call that the leader begins to serve. */
-  came(call: OpenCall): void {
+  callArrived(call: OpenCall): void {
     if (call.call.type !== 'acquire') return;
-    const place = this.#places.get(call.call.requestId);
-    if (place === undefined) return;
-    place.maySeen = true;
-    if (!this.endings.has(call.call.requestId)) place.held.add(call);
+    const tracked = this.#waiters.get(call.call.requestId);
+    if (tracked === undefined) return;
+    tracked.maySeen = true;
+    if (!this.endings.has(call.call.requestId)) tracked.held.add(call);
   }
 
   /** Records an applied entry of this term. `calls` are the open calls. `taken` counts all calls ever for a request. */
@@ -115,7 +115,7 @@ export class Waits {
     command: Command,
     calls: Iterable<OpenCall>,
     taken: (requestId: string) => number,
-    { step, nowMs }: Pick<Moment, 'step' | 'nowMs'>,
+    { step, nowMs }: Pick<StepConditions, 'step' | 'nowMs'>,
   ): void {
     const { index } = leases;
     const appendedIn = this.#appendedIn.get(index) ?? step;
@@ -124,10 +124,10 @@ export class Waits {
       const { requestId } = command;
       const known = leases.ids.get(requestId);
       if (known !== undefined && 'waitMs' in known) {
-        const place = this.#places.get(requestId) ?? this.#join(known, nowMs, step, true);
+        const tracked = this.#waiters.get(requestId) ?? this.#join(known, nowMs, step, true);
         for (const call of calls) {
           if (call.call.type !== 'acquire' || call.call.requestId !== requestId) continue;
-          if (taken(requestId) === 1 && !call.over && !this.endings.has(requestId)) place.held.add(call);
+          if (taken(requestId) === 1 && !call.ended && !this.endings.has(requestId)) tracked.held.add(call);
         }
       }
     }
@@ -136,144 +136,154 @@ export class Waits {
       this.leavings.set(requestId, { index, step: appendedIn, how: granted ? 'granted' : 'ended' });
     }
     // A request ends either by its EndWait, which also takes back a grant made in between, or by an earlier Withdraw.
-    for (const [requestId, { over }] of this.endings) {
+    for (const [requestId, { timedOut }] of this.endings) {
       const known = leases.ids.get(requestId);
       if (known !== undefined && !('finishedAt' in known)) continue;
       this.endings.delete(requestId);
-      const waitOver = over && known?.reason === 'left_queue';
+      const waitOver = timedOut && known?.reason === 'left_queue';
       this.leavings.set(requestId, { index, step: appendedIn, how: waitOver ? 'waitOver' : 'ended' });
     }
   }
 
   /** Checks an entry that this leader appended at `index` in this step. */
-  proposed(command: Command, index: number, leases: LeaseModel, moment: Moment, fail: (text: string) => void): void {
-    this.#appendedIn.set(index, moment.step);
+  proposed(
+    command: Command,
+    index: number,
+    leases: LeaseModel,
+    conditions: StepConditions,
+    fail: (text: string) => void,
+  ): void {
+    this.#appendedIn.set(index, conditions.step);
     switch (command.type) {
       case 'acquire':
-        this.#offers(command.requestId, index, moment, fail);
+        this.#offers(command.requestId, index, conditions, fail);
         return;
       case 'release':
       case 'withdraw':
       case 'forceRelease':
-        this.#checkPassed(command.detached, moment, fail);
-        this.#checkOthers(command.domain, command.detached, leases, moment, fail);
+        this.#checkSkipped(command.detached, conditions, fail);
+        this.#checkNotSkipped(command.domain, command.detached, leases, conditions, fail);
         return;
       case 'expire':
       case 'endCoolDown': {
         const ends = command.type === 'expire' ? command.leases : command.domains;
         const all = ends.flatMap(({ detached }) => detached);
-        this.#checkPassed(all, moment, fail);
-        for (const { domain } of ends) this.#checkOthers(domain, all, leases, moment, fail);
+        this.#checkSkipped(all, conditions, fail);
+        for (const { domain } of ends) this.#checkNotSkipped(domain, all, leases, conditions, fail);
         return;
       }
       case 'endWait':
         if (command.term !== this.#term) fail(`proposes an EndWait of term ${command.term} in term ${this.#term}`);
-        for (const { requestId } of command.waits) this.#endsWait(requestId, index, moment, fail);
+        for (const { requestId } of command.waits) this.#endsWait(requestId, index, conditions, fail);
         // These come second, because the waiters that this entry ends count as disconnected from now on.
-        for (const { detached } of command.waits) this.#checkPassed(detached, moment, fail);
+        for (const { detached } of command.waits) this.#checkSkipped(detached, conditions, fail);
         return;
       case 'checkpoint':
-      case 'void':
+      case 'clearCheckpoint':
       case 'endHold':
       case 'limits':
     }
   }
 
   /** Checks that a free domain is offered to connected waiters in queue order. */
-  #offers(requestId: string, index: number, { step }: Moment, fail: (text: string) => void): void {
-    const place = this.#places.get(requestId);
-    if (place === undefined) return;
+  #offers(requestId: string, index: number, { step }: StepConditions, fail: (text: string) => void): void {
+    const tracked = this.#waiters.get(requestId);
+    if (tracked === undefined) return;
     this.#offered.set(requestId, index);
     // A call from this step may have arrived before the request was known to be queued.
-    if (!this.#isHeld(place, step)) return;
-    for (const before of this.#inFrontOf(place.waiter)) {
+    if (!this.#isHeld(tracked, step)) return;
+    for (const before of this.#inFrontOf(tracked.waiter)) {
       if (this.#isHeld(before, step)) {
         fail(`proposes the acquire of ${requestId} before that of ${before.waiter.requestId}, which was queued first`);
       }
     }
   }
 
-  *#inFrontOf({ domain, queuedAt }: Waiter): Iterable<Place> {
-    for (const place of this.#places.values()) {
-      if (place.waiter.domain === domain && place.waiter.queuedAt < queuedAt) yield place;
+  *#inFrontOf({ domain, queuedAt }: Waiter): Iterable<TrackedWaiter> {
+    for (const tracked of this.#waiters.values()) {
+      if (tracked.waiter.domain === domain && tracked.waiter.queuedAt < queuedAt) yield tracked;
     }
   }
 
   /** Whether a call for the waiter has been held since before this step, and no EndWait for it is pending. */
-  #isHeld({ waiter, held }: Place, step: number): boolean {
+  #isHeld({ waiter, held }: TrackedWaiter, step: number): boolean {
     if (this.endings.has(waiter.requestId)) return false;
-    for (const call of held) if (!call.over && call.since.step < step) return true;
+    for (const call of held) if (!call.ended && call.since.step < step) return true;
     return false;
   }
 
   /** Whether the waiter certainly has no client that would learn of a grant. */
-  #isSurelyDetached({ waiter, joinedIn, seen, held }: Place, { step, nowMs, called }: Moment): boolean {
+  #isCertainlyDisconnected(
+    { waiter, joinedIn, seen, held }: TrackedWaiter,
+    { step, nowMs, called }: StepConditions,
+  ): boolean {
     if (joinedIn === step || held.size > 0 || called.has(waiter.requestId)) return false;
     return seen || nowMs - this.#readyAt >= this.#graceMs + EPSILON_MS;
   }
 
   /** A waiter must not be skipped while it has a held call, or while it may still be looking for the new leader. */
-  #checkPassed(detached: readonly string[], { step, nowMs }: Moment, fail: (text: string) => void): void {
+  #checkSkipped(detached: readonly string[], { step, nowMs }: StepConditions, fail: (text: string) => void): void {
     for (const requestId of detached) {
-      const place = this.#places.get(requestId);
-      if (place === undefined) continue;
-      if (this.#isHeld(place, step)) fail(`skips waiter ${requestId}, which has a held call`);
-      const unseen = !place.maySeen && nowMs - this.#readyAt < this.#graceMs - EPSILON_MS;
+      const tracked = this.#waiters.get(requestId);
+      if (tracked === undefined) continue;
+      if (this.#isHeld(tracked, step)) fail(`skips waiter ${requestId}, which has a held call`);
+      const unseen = !tracked.maySeen && nowMs - this.#readyAt < this.#graceMs - EPSILON_MS;
       if (unseen && !this.endings.has(requestId)) fail(`skips waiter ${requestId} within a new leader's grace period`);
     }
   }
 
   /** Every disconnected waiter ahead of the first connected one must be skipped. */
-  #checkOthers(
+  #checkNotSkipped(
     domain: string,
     detached: readonly string[],
     leases: LeaseModel,
-    moment: Moment,
+    conditions: StepConditions,
     fail: (text: string) => void,
   ): void {
     for (const { requestId } of leases.queueOf(nameOf(domain))) {
       if (detached.includes(requestId) || this.endings.has(requestId)) continue;
-      const place = this.#places.get(requestId);
-      if (place === undefined || !this.#isSurelyDetached(place, moment)) return;
+      const tracked = this.#waiters.get(requestId);
+      if (tracked === undefined || !this.#isCertainlyDisconnected(tracked, conditions)) return;
       fail(`does not skip waiter ${requestId}, which is disconnected`);
     }
   }
 
-  #endsWait(requestId: string, index: number, { step, nowMs }: Moment, fail: (text: string) => void): void {
-    const place = this.#places.get(requestId);
-    if (place === undefined) {
+  #endsWait(requestId: string, index: number, { step, nowMs }: StepConditions, fail: (text: string) => void): void {
+    const tracked = this.#waiters.get(requestId);
+    if (tracked === undefined) {
       fail(`ends the wait of ${requestId}, which is not queued`);
       return;
     }
     if (this.endings.has(requestId)) fail(`ends the wait of ${requestId} twice`);
-    const over = nowMs >= place.waitUntil;
-    const silent = !this.#isHeld(place, step) && nowMs - place.silentSince >= this.#graceMs - EPSILON_MS;
-    if (!over && !silent) {
+    const timedOut = nowMs >= tracked.waitUntil;
+    const silent = !this.#isHeld(tracked, step) && nowMs - tracked.silentSince >= this.#graceMs - EPSILON_MS;
+    if (!timedOut && !silent) {
       fail(`ends the wait of ${requestId}, which has not timed out and has called within the grace period`);
     }
-    if (!place.maySeen && nowMs - this.#readyAt < this.#graceMs - EPSILON_MS) {
+    if (!tracked.maySeen && nowMs - this.#readyAt < this.#graceMs - EPSILON_MS) {
       fail(`ends the wait of ${requestId} before its first call, within a new leader's grace period`);
     }
-    this.endings.set(requestId, { index, step, over });
+    this.endings.set(requestId, { index, step, timedOut });
   }
 
   /** Runs at the end of a step. Drops ended calls, and checks for overdue waits and for free domains not on offer. */
-  settle(leases: LeaseModel, moment: Moment, fail: (text: string) => void): void {
-    const { nowMs, called } = moment;
-    for (const [requestId, place] of this.#places) {
-      if (called.has(requestId)) place.calledAt = nowMs;
-      const waits = leases.ids.get(requestId) === place.waiter;
-      this.#drop(place, waits, leases.index, moment, fail);
-      if (!waits) this.#places.delete(requestId);
+  settle(leases: LeaseModel, conditions: StepConditions, fail: (text: string) => void): void {
+    const { nowMs, called } = conditions;
+    for (const [requestId, tracked] of this.#waiters) {
+      if (called.has(requestId)) tracked.calledAt = nowMs;
+      const waits = leases.ids.get(requestId) === tracked.waiter;
+      this.#drop(tracked, waits, leases.index, conditions, fail);
+      if (!waits) this.#waiters.delete(requestId);
     }
     for (const [requestId, index] of this.#offered) if (index <= leases.index) this.#offered.delete(requestId);
-    if (moment.handover || moment.loaded) {
-      this.#quietAt = nowMs;
+    if (conditions.transferring || conditions.loaded) {
+      this.#blockedAt = nowMs;
       this.#free.clear();
     }
-    if (moment.ticked && this.#ticksToAll > 0) this.#ticksToAll--;
-    if (this.#ticksToAll === 0) for (const place of this.#places.values()) this.#checkOverdue(place, moment, fail);
-    this.#checkFree(leases, moment, fail);
+    if (conditions.ticked && this.#ticksToScan > 0) this.#ticksToScan--;
+    if (this.#ticksToScan === 0)
+      for (const tracked of this.#waiters.values()) this.#checkOverdue(tracked, conditions, fail);
+    this.#checkFree(leases, conditions, fail);
     if (this.leavings.size > 200) {
       for (const [requestId, { index }] of this.leavings) {
         if (index < leases.index - 500 && !called.has(requestId)) this.leavings.delete(requestId);
@@ -286,19 +296,19 @@ export class Waits {
    * once. The exception is one call whose own Acquire is pending: it waits for that entry.
    */
   #drop(
-    place: Place,
+    tracked: TrackedWaiter,
     waits: boolean,
     applied: number,
-    { nowMs }: Pick<Moment, 'nowMs'>,
+    { nowMs }: Pick<StepConditions, 'nowMs'>,
     fail: (text: string) => void,
   ): void {
-    const { requestId } = place.waiter;
+    const { requestId } = tracked.waiter;
     let isOffered = (this.#offered.get(requestId) ?? 0) > applied;
-    for (const call of place.held) {
-      if (call.over) {
-        place.held.delete(call);
-        place.silentSince = nowMs;
-        place.seen = true;
+    for (const call of tracked.held) {
+      if (call.ended) {
+        tracked.held.delete(call);
+        tracked.silentSince = nowMs;
+        tracked.seen = true;
         continue;
       }
       const leaving = this.leavings.get(requestId);
@@ -314,37 +324,41 @@ export class Waits {
   }
 
   /** A disconnected or timed-out waiter must leave its queue, and a call must not be held past its long poll. */
-  #checkOverdue(place: Place, { step, nowMs, ticked, called }: Moment, fail: (text: string) => void): void {
-    const { waiter, held, waitUntil, silentSince, calledAt, seen } = place;
+  #checkOverdue(
+    tracked: TrackedWaiter,
+    { step, nowMs, ticked, called }: StepConditions,
+    fail: (text: string) => void,
+  ): void {
+    const { waiter, held, waitUntil, silentSince, calledAt, seen } = tracked;
     const { requestId } = waiter;
     const free = this.#offered.has(requestId) || this.endings.has(requestId);
     const alone = held.size === 0 && !called.has(requestId);
     const silent = alone && nowMs - Math.max(silentSince, calledAt) > this.#graceMs + LATE_MS;
-    const over = nowMs > waitUntil + LATE_MS && (held.size > 0 || (seen && alone));
+    const timedOut = nowMs > waitUntil + LATE_MS && (held.size > 0 || (seen && alone));
     const holds = [...held].some((call) => nowMs > call.holdUntil + LATE_MS);
-    const late = !free && nowMs > this.#quietAt + LATE_MS && (silent || over || holds);
-    const since = place.overdueIn;
-    place.overdueIn = late ? (since ?? step) : undefined;
+    const late = !free && nowMs > this.#blockedAt + LATE_MS && (silent || timedOut || holds);
+    const since = tracked.overdueIn;
+    tracked.overdueIn = late ? (since ?? step) : undefined;
     if (!late || !ticked || since === undefined || since >= step) return;
     if (holds) fail(`holds a call for ${requestId} past the end of its long poll`);
-    else fail(`keeps ${requestId} in its queue, ${over ? 'whose wait has timed out' : 'which is disconnected'}`);
+    else fail(`keeps ${requestId} in its queue, ${timedOut ? 'whose wait has timed out' : 'which is disconnected'}`);
   }
 
   /** A domain must not stay free while one of its waiters has a held call. */
   #checkFree(
     leases: LeaseModel,
-    { step, nowMs, ticked, loaded, handover }: Moment,
+    { step, nowMs, ticked, loaded, transferring }: StepConditions,
     fail: (text: string) => void,
   ): void {
     const names = new Set<string>();
-    for (const place of this.#places.values()) {
-      const { requestId, domain } = place.waiter;
+    for (const tracked of this.#waiters.values()) {
+      const { requestId, domain } = tracked.waiter;
       if (leases.holding || leases.isTaken(domain)) continue;
-      if (this.#isHeld(place, step) && !this.#offered.has(requestId)) names.add(domain);
+      if (this.#isHeld(tracked, step) && !this.#offered.has(requestId)) names.add(domain);
     }
     for (const { requestId, domain } of leases.waiting) if (this.#offered.has(requestId)) names.delete(domain);
     for (const name of this.#free.keys()) if (!names.has(name)) this.#free.delete(name);
-    if (loaded || handover) return;
+    if (loaded || transferring) return;
     for (const name of names) {
       const since = this.#free.get(name);
       if (since === undefined) this.#free.set(name, { step, at: nowMs });
@@ -358,7 +372,7 @@ export class Waits {
    * Returns the departure from the queue that justifies the response `how`, or undefined if there is none. A grant also
    * justifies `ended`, because the lease may end while the response waits for a ReadIndex round.
    */
-  groundFor(requestId: string, how: Leaving['how']): Leaving | undefined {
+  leavingFor(requestId: string, how: Leaving['how']): Leaving | undefined {
     const leaving = this.leavings.get(requestId);
     return leaving?.how === how || (how === 'ended' && leaving?.how === 'granted') ? leaving : undefined;
   }

@@ -6,45 +6,45 @@ import type { Effect, Event, Loaded } from '../../../src/replica/types.js';
 import type { Process, Step } from '../observation.js';
 import { Calls, type OpenCall } from './calls.js';
 import { leaseKey } from './leader-clock.js';
-import { Reign } from './leader-term.js';
+import { LeaderTerm } from './leader-term.js';
 import { compareLeases, compareLimits } from './lease-compare.js';
 import type { LeaseHistory } from './lease-history.js';
 import { type LeaseModel, stateOnDisk } from './lease-model.js';
 import { sameEntry } from './log.js';
 import { leasesOf } from './matching.js';
-import { checkAsked, followMembers } from './member-changes.js';
+import { checkRequested, updatePeers } from './member-changes.js';
 import { keyOf, nodeOf } from './members.js';
 import { checkSent } from './messages.js';
-import { checkOwed } from './owed.js';
+import { checkObligations } from './owed.js';
 import { noticeDisk, noticeGap, passTicks, TickCount, writeDone } from './raft-clock.js';
 import { adopt, compareRaft, takeWrite } from './raft-compare.js';
 import { confirm, leaderDown, receive } from './raft-messages.js';
 import { type RaftModel, resetFacts, startRaft } from './raft-state.js';
-import { Answers } from './responses.js';
+import { ResponseChecker } from './responses.js';
 import { SnapshotIn } from './snapshot-in.js';
-import { Cuts } from './snapshots.js';
-import type { Moment } from './waits.js';
+import { SnapshotChecker } from './snapshots.js';
+import type { StepConditions } from './waits.js';
 
 /** The number of steps between two full comparisons. Other steps compare only the parts that changed. */
 const FULL_EVERY = 128;
 /** A leader whose limits are below these two values may reject client work because of load. */
 const LITTLE_BYTES = 100_000;
 const FEW_ENTRIES = 1_000;
-const NOBODY: ReadonlySet<string> = new Set();
+const NO_REQUESTS: ReadonlySet<string> = new Set();
 
-type Taken = Extract<Event, { readonly type: 'call' | 'forwarded' }>;
+type CallEvent = Extract<Event, { readonly type: 'call' | 'forwarded' }>;
 
 /** Replays each step of a process on the model, in the order in which the replica promises to handle it. */
-export class Watched {
+export class ProcessChecker {
   readonly #process: Process;
   readonly #history: LeaseHistory;
   readonly #model: RaftModel;
   readonly #calls = new Calls();
-  readonly #answers: Answers;
+  readonly #responses: ResponseChecker;
   readonly #snapshot = new SnapshotIn();
-  readonly #cuts: Cuts;
+  readonly #snapshots: SnapshotChecker;
   #leases: LeaseModel;
-  #reign: Reign | undefined;
+  #leaderTerm: LeaderTerm | undefined;
   #step = 0;
   readonly #ticks = new TickCount();
   #stopping = false;
@@ -66,14 +66,14 @@ export class Watched {
     this.#history = history;
     this.#context = context;
     this.#fail = fail;
-    this.#answers = new Answers(this.#calls, fail);
+    this.#responses = new ResponseChecker(this.#calls, fail);
     this.#model = startRaft(process.member, loaded, context);
     this.#logBefore = this.#model.log.last;
     this.#leases = history.stateAt(loaded.snapshot.index) ?? stateOnDisk(loaded);
     compareLeases(this.#leases, context.lease, true, (text) => {
       fail(`started from a state that differs from the log: ${text}`);
     });
-    this.#cuts = new Cuts(this.#leases);
+    this.#snapshots = new SnapshotChecker(this.#leases);
     if (context.raft.commit !== this.#model.commit) fail(`starts with the wrong commit index ${context.raft.commit}`);
   }
 
@@ -82,7 +82,7 @@ export class Watched {
     const model = this.#model;
     const from = model.commit;
     this.#begin(time.nowMs, effects, context);
-    this.#answers.checkContents(this.#leases);
+    this.#responses.checkContents(this.#leases);
     let ticked = false;
     for (const event of events) {
       if (event.type === 'tick') ticked = true;
@@ -97,45 +97,45 @@ export class Watched {
     adopt(model, context, this.#fail);
     this.#advance();
     this.#takeRounds();
-    this.#cuts.changed(this.#leases.touched);
-    for (const effect of effects) this.#carryOut(effect);
+    this.#snapshots.changed(this.#leases.touched);
+    for (const effect of effects) this.#checkEffect(effect);
     const full = this.#step % FULL_EVERY === 0;
     compareRaft(model, context, from, full, this.#fail);
-    this.#cuts.follow(model, context, this.#fail);
+    this.#snapshots.follow(model, context, this.#fail);
     this.#compareLeases(full);
-    this.#flag();
-    this.#answers.leave({
+    this.#markCheckpointed();
+    this.#responses.checkAll({
       model,
       leases: this.#leases,
       calls: this.#calls,
-      reign: this.#reign,
+      leaderTerm: this.#leaderTerm,
       step: this.#step,
       nowMs: this.#nowMs,
       fail: this.#fail,
     });
-    this.#judgeLeader(own, ticked);
+    this.#checkLeader(own, ticked);
     this.#calls.settle();
     if (ticked) this.#calls.checkDeadlines(time.nowMs, this.#fail);
   }
 
   /** Checks the entries that the process proposed after index `own`, and its obligations at the end of the step. */
-  #judgeLeader(own: number, ticked: boolean): void {
+  #checkLeader(own: number, ticked: boolean): void {
     const model = this.#model;
     if (model.facts.unsure) return;
-    const reign = this.#reign;
+    const leaderTerm = this.#leaderTerm;
     const { raft, options } = this.#context;
     const { maxUncommittedBytes, maxUnappliedEntries } = options;
-    const moment: Moment = {
+    const moment: StepConditions = {
       step: this.#step,
       nowMs: this.#nowMs,
       ticked,
-      handover: raft.role.type === 'leader' && raft.role.handover !== undefined,
+      transferring: raft.role.type === 'leader' && raft.role.transfer !== undefined,
       loaded: (maxUncommittedBytes < LITTLE_BYTES || maxUnappliedEntries < FEW_ENTRIES) && own > model.commit,
-      called: reign?.called() ?? NOBODY,
+      called: leaderTerm?.called() ?? NO_REQUESTS,
     };
     for (let index = own + 1; index <= model.log.last; index++) this.#proposed(index, moment);
-    checkOwed({ model, leases: this.#leases, calls: this.#calls, clock: reign?.clock, fail: this.#fail });
-    if (model.leading !== undefined && model.ready) reign?.settle(this.#leases, moment);
+    checkObligations({ model, leases: this.#leases, calls: this.#calls, clock: leaderTerm?.clock, fail: this.#fail });
+    if (model.leading !== undefined && model.ready) leaderTerm?.settle(this.#leases, moment);
   }
 
   #begin(nowMs: number, effects: readonly Effect[], context: Readonly<Context>): void {
@@ -144,15 +144,16 @@ export class Watched {
     this.#nowMs = nowMs;
     this.#context = context;
     this.#logBefore = model.log.last;
-    if (this.#reign?.term !== model.leading?.term) this.#reign = undefined;
+    if (this.#leaderTerm?.term !== model.leading?.term) this.#leaderTerm = undefined;
     resetFacts(model);
-    followMembers(model);
-    if (model.proofs.size > 1) for (const term of model.proofs.keys()) if (term < model.term) model.proofs.delete(term);
+    updatePeers(model);
+    if (model.matches.size > 1)
+      for (const term of model.matches.keys()) if (term < model.term) model.matches.delete(term);
     const led = model.leading;
     noticeGap(model, nowMs, context.options.electionMaxMs);
     // The leader stepped down before it handled any event, so it did not lead during this step.
     if (led !== undefined && model.leading === undefined) model.facts.led.clear();
-    this.#answers.begin(effects, this.#leases);
+    this.#responses.begin(effects, this.#leases);
   }
 
   #take(event: Exclude<Event, { readonly type: 'tick' }>): void {
@@ -198,8 +199,8 @@ export class Watched {
         model.pendingWrites.delete(`log ${event.seq}`);
         writeDone(model, event.seq, this.#fail);
         return;
-      case 'cutWritten':
-        this.#cuts.written(model, event.index);
+      case 'snapshotWritten':
+        this.#snapshots.written(model, event.index);
         return;
       case 'chunk':
         this.#snapshot.chunk(model, event);
@@ -232,7 +233,7 @@ export class Watched {
       return;
     }
     this.#leases = state;
-    this.#cuts.replaced(this.#model, state);
+    this.#snapshots.replaced(this.#model, state);
     // The states are comparable only if the member applied no further entry in this step.
     if (this.#context.applied === index) compareLeases(state, this.#context.lease, true, this.#fail);
   };
@@ -243,18 +244,18 @@ export class Watched {
     return peer;
   }
 
-  #takeCall(event: Taken): void {
+  #takeCall(event: CallEvent): void {
     const { call } = event;
     const model = this.#model;
     const stamp = revisionAt(this.#process.genesis.history, model.commit);
     const seen = call.type === 'acquire' ? call.seenRevision || stamp : undefined;
     const taken = this.#calls.take(event, this.#nowMs, this.#step, this.#logBefore, seen);
     this.#fresh.push(taken);
-    for (const lease of leasesOf(taken, this.#leases)) this.#reign?.clock.named(lease, this.#nowMs);
+    for (const lease of leasesOf(taken, this.#leases)) this.#leaderTerm?.clock.mayRenew(lease, this.#nowMs);
     const served = event.type === 'call' ? !this.#stopping : event.term === model.leading?.term;
     if (!model.ready || !served) return;
-    this.#reign?.came(taken);
-    if (call.type === 'renew') for (const ref of call.leases) this.#reign?.clock.renew(ref, this.#nowMs);
+    this.#leaderTerm?.callArrived(taken);
+    if (call.type === 'renew') for (const ref of call.leases) this.#leaderTerm?.clock.renew(ref, this.#nowMs);
   }
 
   /** Applies the newly committed entries one at a time. */
@@ -271,10 +272,10 @@ export class Watched {
       const outcome = this.#leases.apply(entry.term, command);
       const { leading } = model;
       if (leading?.term === entry.term && model.ready && command !== undefined) {
-        this.#reign?.applied(this.#leases, command, outcome, { step: this.#step, nowMs: this.#nowMs });
+        this.#leaderTerm?.applied(this.#leases, command, outcome, { step: this.#step, nowMs: this.#nowMs });
       }
       if (leading?.termStart === entry.index) this.#becomeReady(entry.term);
-      this.#answers.checkContents(this.#leases);
+      this.#responses.checkContents(this.#leases);
     }
   }
 
@@ -283,16 +284,16 @@ export class Watched {
   /** Starts the term once its no-op is applied. Earlier entries and rounds confirm nothing for the parked calls. */
   #becomeReady(term: number): void {
     this.#model.ready = true;
-    const { waiterGraceMs: graceMs, timedPerTick } = this.#context.options;
-    const begun = { nowMs: this.#nowMs, step: this.#step, graceMs, timedPerTick };
-    this.#reign = new Reign(term, this.#leases, this.#calls, begun, this.#fail);
+    const { waiterGraceMs: graceMs, timersPerTick } = this.#context.options;
+    const begun = { nowMs: this.#nowMs, step: this.#step, graceMs, timersPerTick };
+    this.#leaderTerm = new LeaderTerm(term, this.#leases, this.#calls, begun, this.#fail);
     this.#fresh = [...this.#calls.all()];
     for (const call of this.#fresh) {
       call.since = { step: this.#step, index: this.#leases.index };
       // These marks are from an earlier term of this member.
-      call.flagged.clear();
-      for (const lease of leasesOf(call, this.#leases)) this.#reign.clock.named(lease, this.#nowMs);
-      if (!call.over) this.#reign.came(call);
+      call.checkpointed.clear();
+      for (const lease of leasesOf(call, this.#leases)) this.#leaderTerm.clock.mayRenew(lease, this.#nowMs);
+      if (!call.ended) this.#leaderTerm.callArrived(call);
     }
   }
 
@@ -303,24 +304,24 @@ export class Watched {
     if (leading === undefined || role.type !== 'leader') return;
     while (leading.issued < role.rounds.issued) {
       leading.issued++;
-      if (this.#reign !== undefined) this.#reign.clock.rounds[leading.issued] = this.#step;
+      if (this.#leaderTerm !== undefined) this.#leaderTerm.clock.rounds[leading.issued] = this.#step;
     }
     // A single voter confirms a round at once, and may then move to the next configuration in the same step.
-    if (leading.confirmed < role.rounds.confirmed) confirm(this.#model, leading.who);
+    if (leading.confirmed < role.rounds.confirmed) confirm(this.#model, leading.electorate);
     confirm(this.#model);
     if (leading.confirmed !== role.rounds.confirmed) {
       this.#fail(`treats round ${role.rounds.confirmed} as confirmed, but the confirmed round is ${leading.confirmed}`);
     }
   }
 
-  #carryOut(effect: Effect): void {
+  #checkEffect(effect: Effect): void {
     const model = this.#model;
     switch (effect.type) {
       case 'persist':
         takeWrite(model, effect.write, this.#nowMs, this.#fail);
         return;
-      case 'cut':
-        this.#cuts.take(model, this.#leases, effect.cut, this.#nowMs, this.#fail);
+      case 'saveSnapshot':
+        this.#snapshots.take(model, this.#leases, effect.snapshot, this.#nowMs, this.#fail);
         return;
       case 'send':
         checkSent(model, effect.message, this.#fail);
@@ -343,18 +344,18 @@ export class Watched {
       case 'forwardCancel':
         for (const call of this.#calls.find('', effect.id)) {
           // A result that arrived in the same step belongs to an attempt that had already been cancelled.
-          if (call.forwardedTo === effect.to || call.passed !== undefined) call.attempted = true;
+          if (call.forwardedTo === effect.to || call.forwardResult !== undefined) call.attempted = true;
           call.forwardedTo = undefined;
-          call.passed = undefined;
+          call.forwardResult = undefined;
         }
         return;
       case 'answer':
       case 'forwardResult':
       case 'probe':
       case 'abortSnapshot':
-      case 'refuseChunks':
+      case 'rejectChunks':
       case 'chunksDone':
-      case 'watchNews':
+      case 'watchUpdate':
       case 'watchFailed':
       case 'serving':
       case 'log':
@@ -376,28 +377,29 @@ export class Watched {
   }
 
   /** Records which leases were checkpointed when this step's calls arrived. */
-  #flag(): void {
+  #markCheckpointed(): void {
     if (this.#fresh.length === 0) return;
-    const clock = this.#model.ready ? this.#reign?.clock : undefined;
+    const clock = this.#model.ready ? this.#leaderTerm?.clock : undefined;
     if (clock !== undefined) {
       for (const call of this.#fresh) {
-        for (const lease of leasesOf(call, this.#leases)) if (clock.isFlagged(lease)) call.flagged.add(leaseKey(lease));
+        for (const lease of leasesOf(call, this.#leases))
+          if (clock.isCheckpointed(lease)) call.checkpointed.add(leaseKey(lease));
       }
     }
     this.#fresh = [];
   }
 
   /** Checks an entry that this leader appended in this step. */
-  #proposed(index: number, moment: Moment): void {
+  #proposed(index: number, moment: StepConditions): void {
     const entry = this.#model.log.at(index);
-    const actual = this.#context.raft.log.entries[index - this.#context.raft.log.anchor.index - 1];
-    if (entry?.kind === 'configuration') checkAsked(this.#model, index, this.#calls, this.#fail);
+    const actual = this.#context.raft.log.entries[index - this.#context.raft.log.compactionPoint.index - 1];
+    if (entry?.kind === 'configuration') checkRequested(this.#model, index, this.#calls, this.#fail);
     if (entry?.kind !== 'command' || !sameEntry(entry, actual)) return;
     const command = this.#decode(entry.payload);
-    if (this.#reign?.term !== entry.term) {
+    if (this.#leaderTerm?.term !== entry.term) {
       this.#fail(`proposes a ${command.type} before its no-op of term ${entry.term} is applied`);
       return;
     }
-    this.#reign.proposed(command, index, this.#leases, moment, this.#process.genesis.holdMs);
+    this.#leaderTerm.proposed(command, index, this.#leases, moment, this.#process.genesis.holdMs);
   }
 }

@@ -1,7 +1,7 @@
 /** Reduces the faults of a failed run and describes the failure: last events, required faults and replay command. */
 import type { RunResult } from '../result.js';
 import { reduce } from './reduce.js';
-import type { Judges } from './worker.js';
+import type { CheckerSet } from './worker.js';
 
 /** The budget for reducing a fault list, in reruns and in milliseconds. */
 const REDUCE_RUNS = 200;
@@ -10,7 +10,7 @@ const REDUCE_MS = 60_000;
 const LAST_EVENTS = 200;
 
 /** Returns the command that replays `seed` without the listed faults. */
-export function replayCommand(seed: number, without: readonly number[], judges: Judges = 'all'): string {
+export function replayCommand(seed: number, without: readonly number[], judges: CheckerSet = 'all'): string {
   const parts = [`npm run sim -- --seed ${seed}`];
   if (without.length > 0) parts.push(`--without ${without.join(',')}`);
   if (judges !== 'all') parts.push(`--judges ${judges}`);
@@ -51,7 +51,7 @@ export async function reduceFaults(
 }
 
 /** Formats the report of a failure. */
-export function failureText({ result, without }: Reduced, judges: Judges = 'all'): string {
+export function failureText({ result, without }: Reduced, judges: CheckerSet = 'all'): string {
   const { seed, failure, faults, trace } = result;
   if (failure === undefined) throw new Error(`seed ${seed} has not failed`);
   const kept = faults.filter((line) => !without.includes(faultNumber(line)));

@@ -1,10 +1,10 @@
 /** The command lines of `npm run sim` and `npm run sim:gate`. */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import type { Judges } from './worker.js';
+import type { CheckerSet } from './worker.js';
 
 /** The values of `--judges`, which selects the checkers of a run. */
-const JUDGES = ['all', 'checks', 'harm', 'relation'] as const;
+const CHECKER_SETS = ['all', 'checks', 'harm', 'relation'] as const;
 
 /** The options of `npm run sim`. */
 export interface SimOptions {
@@ -16,13 +16,13 @@ export interface SimOptions {
   readonly jobs: number;
   readonly trace: boolean;
   readonly without: readonly number[];
-  readonly judges: Judges;
+  readonly judges: CheckerSet;
   /** Do not stop at the first failure. */
   readonly all: boolean;
 }
 
 /** The options of `npm run sim:gate`, which runs the mutation tests. */
-export interface GateOptions {
+export interface MutationOptions {
   readonly quick: boolean;
   /** Try each mutant's recorded killing seed first, and do not measure a median. */
   readonly witnesses: boolean;
@@ -31,7 +31,7 @@ export interface GateOptions {
   readonly only: string | undefined;
   readonly maxSeeds: number;
   readonly cleanSeeds: number;
-  readonly judges: Judges;
+  readonly judges: CheckerSet;
   readonly jobs: number;
 }
 
@@ -59,19 +59,19 @@ export function simOptions(args: readonly string[]): SimOptions {
   );
   const single = values.seed !== undefined;
   return {
-    from: whole('seed', values.seed ?? values.from),
-    seeds: single ? 1 : whole('seeds', values.seeds),
+    from: parseInteger('seed', values.seed ?? values.from),
+    seeds: single ? 1 : parseInteger('seeds', values.seeds),
     single,
     jobs: jobs(values.jobs),
     trace: values.trace,
-    without: values.without === '' ? [] : values.without.split(',').map((number) => whole('without', number)),
+    without: values.without === '' ? [] : values.without.split(',').map((number) => parseInteger('without', number)),
     judges: judges(values.judges),
     all: values.all,
   };
 }
 
 /** Parses the arguments of `npm run sim:gate`. Throws {@link UsageError}. */
-export function gateOptions(args: readonly string[]): GateOptions {
+export function mutationOptions(args: readonly string[]): MutationOptions {
   const { values } = parsed(() =>
     parseArgs({
       args: [...args],
@@ -93,8 +93,8 @@ export function gateOptions(args: readonly string[]): GateOptions {
     witnesses: values.witnesses,
     record: values.record,
     only: values.only,
-    maxSeeds: whole('max-seeds', values['max-seeds']),
-    cleanSeeds: whole('clean-seeds', values['clean-seeds']),
+    maxSeeds: parseInteger('max-seeds', values['max-seeds']),
+    cleanSeeds: parseInteger('clean-seeds', values['clean-seeds']),
     judges: judges(values.judges),
     jobs: jobs(values.jobs),
   };
@@ -108,17 +108,17 @@ function parsed<T>(parse: () => T): T {
   }
 }
 
-function whole(name: string, text: string): number {
+function parseInteger(name: string, text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new UsageError(`--${name} takes a whole number, not "${text}"`);
   return Number(text);
 }
 
 function jobs(text: string | undefined): number {
-  return text === undefined ? availableParallelism() : Math.max(1, whole('jobs', text));
+  return text === undefined ? availableParallelism() : Math.max(1, parseInteger('jobs', text));
 }
 
-function judges(text: string): Judges {
-  const found = JUDGES.find((each) => each === text);
-  if (found === undefined) throw new UsageError(`--judges takes ${JUDGES.join(', ')}, not "${text}"`);
+function judges(text: string): CheckerSet {
+  const found = CHECKER_SETS.find((each) => each === text);
+  if (found === undefined) throw new UsageError(`--judges takes ${CHECKER_SETS.join(', ')}, not "${text}"`);
   return found;
 }

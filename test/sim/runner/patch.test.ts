@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { applyPatch, patchedFunction, PatchMisfit } from './patch.js';
+import { applyPatch, patchedFunction, PatchMismatch } from './patch.js';
 
 const SOURCE = `export function first(): number {
   return 1;
@@ -26,13 +26,13 @@ describe('a source patch', () => {
 
   it('refuses a text that is not there', () => {
     const patch = { file: 'a.ts', text: 'return 3;', replacement: '' };
-    expect(() => applyPatch(SOURCE, patch)).toThrow(new PatchMisfit(patch, 0));
+    expect(() => applyPatch(SOURCE, patch)).toThrow(new PatchMismatch(patch, 0));
     expect(() => applyPatch(SOURCE, patch)).toThrow('a patch of a.ts must match exactly one place and matches 0');
   });
 
   it('refuses a text that is there twice', () => {
     const patch = { file: 'a.ts', text: 'return value', replacement: 'return' };
-    expect(() => applyPatch(SOURCE, patch)).toThrow(new PatchMisfit(patch, 2));
+    expect(() => applyPatch(SOURCE, patch)).toThrow(new PatchMismatch(patch, 2));
   });
 
   it.each([

@@ -10,7 +10,7 @@ export interface Patch {
 }
 
 /** The patch no longer matches the source code and must be updated. */
-export class PatchMisfit extends Error {
+export class PatchMismatch extends Error {
   override readonly name = 'PatchMismatch';
   constructor({ file, text }: Patch, found: number) {
     super(`a patch of ${file} must match exactly one place and matches ${found}: ${JSON.stringify(text)}`);
@@ -20,7 +20,7 @@ export class PatchMisfit extends Error {
 /** Returns `source` with the patch applied. Throws {@link PatchMismatch} unless `text` occurs exactly once. */
 export function applyPatch(source: string, patch: Patch): string {
   const parts = source.split(patch.text);
-  if (parts.length !== 2) throw new PatchMisfit(patch, parts.length - 1);
+  if (parts.length !== 2) throw new PatchMismatch(patch, parts.length - 1);
   return parts.join(patch.replacement);
 }
 

@@ -1,7 +1,7 @@
 /** The parent side of the worker processes. A worker runs seeds of one bundle, with a timeout for each seed. */
 import { type ChildProcess, fork } from 'node:child_process';
 import type { RunResult } from '../result.js';
-import type { Ask, Reply, WireOptions } from './worker.js';
+import type { RunRequest, Reply, WireOptions } from './worker.js';
 
 /** A seed that takes longer than this counts as hung. The limit allows for a heavily loaded machine. */
 export const HUNG_MS = 120_000;
@@ -11,7 +11,7 @@ export const HUNG_MS = 120_000;
  */
 const HEAP_MB = 2_048;
 /** The number of characters to report from the end of a dead worker's stderr. */
-const LAST_WORDS = 4_000;
+const STDERR_TAIL_CHARS = 4_000;
 
 /** One worker process. It starts on first use, and again after it has died. */
 export class Worker {
@@ -50,33 +50,33 @@ export class Worker {
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     }));
     return new Promise((resolve) => {
-      let lastWords = '';
+      let stderrTail = '';
       const listen = (data: Buffer): void => {
-        lastWords = (lastWords + data.toString()).slice(-LAST_WORDS);
+        stderrTail = (stderrTail + data.toString()).slice(-STDERR_TAIL_CHARS);
       };
       const end = (result: RunResult): void => {
         clearTimeout(timer);
-        child.off('message', answered);
+        child.off('message', onMessage);
         child.off('exit', died);
         child.stderr?.off('data', listen);
         resolve(result);
       };
-      const answered = (message: unknown): void => {
+      const onMessage = (message: unknown): void => {
         const reply = message as Reply;
         end(reply.type === 'result' ? reply.result : brokenRun(seed, 'BROKEN', reply.error));
       };
       const died = (code: number | null, signal: string | null): void => {
         this.#child = undefined;
-        end(brokenRun(seed, 'DIED', `the process ended with ${code ?? signal ?? 'no exit code'}\n${lastWords}`));
+        end(brokenRun(seed, 'DIED', `the process ended with ${code ?? signal ?? 'no exit code'}\n${stderrTail}`));
       };
       const timer = setTimeout(() => {
         this.close();
         end(brokenRun(seed, 'HUNG', `no result within ${hungMs / 1_000} s`));
       }, hungMs);
-      child.on('message', answered);
+      child.on('message', onMessage);
       child.on('exit', died);
       child.stderr?.on('data', listen);
-      child.send({ seed, options } satisfies Ask);
+      child.send({ seed, options } satisfies RunRequest);
     });
   }
 
@@ -111,12 +111,12 @@ export async function inParallel<T>(
   work: (item: T, job: number) => Promise<boolean>,
 ): Promise<void> {
   const source = items[Symbol.iterator]();
-  let goOn = true;
+  let keepGoing = true;
   const one = async (job: number): Promise<void> => {
-    while (goOn) {
+    while (keepGoing) {
       const next = source.next();
       if (next.done === true) return;
-      if (!(await work(next.value, job))) goOn = false;
+      if (!(await work(next.value, job))) keepGoing = false;
     }
   };
   await Promise.all(Array.from({ length: jobs }, (_, job) => one(job)));

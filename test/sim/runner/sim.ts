@@ -1,93 +1,93 @@
 /** `npm run sim`: runs seeds on all cores, prints their coverage, and shows how to replay the first failure. */
-import { LISTED } from '../expected-coverage.js';
+import { EXPECTED_COVERAGE } from '../expected-coverage.js';
 import type { RunResult } from '../result.js';
 import { bundle, removeBundles } from './bundle.js';
 import { failureText, reduceFaults } from './failure.js';
 import { simOptions, type SimOptions } from './options.js';
 import { inParallel, numbers, Worker } from './pool.js';
-import { coverageLines, shortcomings, Totals } from './totals.js';
+import { coverageLines, coverageGaps, Totals } from './totals.js';
 import type { WireOptions } from './worker.js';
 
 /** The entry module of a worker process. */
 export const ENTRY = 'test/sim/main.ts';
 /** The interval between progress lines. */
-const SAY_EVERY_MS = 10_000;
+const PROGRESS_EVERY_MS = 10_000;
 
 /** Runs the command and returns its exit code, which is 0 if all checks passed. `print` receives the output lines. */
-export async function main(args: readonly string[], say: (line: string) => void, entry = ENTRY): Promise<number> {
+export async function main(args: readonly string[], print: (line: string) => void, entry = ENTRY): Promise<number> {
   const options = simOptions(args);
   try {
     const module = await bundle(entry);
-    return options.single ? await runOne(module, options, say) : await runMany(module, options, say);
+    return options.single ? await runOne(module, options, print) : await runMany(module, options, print);
   } finally {
     removeBundles();
   }
 }
 
 /** Runs one seed twice, to check that it is deterministic. */
-async function runOne(module: string, options: SimOptions, say: (line: string) => void): Promise<number> {
+async function runOne(module: string, options: SimOptions, print: (line: string) => void): Promise<number> {
   const { from: seed, without, judges, trace } = options;
   const workers = [new Worker(module), new Worker(module)] as const;
   try {
     const wanted: WireOptions = { without, judges, trace: true };
     const [first, second] = await Promise.all([workers[0].run(seed, wanted), workers[1].run(seed, wanted)]);
     if (first.digest !== second.digest) {
-      say(`seed ${seed} is not deterministic: two runs have the digests ${first.digest} and ${second.digest}`);
-      say(firstDifference(first.trace, second.trace));
+      print(`seed ${seed} is not deterministic: two runs have the digests ${first.digest} and ${second.digest}`);
+      print(firstDifference(first.trace, second.trace));
       return 1;
     }
-    if (trace) for (const line of first.trace) say(line);
-    for (const line of coverageLines(new Map(Object.entries(first.counts)), [])) say(line);
-    say(`seed ${seed}: ${first.events} events, ${first.grants} grants, digest ${first.digest}, twice`);
+    if (trace) for (const line of first.trace) print(line);
+    for (const line of coverageLines(new Map(Object.entries(first.counts)), [])) print(line);
+    print(`seed ${seed}: ${first.events} events, ${first.grants} grants, digest ${first.digest}, twice`);
     if (first.failure === undefined) {
-      for (const fault of first.faults) say(`  fault ${fault}`);
-      say(`seed ${seed} is clean`);
+      for (const fault of first.faults) print(`  fault ${fault}`);
+      print(`seed ${seed} is clean`);
       return 0;
     }
-    await show(first, options, workers[0], say);
+    await show(first, options, workers[0], print);
     return 1;
   } finally {
     for (const worker of workers) worker.close();
   }
 }
 
-async function runMany(module: string, options: SimOptions, say: (line: string) => void): Promise<number> {
+async function runMany(module: string, options: SimOptions, print: (line: string) => void): Promise<number> {
   const { from, seeds, jobs, judges, without, all } = options;
   const workers = Array.from({ length: jobs }, () => new Worker(module));
   const totals = new Totals();
   const startedAt = performance.now();
-  let saidAt = startedAt;
+  let printedAt = startedAt;
   try {
     await inParallel(numbers(from, seeds), jobs, async (seed, job) => {
       const result = await run(workers, job, seed, { judges, without });
       totals.add(result);
       const now = performance.now();
-      if (now - saidAt >= SAY_EVERY_MS) {
-        saidAt = now;
-        say(`${totals.seeds} of ${seeds} seeds, ${totals.failures.length} failed`);
+      if (now - printedAt >= PROGRESS_EVERY_MS) {
+        printedAt = now;
+        print(`${totals.seeds} of ${seeds} seeds, ${totals.failures.length} failed`);
       }
       return all || result.failure === undefined;
     });
     const minutes = (performance.now() - startedAt) / 60_000;
-    say('How often each fault and each rare path occurred:');
-    for (const line of coverageLines(totals.counts, LISTED)) say(line);
+    print('How often each fault and each rare path occurred:');
+    for (const line of coverageLines(totals.counts, EXPECTED_COVERAGE)) print(line);
     const rate = Math.round(totals.seeds / minutes);
-    say(
+    print(
       `${totals.seeds} seeds from ${from} in ${(minutes * 60).toFixed(1)} s: ${rate} seeds per minute, ${Math.round(rate / jobs)} per core; ` +
         `${Math.round(totals.events / totals.seeds)} events and ${(totals.grants / totals.seeds).toFixed(1)} grants per seed`,
     );
-    const short = shortcomings(totals, LISTED);
-    for (const line of short) say(`Insufficient coverage: ${line}`);
+    const gaps = coverageGaps(totals, EXPECTED_COVERAGE);
+    for (const line of gaps) print(`Insufficient coverage: ${line}`);
     const failures = totals.failures.sort((left, right) => left.seed - right.seed);
     for (const { seed, failure } of failures.slice(1))
-      say(`seed ${seed} failed too: ${failure?.code ?? ''} ${failure?.text.split('\n', 1).join('') ?? ''}`);
+      print(`seed ${seed} failed too: ${failure?.code ?? ''} ${failure?.text.split('\n', 1).join('') ?? ''}`);
     const [first] = failures;
     if (first !== undefined) {
       const [worker] = workers;
-      if (worker !== undefined) await show(first, options, worker, say);
+      if (worker !== undefined) await show(first, options, worker, print);
     }
-    say(failures.length === 0 && short.length === 0 ? 'sim: clean' : 'sim: FAILED');
-    return failures.length === 0 && short.length === 0 ? 0 : 1;
+    print(failures.length === 0 && gaps.length === 0 ? 'sim: clean' : 'sim: FAILED');
+    return failures.length === 0 && gaps.length === 0 ? 0 : 1;
   } finally {
     for (const worker of workers) worker.close();
   }
@@ -103,14 +103,14 @@ async function show(
   failed: RunResult,
   options: SimOptions,
   worker: Worker,
-  say: (line: string) => void,
+  print: (line: string) => void,
 ): Promise<void> {
   const { judges } = options;
-  say(`seed ${failed.seed}: reducing the list of faults …`);
+  print(`seed ${failed.seed}: reducing the list of faults …`);
   const reduced = await reduceFaults(failed, options.without, (without) =>
     worker.run(failed.seed, { without, judges }),
   );
-  say(failureText(reduced, judges));
+  print(failureText(reduced, judges));
 }
 
 function firstDifference(left: readonly string[], right: readonly string[]): string {

@@ -29,7 +29,7 @@ export class Totals {
 }
 
 /** Returns one line for each gap in the coverage. `listed` names the counters that must not be zero. */
-export function shortcomings(totals: Totals, listed: readonly string[]): readonly string[] {
+export function coverageGaps(totals: Totals, listed: readonly string[]): readonly string[] {
   const { seeds, events, grants, counts } = totals;
   const found: string[] = [];
   if (seeds >= COVERAGE_SEEDS) {

@@ -2,17 +2,17 @@
 import type { RunOptions, RunResult } from '../result.js';
 
 /** Selects the checkers that can fail a run. */
-export type Judges = NonNullable<RunOptions['judges']>;
+export type CheckerSet = NonNullable<RunOptions['judges']>;
 
 /** {@link RunOptions} in a form that can be sent between processes. */
 export interface WireOptions {
   readonly without?: readonly number[];
   readonly trace?: boolean;
-  readonly judges?: Judges;
+  readonly judges?: CheckerSet;
 }
 
 /** The parent's request to run one seed. */
-export interface Ask {
+export interface RunRequest {
   readonly seed: number;
   readonly options: WireOptions;
 }
@@ -27,7 +27,7 @@ export function serve(runSeed: (seed: number, options: RunOptions) => Promise<Ru
     process.send?.(value);
   };
   process.on('message', (message) => {
-    const { seed, options } = message as Ask;
+    const { seed, options } = message as RunRequest;
     const { without, ...rest } = options;
     runSeed(seed, without === undefined ? rest : { ...rest, without: new Set(without) }).then(
       (result) => {

@@ -42,7 +42,7 @@ describe('written by hand', () => {
       domain: 'DomainRecord',
       waiter: 'WaiterRecord',
       coolDown: 'CoolDownRecord',
-      counting: 'CountingRecord',
+      semaphore: 'SemaphoreRecord',
       finished: 'FinishedRecord',
     } as const;
     fc.assert(

@@ -53,7 +53,7 @@ describe('a unary request', () => {
     const reads = decoderReads();
     const parsed = parseRequest(METHOD_OF[type].requestDeserialize(bytes), TTLS);
     expect(reads()).toBe(0);
-    expect(parsed).toEqual({ faults: [expect.stringContaining(fault)] });
+    expect(parsed).toEqual({ problems: [expect.stringContaining(fault)] });
   });
 });
 

@@ -30,13 +30,13 @@ function carried(request: WireRequest): WireRequest {
   return method.requestDeserialize(method.requestSerialize(request));
 }
 
-function faults(request: WireRequest): readonly string[] {
+function problems(request: WireRequest): readonly string[] {
   const parsed = parseRequest(carried(request), LIMITS);
-  return 'faults' in parsed ? parsed.faults : [];
+  return 'problems' in parsed ? parsed.problems : [];
 }
 
 const acquireFaults = (fields: Partial<RequestMessages['acquire']>): readonly string[] =>
-  faults({ type: 'acquire', message: { ...ACQUIRE, ...fields } });
+  problems({ type: 'acquire', message: { ...ACQUIRE, ...fields } });
 
 describe('requests', () => {
   it('come back as the call that was made', () => {
@@ -53,7 +53,7 @@ describe('requests', () => {
     fc.assert(
       fc.property(fc.constantFrom(...methods), fc.uint8Array({ maxLength: 100 }), (method, bytes) => {
         const parsed = parseRequest(method.requestDeserialize(Buffer.from(bytes)), LIMITS);
-        expect('ok' in parsed || parsed.faults.length > 0).toBe(true);
+        expect('ok' in parsed || parsed.problems.length > 0).toBe(true);
       }),
       { numRuns: 500 },
     );
@@ -61,7 +61,7 @@ describe('requests', () => {
 
   it('that are no message are one fault', () => {
     expect(parseRequest(METHOD_OF.acquire.requestDeserialize(Buffer.from([0xff])), LIMITS)).toEqual({
-      faults: ['the bytes are not a valid acquire request'],
+      problems: ['the bytes are not a valid acquire request'],
     });
   });
 
@@ -156,7 +156,7 @@ describe('requests', () => {
         Buffer.concat([good, Buffer.from([0x1a, bytes.length, ...bytes])]),
       );
       expect(parseRequest(request, LIMITS)).toEqual({
-        faults: ['holder is not well-formed UTF-8, or contains U+FFFD'],
+        problems: ['holder is not well-formed UTF-8, or contains U+FFFD'],
       });
     }
   });
@@ -164,7 +164,7 @@ describe('requests', () => {
   it('name each bad lease of a renewal and bound their number', () => {
     const good = { domain: 'a', token: 1n };
     const renew = (leases: readonly { domain: string; token: bigint }[]): readonly string[] =>
-      faults({ type: 'renew', message: { leases } });
+      problems({ type: 'renew', message: { leases } });
     expect(renew([good, { domain: '', token: 1n }, good, { domain: 'b', token: 0n }])).toEqual([
       'leases[1].domain must not be empty',
       'leases[3].token is 0; it must be from 1 to 2^53 - 1',
@@ -181,23 +181,23 @@ describe('requests', () => {
   });
 
   it('refuse what is missing or unknown in the others', () => {
-    expect(faults({ type: 'release', message: { lease: null } })).toEqual(['lease is missing']);
-    expect(faults({ type: 'withdraw', message: { domain: 'a', requestId: '' } })).toHaveLength(1);
-    expect(faults({ type: 'verify', message: { lease: { domain: '#', token: 0n }, freshness: 0 } })).toHaveLength(2);
-    expect(faults({ type: 'get', message: { domain: 'a', freshness: 7 } })).toEqual([
+    expect(problems({ type: 'release', message: { lease: null } })).toEqual(['lease is missing']);
+    expect(problems({ type: 'withdraw', message: { domain: 'a', requestId: '' } })).toHaveLength(1);
+    expect(problems({ type: 'verify', message: { lease: { domain: '#', token: 0n }, freshness: 0 } })).toHaveLength(2);
+    expect(problems({ type: 'get', message: { domain: 'a', freshness: 7 } })).toEqual([
       'freshness 7 is not known to this version; use LINEARIZABLE or LOCAL',
     ]);
-    expect(faults({ type: 'forceRelease', message: { domain: 'a', token: 1n, note: '' } })).toEqual([
+    expect(problems({ type: 'forceRelease', message: { domain: 'a', token: 1n, note: '' } })).toEqual([
       'note has 0 bytes; it must have 1 to 500',
     ]);
-    expect(faults({ type: 'forceRelease', message: { domain: 'a', token: 1n, note: 'n'.repeat(501) } })).toHaveLength(
+    expect(problems({ type: 'forceRelease', message: { domain: 'a', token: 1n, note: 'n'.repeat(501) } })).toHaveLength(
       1,
     );
     // A change of limits names each that is out of its range, and must name one.
     const none = { prefixQuotas: null };
-    expect(faults({ type: 'changeLimits', message: { ...none, queueLimit: 0 } })).toEqual([]);
-    expect(faults({ type: 'changeLimits', message: { prefixQuotas: { quotas: [] } } })).toEqual([]);
-    expect(faults({ type: 'changeLimits', message: none })).toEqual([
+    expect(problems({ type: 'changeLimits', message: { ...none, queueLimit: 0 } })).toEqual([]);
+    expect(problems({ type: 'changeLimits', message: { prefixQuotas: { quotas: [] } } })).toEqual([]);
+    expect(problems({ type: 'changeLimits', message: none })).toEqual([
       'no limit is given: set at least one of queue_limit, leases_per_principal, waiters_per_principal, prefix_quotas',
     ]);
     const quotas = [
@@ -206,7 +206,7 @@ describe('requests', () => {
       { prefix: 'b', leases: 1, waiters: 1 },
     ];
     const numbers = { queueLimit: 1_000_000_001, leasesPerPrincipal: 0, waitersPerPrincipal: 4_294_967_295 };
-    expect(faults({ type: 'changeLimits', message: { ...numbers, prefixQuotas: { quotas } } })).toEqual([
+    expect(problems({ type: 'changeLimits', message: { ...numbers, prefixQuotas: { quotas } } })).toEqual([
       'queue_limit is 1000000001; it must be from 0 to 1000000000',
       'leases_per_principal is 0; it must be from 1 to 1000000000',
       'waiters_per_principal is 4294967295; it must be from 0 to 1000000000',
@@ -217,49 +217,49 @@ describe('requests', () => {
     ]);
     // A change of members names a member, and where it is when that is the point.
     const force = false;
-    expect(faults({ type: 'changeMembers', message: { force } })).toEqual([
+    expect(problems({ type: 'changeMembers', message: { force } })).toEqual([
       'no change is given: set one of add, promote, remove, replace, set_address',
     ]);
-    expect(faults({ type: 'changeMembers', message: { remove: { nodeId: 'a b' }, force } })).toEqual([
+    expect(problems({ type: 'changeMembers', message: { remove: { nodeId: 'a b' }, force } })).toEqual([
       'remove.node_id must be 1 to 63 characters of [A-Za-z0-9._-]',
     ]);
-    expect(faults({ type: 'changeMembers', message: { replace: { nodeId: 'n', peerAddress: '' }, force } })).toEqual(
+    expect(problems({ type: 'changeMembers', message: { replace: { nodeId: 'n', peerAddress: '' }, force } })).toEqual(
       [],
     );
     for (const peerAddress of ['', 'host', 'host:0', '10.\ufffd.0.7:1', 'h\ud800:1', `${'h'.repeat(256)}:12345`]) {
-      expect(faults({ type: 'changeMembers', message: { setAddress: { nodeId: '', peerAddress }, force } })).toEqual([
+      expect(problems({ type: 'changeMembers', message: { setAddress: { nodeId: '', peerAddress }, force } })).toEqual([
         'set_address.peer_address must be host:port, of at most 259 bytes',
         'set_address.node_id must be 1 to 63 characters of [A-Za-z0-9._-]',
       ]);
     }
     const many = (count: number) => Array.from({ length: count }, () => ({ prefix: '#', leases: 0, waiters: 0 }));
-    expect(faults({ type: 'changeLimits', message: { prefixQuotas: { quotas: many(100) } } })).toHaveLength(21);
-    expect(faults({ type: 'changeLimits', message: { prefixQuotas: { quotas: many(101) } } })).toEqual([
+    expect(problems({ type: 'changeLimits', message: { prefixQuotas: { quotas: many(100) } } })).toHaveLength(21);
+    expect(problems({ type: 'changeLimits', message: { prefixQuotas: { quotas: many(101) } } })).toEqual([
       'prefix_quotas.quotas must have at most 100 prefixes (every lease is checked against each), not 101',
     ]);
     // A slot is leased, asked for and ended by its own name; its number has one form.
     for (const name of ['gpu#0', 'gpu#999']) {
-      expect(faults({ type: 'release', message: { lease: { domain: name, token: 1n } } })).toEqual([]);
-      expect(faults({ type: 'get', message: { domain: name, freshness: 0 } })).toEqual([]);
-      expect(faults({ type: 'forceRelease', message: { domain: name, token: 1n, note: 'n' } })).toEqual([]);
+      expect(problems({ type: 'release', message: { lease: { domain: name, token: 1n } } })).toEqual([]);
+      expect(problems({ type: 'get', message: { domain: name, freshness: 0 } })).toEqual([]);
+      expect(problems({ type: 'forceRelease', message: { domain: name, token: 1n, note: 'n' } })).toEqual([]);
       // Acquires and withdrawals are of the name.
-      expect(faults({ type: 'withdraw', message: { domain: name, requestId: ID } })).toHaveLength(1);
+      expect(problems({ type: 'withdraw', message: { domain: name, requestId: ID } })).toHaveLength(1);
     }
     for (const name of ['gpu#', 'gpu#01', 'gpu#1000', 'gpu#-1', '#1', 'gpu#1#1', `${'h'.repeat(248)}#1`]) {
-      expect(faults({ type: 'get', message: { domain: name, freshness: 0 } })).toHaveLength(1);
+      expect(problems({ type: 'get', message: { domain: name, freshness: 0 } })).toHaveLength(1);
     }
     const list = { prefix: '', pageSize: 0, pageToken: '', freshness: 0 };
-    expect(faults({ type: 'list', message: list })).toEqual([]);
-    expect(faults({ type: 'list', message: { ...list, pageSize: 1_000, pageToken: 'gpu#3' } })).toEqual([]);
+    expect(problems({ type: 'list', message: list })).toEqual([]);
+    expect(problems({ type: 'list', message: { ...list, pageSize: 1_000, pageToken: 'gpu#3' } })).toEqual([]);
     expect(
-      faults({ type: 'list', message: { prefix: '\ufffd', pageSize: 1_001, pageToken: '#', freshness: 9 } }),
+      problems({ type: 'list', message: { prefix: '\ufffd', pageSize: 1_001, pageToken: '#', freshness: 9 } }),
     ).toEqual([
       'prefix is not well-formed UTF-8, or contains U+FFFD',
       'page_size is 1001; it must be from 0 to 1000',
       'page_token is not valid; use the next_page_token of the previous page',
       'freshness 9 is not known to this version; use LINEARIZABLE or LOCAL',
     ]);
-    expect(faults({ type: 'transferLeadership', message: { toNodeId: 'no/such' } })).toHaveLength(1);
+    expect(problems({ type: 'transferLeadership', message: { toNodeId: 'no/such' } })).toHaveLength(1);
   });
 
   it('read an unspecified freshness as linearizable', () => {

@@ -5,7 +5,7 @@ import { ERRORS, failure, type Reason } from '../../../src/base/errors.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { encodeRequest, encodeResponse, decodeRequest, decodeResponse } from '../../../src/wire/public/messages.js';
 import { readOperations, readResults, UnreadablePipeline } from '../../../src/wire/public/pipeline-decode.js';
-import { writeAnswer, writeCall } from '../../../src/wire/public/pipeline-encode.js';
+import { writeResponse, writeCall } from '../../../src/wire/public/pipeline-encode.js';
 import {
   OPERATION_FIELDS,
   PIPELINE_CALLS,
@@ -212,7 +212,7 @@ describe('results', () => {
     fc.assert(
       fc.property(pipelineAnswer, (made) => {
         const bytes = written((to) => {
-          writeAnswer(to, made);
+          writeResponse(to, made);
         });
         const { type, message } = responseOf({ header: undefined, answer: made, version: '' });
         expect(decodeResponse(type, bytes)).toEqual(decodeResponse(type, encodeResponse(type, message as never)));

@@ -6,7 +6,7 @@ import type { WireHeader, WireWatchRequest, WireWatchResponse } from '../../../s
 import { UnexpectedResponse } from '../../../src/wire/public/unexpected-response.js';
 import { parseWatch, WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { watchCall, watchMessage } from '../arbitrary-watches.js';
-import { blindly, structurally } from '../mutations.js';
+import { mutateBytes, mutateFields } from '../mutations.js';
 
 const { encodeRequest, encodeResponse } = streamMessages<WireWatchRequest, WireWatchResponse>('LeaseService', 'Watch');
 
@@ -25,36 +25,36 @@ describe('a watch', () => {
 
   it('has every fault told at once', () => {
     expect(carried({ prefix: '\ufffd', startRevision: -1n })).toEqual({
-      faults: [
+      problems: [
         'prefix is not well-formed UTF-8, or contains U+FFFD',
         'start_revision is -1; it must be from 0 to 2^53 - 1',
       ],
     });
     expect(carried({ prefix: 'ö'.repeat(128), startRevision: 0n })).toEqual({
-      faults: ['prefix has 256 bytes; at most 255 are allowed'],
+      problems: ['prefix has 256 bytes; at most 255 are allowed'],
     });
     expect(carried({ prefix: 'p'.repeat(255), startRevision: 0n })).toHaveProperty('ok');
-    expect(carried({ prefix: '', startRevision: 2n ** 53n })).toHaveProperty('faults');
+    expect(carried({ prefix: '', startRevision: 2n ** 53n })).toHaveProperty('problems');
     expect(carried({ prefix: '', startRevision: 2n ** 53n - 1n })).toHaveProperty('ok');
     expect(parseWatch(WATCH_METHOD.requestDeserialize(Buffer.from([0xff])))).toEqual({
-      faults: ['the bytes are not a valid watch request'],
+      problems: ['the bytes are not a valid watch request'],
     });
   });
 
   it('made wrong has faults, or is a watch within all limits', () => {
-    const count = { faults: 0, read: 0 };
+    const count = { problems: 0, read: 0 };
     fc.assert(
       fc.property(watchCall, watchCall, fc.nat(), (call, other, seed) => {
         const random = createRandom(seed);
         const bytes = WATCH_METHOD.requestSerialize(call);
         const wrong =
           nextInt(random, 0, 1) === 0
-            ? blindly(bytes, WATCH_METHOD.requestSerialize(other), random)
-            : structurally(bytes, random);
+            ? mutateBytes(bytes, WATCH_METHOD.requestSerialize(other), random)
+            : mutateFields(bytes, random);
         const parsed = parseWatch(WATCH_METHOD.requestDeserialize(Buffer.from(wrong)));
-        if ('faults' in parsed) {
-          expect(parsed.faults.length).toBeGreaterThan(0);
-          count.faults++;
+        if ('problems' in parsed) {
+          expect(parsed.problems.length).toBeGreaterThan(0);
+          count.problems++;
           return;
         }
         count.read++;
@@ -65,7 +65,7 @@ describe('a watch', () => {
       }),
       { numRuns: 500 },
     );
-    expect(count.faults).toBeGreaterThan(50);
+    expect(count.problems).toBeGreaterThan(50);
     expect(count.read).toBeGreaterThan(50);
   });
 });
@@ -73,7 +73,7 @@ describe('a watch', () => {
 describe('a message of a watch', () => {
   const HEADER: WireHeader = { cluster: 'c', incarnation: '', revision: 7n, nodeId: 'n1', leaderId: '' };
   const read = (message: Omit<WireWatchResponse, 'header'>, header: WireHeader | null = HEADER): unknown =>
-    WATCH_METHOD.responseDeserialize(encodeResponse({ header, ...message })).news;
+    WATCH_METHOD.responseDeserialize(encodeResponse({ header, ...message })).update;
 
   it('comes as it was given', () => {
     fc.assert(

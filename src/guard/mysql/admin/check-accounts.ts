@@ -38,8 +38,8 @@ export async function diagnoseAccounts(connection: MysqlConnection): Promise<rea
   return (await connection.query(ACCOUNTS)).flatMap(findingsOf);
 }
 
-function findingsOf({ account, ...may }: Row): readonly Finding[] {
-  const can = (what: string): boolean => Number(may[what]) === 1;
+function findingsOf({ account, ...privileges }: Row): readonly Finding[] {
+  const can = (privilege: string): boolean => Number(privileges[privilege]) === 1;
   if (can('superuser'))
     return [
       // Every installation has these accounts.

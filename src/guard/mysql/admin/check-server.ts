@@ -43,19 +43,19 @@ export async function diagnoseServer(connection: MysqlConnection): Promise<reado
         ),
       );
   }
-  const open = 'after a failover, have every holder call open again';
+  const reopenAdvice = 'after a failover, have every holder call open again';
   if (Number(replicas) > 0)
     findings.push(
       Number(semiSync) === 1
         ? note(
             'semi-synchronous-replication',
             'rpl_semi_sync_master_enabled',
-            `is on, but falls back to asynchronous replication when no replica responds in time: ${open}`,
+            `is on, but falls back to asynchronous replication when no replica responds in time: ${reopenAdvice}`,
           )
         : fault(
             'asynchronous-replication',
             'rpl_semi_sync_master_enabled',
-            `is off, and the server has replicas (${Number(replicas)}): a promoted replica may lack the latest fence raises and accept stale tokens. Turn on semi-synchronous replication on the primary and the replicas; ${open}`,
+            `is off, and the server has replicas (${Number(replicas)}): a promoted replica may lack the latest fence raises and accept stale tokens. Turn on semi-synchronous replication on the primary and the replicas; ${reopenAdvice}`,
           ),
     );
   return findings;

@@ -28,22 +28,26 @@ export async function diagnoseTables(connection: MysqlConnection): Promise<reado
   const findings: Finding[] = [];
   const tables = await connection.query(TRIGGERS);
   for (const { relation, judged } of tables) {
-    const lost = ['INSERT', 'UPDATE', 'DELETE'].filter((each) => !String(judged).split(',').includes(each));
-    if (lost.length > 0)
+    const unchecked = ['INSERT', 'UPDATE', 'DELETE'].filter((each) => !String(judged).split(',').includes(each));
+    if (unchecked.length > 0)
       findings.push(
         fault(
           'trigger-missing',
           relation,
-          `has no trigger that checks ${lost.join(' and ')}: call fencing_protect again`,
+          `has no trigger that checks ${unchecked.join(' and ')}: call fencing_protect again`,
         ),
       );
   }
   for (const { relation, engine, guarded } of await connection.query(ENGINES)) {
-    const undone = `uses the ${String(engine)} engine, which cannot roll back`;
+    const noRollback = `uses the ${String(engine)} engine, which cannot roll back`;
     findings.push(
       Number(guarded) === 1
-        ? fault('other-engine', relation, `${undone}: a rejected write may persist. Run alter table … engine = InnoDB`)
-        : note('other-engine', relation, `${undone}: guarded transactions should not write to it`),
+        ? fault(
+            'other-engine',
+            relation,
+            `${noRollback}: a rejected write may persist. Run alter table … engine = InnoDB`,
+          )
+        : note('other-engine', relation, `${noRollback}: guarded transactions should not write to it`),
     );
   }
   for (const { relation, name } of await connection.query(CASCADES))

@@ -1,6 +1,6 @@
-import { loadDriver, unusable } from '../../admin/driver.js';
-import { codeOf, ResourceError, textOf } from '../../admin/resource-error.js';
-import type { Surroundings } from '../../admin/store.js';
+import { loadDriver, unusableDriverError } from '../../admin/driver.js';
+import { codeOf, ResourceError, errorMessage } from '../../admin/resource-error.js';
+import type { OpenOptions } from '../../admin/store.js';
 import { errnoOf } from '../transaction.js';
 
 const DRIVER = 'mysql2';
@@ -24,18 +24,18 @@ interface CallbackClient {
 /** An admin connection to MariaDB. It wraps every failure in a `ResourceError`, with advice where possible. */
 export class MysqlConnection {
   /** The address without credentials, for messages. */
-  readonly place: string;
+  readonly displayAddress: string;
   readonly #client: Client;
   readonly #timeoutMs: number;
 
-  constructor(address: URL, { folder, timeoutMs }: Surroundings) {
+  constructor(address: URL, { folder, timeoutMs }: OpenOptions) {
     const { protocol, host, pathname } = address;
-    this.place = `${protocol}//${host}${pathname}`;
+    this.displayAddress = `${protocol}//${host}${pathname}`;
     this.#timeoutMs = timeoutMs;
     const { createConnection } = loadDriver(DRIVER, folder) as {
       readonly createConnection?: (config: object) => CallbackClient;
     };
-    if (createConnection === undefined) throw unusable(DRIVER, 'it has no createConnection');
+    if (createConnection === undefined) throw unusableDriverError(DRIVER, 'it has no createConnection');
     const client = createConnection({
       // A URL has brackets around an IPv6 address, but the driver expects none.
       host: address.hostname.replace(/^\[(.*)\]$/, '$1'),
@@ -56,7 +56,7 @@ export class MysqlConnection {
     try {
       await this.#client.connect();
     } catch (error) {
-      const message = `${this.place} cannot be reached: ${textOf(error) || codeOf(error)}`;
+      const message = `${this.displayAddress} cannot be reached: ${errorMessage(error) || codeOf(error)}`;
       throw new ResourceError('NO_CONNECTION', message, { cause: error });
     }
     try {
@@ -82,7 +82,7 @@ export class MysqlConnection {
       return (Array.isArray(first) ? first : given) as readonly Row[];
     } catch (error) {
       const advice = ADVICE[errnoOf(error) ?? 0] ?? '';
-      throw new ResourceError('REFUSED', `${this.place} refused: ${textOf(error)}${advice}`, {
+      throw new ResourceError('REFUSED', `${this.displayAddress} refused: ${errorMessage(error)}${advice}`, {
         // An error from the server means that the statement failed. Without a response, the outcome is unknown.
         outcome: error instanceof Error && 'sqlState' in error ? 'not-done' : 'unknown',
         cause: error,
@@ -96,16 +96,16 @@ export class MysqlConnection {
   }
 }
 
-const RIGHTS = '; connect as the owner of the fencing procedures, with read access to the mysql database';
-const WAITED = '; find the lock holder in information_schema.innodb_trx, or raise --timeout-ms';
+const PRIVILEGE_ADVICE = '; connect as the owner of the fencing procedures, with read access to the mysql database';
+const LOCK_ADVICE = '; find the lock holder in information_schema.innodb_trx, or raise --timeout-ms';
 
 /** Advice to append to an error, by MariaDB error number. */
 const ADVICE: Readonly<Record<number, string>> = {
-  1044: RIGHTS,
-  1142: RIGHTS,
-  1205: WAITED,
-  1227: RIGHTS,
+  1044: PRIVILEGE_ADVICE,
+  1142: PRIVILEGE_ADVICE,
+  1205: LOCK_ADVICE,
+  1227: PRIVILEGE_ADVICE,
   1290: '; this server is a replica or is read-only: connect to the primary',
-  1370: RIGHTS,
-  1969: WAITED,
+  1370: PRIVILEGE_ADVICE,
+  1969: LOCK_ADVICE,
 };

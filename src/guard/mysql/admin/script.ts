@@ -1,7 +1,7 @@
 /** Splits a script written for the `mariadb` client into statements that a driver can send. */
 
 /** Matches a string, a quoted identifier or a comment. A delimiter inside one does not end the statement. */
-const WHOLE = /'(?:[^'\\]|\\[^]|'')*'|"(?:[^"\\]|\\[^]|"")*"|`[^`]*`|(?:--(?=\s)|#)[^\n]*|\/\*[^]*?\*\//y;
+const QUOTED_OR_COMMENT = /'(?:[^'\\]|\\[^]|'')*'|"(?:[^"\\]|\\[^]|"")*"|`[^`]*`|(?:--(?=\s)|#)[^\n]*|\/\*[^]*?\*\//y;
 /** Matches the client's `delimiter` command, which takes up its own line. */
 const DELIMITER = /delimiter[ \t]+(\S+)[ \t]*(?:\n|$)/iy;
 
@@ -17,13 +17,13 @@ export function statementsOf(script: string): readonly string[] {
   for (let at = 0; at < script.length;) {
     const between = statement.trim() === '';
     const command = between ? matchAt(DELIMITER, script, at) : undefined;
-    const whole = command === undefined ? matchAt(WHOLE, script, at) : undefined;
+    const quotedOrComment = command === undefined ? matchAt(QUOTED_OR_COMMENT, script, at) : undefined;
     if (command !== undefined) {
       [, delimiter = ';'] = command;
       at += command[0].length;
-    } else if (whole !== undefined) {
-      if (!between || !/^[-#/]/.test(whole[0])) statement += whole[0];
-      at += whole[0].length;
+    } else if (quotedOrComment !== undefined) {
+      if (!between || !/^[-#/]/.test(quotedOrComment[0])) statement += quotedOrComment[0];
+      at += quotedOrComment[0].length;
     } else if (script.startsWith(delimiter, at)) {
       end();
       at += delimiter.length;

@@ -1,7 +1,7 @@
 /** Implements `fencepost fence` for MariaDB. */
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
-import { fenceOf, migrationOf, sqlFilesOf, wrongVersion } from '../../admin/schema.js';
+import { fenceOf, migrationOf, sqlFilesOf, versionFinding } from '../../admin/schema.js';
 import type { Diagnosis, FenceStore, Finding, ResetRequest, SchemaKind, StoredFence } from '../../admin/store.js';
 import { literal } from '../transaction.js';
 import { diagnoseAccounts } from './check-accounts.js';
@@ -18,16 +18,16 @@ const SELECT = `select domain, cast(token as char) as token, issuer, incarnation
 /** MariaDB as a resource for `fencepost fence`. It connects through the `mysql2` package of the user's project. */
 export const mysql: SchemaKind = {
   schemes: ['mysql', 'mariadb'],
-  form: 'mysql://USER@HOST:PORT/DATABASE',
+  addressFormat: 'mysql://USER@HOST:PORT/DATABASE',
   migration: () => migrationOf(sqlFilesOf('mysql')),
-  addressFault: (address) => {
+  addressError: (address) => {
     if (!URL.canParse(address)) return 'is not a URL; write special characters as %XX';
     const { hostname, pathname } = new URL(address);
     if (hostname === '') return 'names no host: mysql://USER@HOST:PORT/DATABASE';
     return /^\/[^/]+$/.test(pathname) ? undefined : 'names no database: mysql://USER@HOST:PORT/DATABASE';
   },
-  async open(address, surroundings) {
-    const connection = new MysqlConnection(new URL(address), surroundings);
+  async open(address, options) {
+    const connection = new MysqlConnection(new URL(address), options);
     return new MysqlStore(connection, await connection.open());
   },
 };
@@ -38,7 +38,7 @@ class MysqlStore implements FenceStore {
 
   constructor(connection: MysqlConnection, version: string) {
     this.#connection = connection;
-    this.name = `MariaDB ${version}, ${connection.place}`;
+    this.name = `MariaDB ${version}, ${connection.displayAddress}`;
   }
 
   /** Not atomic, because DDL commits implicitly. After a failure, `doctor` lists the gaps and a rerun fills them. */
@@ -49,14 +49,14 @@ class MysqlStore implements FenceStore {
     if (before !== undefined && before > version)
       throw new ResourceError(
         'REFUSED',
-        `${this.#connection.place}: ${wrongVersion('fencing_settings', before, version).message}`,
+        `${this.#connection.displayAddress}: ${versionFinding('fencing_settings', before, version).message}`,
       );
     for (const statement of statementsOf(sql)) await this.#connection.query(statement);
     return before;
   }
 
   async *fences(): AsyncGenerator<StoredFence> {
-    await this.#refuseWithout();
+    await this.#requireSchema();
     let after = '';
     for (;;) {
       const sql = `${SELECT} where domain > ${literal(after)} order by domain limit ${PAGE}`;
@@ -69,7 +69,7 @@ class MysqlStore implements FenceStore {
   }
 
   async fence(domain: string) {
-    await this.#refuseWithout();
+    await this.#requireSchema();
     return await this.#read(domain);
   }
 
@@ -79,16 +79,16 @@ class MysqlStore implements FenceStore {
   }
 
   async reset({ domain, token, note, incarnation }: ResetRequest) {
-    await this.#refuseWithout();
+    await this.#requireSchema();
     const before = await this.#read(domain);
     if (before === undefined) return undefined;
-    const history = incarnation ?? before.incarnation;
+    const newIncarnation = incarnation ?? before.incarnation;
     const values = [
       literal(domain),
       String(token),
       literal(note),
       'null',
-      history === undefined ? 'null' : literal(history),
+      newIncarnation === undefined ? 'null' : literal(newIncarnation),
     ];
     // The fence may have been raised since the read above, so report the token that the procedure found.
     const [row] = await this.#connection.query(`call fencing_reset(${values.join(', ')})`);
@@ -99,7 +99,7 @@ class MysqlStore implements FenceStore {
     const installed = await this.#version();
     const { version: shipped } = mysql.migration();
     if (installed === undefined) return { findings: [NOT_MIGRATED], readable: false };
-    const findings: Finding[] = installed === shipped ? [] : [wrongVersion('fencing_settings', installed, shipped)];
+    const findings: Finding[] = installed === shipped ? [] : [versionFinding('fencing_settings', installed, shipped)];
     const missing = await this.#missing();
     findings.push(...missing.map(missingPart));
     findings.push(...(await diagnoseTables(this.#connection)));
@@ -134,15 +134,17 @@ class MysqlStore implements FenceStore {
     );
     const there = new Set(rows.map(({ name }) => name));
     return sqlFilesOf('mysql').flatMap((sql, at) => {
-      const made = [...sql.matchAll(/^create or replace (?:procedure|view) (\w+)/gm)].map(([, name]) => String(name));
-      const missing = made.filter((name) => !there.has(name));
-      return at > 0 && missing.length === made.length ? [] : missing;
+      const defined = [...sql.matchAll(/^create or replace (?:procedure|view) (\w+)/gm)].map(([, name]) =>
+        String(name),
+      );
+      const missing = defined.filter((name) => !there.has(name));
+      return at > 0 && missing.length === defined.length ? [] : missing;
     });
   }
 
-  async #refuseWithout(): Promise<void> {
+  async #requireSchema(): Promise<void> {
     if ((await this.#version()) === undefined)
-      throw new ResourceError('NOT_MIGRATED', `${this.#connection.place}: ${NOT_MIGRATED.message}`);
+      throw new ResourceError('NOT_MIGRATED', `${this.#connection.displayAddress}: ${NOT_MIGRATED.message}`);
   }
 }
 

@@ -21,11 +21,11 @@ const TABLES = `
     exists (select from triggers t where t.relation = f.relation and t.truncates) as truncated
   from family f join pg_class c on c.oid = f.relation and c.relkind in ('r', 'p') group by f.relation order by 1`;
 
-const SILENT = `
+const NOT_ALWAYS_ENABLED = `
   select t.relation::regclass::text as table, t.name, t.enabled from (${TRIGGERS}) t where t.enabled <> 'A' order by 1, 2`;
 
 /** Lists existing tables that have no trigger now, but have observations and so were once protected. */
-const BARE = `
+const FORMERLY_PROTECTED = `
   select o.relation as table, to_char(max(o.last_at) at time zone 'utc', 'YYYY-MM-DD') as last
   from fencing.observation o
   where to_regclass(o.relation) is not null
@@ -68,7 +68,7 @@ export async function diagnoseTables(connection: PostgresConnection): Promise<re
         ),
       );
   }
-  for (const { table, name, enabled } of await connection.query(SILENT))
+  for (const { table, name, enabled } of await connection.query(NOT_ALWAYS_ENABLED))
     findings.push(
       enabled === 'D' || enabled === 'R'
         ? fault(
@@ -91,7 +91,7 @@ export async function diagnoseTables(connection: PostgresConnection): Promise<re
       ),
     );
   if (!(await connection.has('fencing.observation'))) return findings;
-  for (const { table, last } of await connection.query(BARE))
+  for (const { table, last } of await connection.query(FORMERLY_PROTECTED))
     findings.push(
       fault(
         'trigger-missing',

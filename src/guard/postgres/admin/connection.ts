@@ -1,4 +1,4 @@
-import { codeOf, ResourceError, textOf } from '../../admin/resource-error.js';
+import { codeOf, ResourceError, errorMessage } from '../../admin/resource-error.js';
 
 /** A row, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
@@ -14,12 +14,12 @@ export interface Client {
 /** An admin connection to PostgreSQL. It wraps every failure in a `ResourceError`, with advice where possible. */
 export class PostgresConnection {
   /** The address without credentials, for messages. */
-  readonly place: string;
+  readonly displayAddress: string;
   readonly #client: Client;
 
-  constructor(client: Client, place: string) {
+  constructor(client: Client, displayAddress: string) {
     this.#client = client;
-    this.place = place;
+    this.displayAddress = displayAddress;
     // An unhandled event would crash the process. The next query reports the lost connection.
     client.on('error', () => undefined);
   }
@@ -29,7 +29,7 @@ export class PostgresConnection {
     try {
       await this.#client.connect();
     } catch (error) {
-      const message = `${this.place} cannot be reached: ${textOf(error) || codeOf(error)}`;
+      const message = `${this.displayAddress} cannot be reached: ${errorMessage(error) || codeOf(error)}`;
       throw new ResourceError('NO_CONNECTION', message, { cause: error });
     }
     try {
@@ -50,9 +50,13 @@ export class PostgresConnection {
       const { rows } = await (values.length === 0 ? this.#client.query(sql) : this.#client.query(sql, values));
       return rows;
     } catch (error) {
-      throw new ResourceError('REFUSED', `${this.place} refused: ${textOf(error)}${ADVICE[codeOf(error)] ?? ''}`, {
-        cause: error,
-      });
+      throw new ResourceError(
+        'REFUSED',
+        `${this.displayAddress} refused: ${errorMessage(error)}${ADVICE[codeOf(error)] ?? ''}`,
+        {
+          cause: error,
+        },
+      );
     }
   }
 
@@ -76,7 +80,7 @@ export class PostgresConnection {
     try {
       await this.query('commit');
     } catch (error) {
-      throw new ResourceError('REFUSED', `${textOf(error)}; check whether the change was committed`, {
+      throw new ResourceError('REFUSED', `${errorMessage(error)}; check whether the change was committed`, {
         outcome: 'unknown',
         cause: error,
       });

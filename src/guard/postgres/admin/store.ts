@@ -1,8 +1,8 @@
 /** Implements `fencepost fence` for the `fencing` schema of a PostgreSQL database. */
-import { loadDriver, unusable } from '../../admin/driver.js';
+import { loadDriver, unusableDriverError } from '../../admin/driver.js';
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
-import { fenceOf, migrationOf, sqlFilesOf, wrongVersion } from '../../admin/schema.js';
+import { fenceOf, migrationOf, sqlFilesOf, versionFinding } from '../../admin/schema.js';
 import type {
   Diagnosis,
   FenceStore,
@@ -11,7 +11,7 @@ import type {
   ResetRequest,
   SchemaKind,
   StoredFence,
-  Surroundings,
+  OpenOptions,
 } from '../../admin/store.js';
 import { diagnoseServer } from './check-server.js';
 import { diagnoseRoles, diagnoseTables } from './check-tables.js';
@@ -25,18 +25,18 @@ const SELECT = `select f.domain, f.token::text as token, f.issuer, f.incarnation
 /** PostgreSQL as a resource for `fencepost fence`. It connects through the `pg` package of the user's project. */
 export const postgres: SchemaKind = {
   schemes: ['postgres', 'postgresql'],
-  form: 'postgres://USER@HOST:PORT/DATABASE',
+  addressFormat: 'postgres://USER@HOST:PORT/DATABASE',
   migration: () => migrationOf(sqlFilesOf('postgres')),
-  addressFault: (address) => (URL.canParse(address) ? undefined : 'is not a URL; write special characters as %XX'),
-  async open(address, surroundings) {
-    const connection = new PostgresConnection(clientFor(address, surroundings), placeOf(address));
+  addressError: (address) => (URL.canParse(address) ? undefined : 'is not a URL; write special characters as %XX'),
+  async open(address, options) {
+    const connection = new PostgresConnection(clientFor(address, options), displayAddressOf(address));
     return new PostgresStore(connection, await connection.open());
   },
 };
 
-function clientFor(address: string, { folder, timeoutMs }: Surroundings): Client {
+function clientFor(address: string, { folder, timeoutMs }: OpenOptions): Client {
   const { Client } = loadDriver(DRIVER, folder) as { readonly Client?: new (config: object) => Client };
-  if (Client === undefined) throw unusable(DRIVER, 'it has no Client');
+  if (Client === undefined) throw unusableDriverError(DRIVER, 'it has no Client');
   return new Client({
     connectionString: address,
     connectionTimeoutMillis: timeoutMs,
@@ -46,7 +46,7 @@ function clientFor(address: string, { folder, timeoutMs }: Surroundings): Client
 }
 
 /** Returns the address without user, password and query parameters. */
-function placeOf(address: string): string {
+function displayAddressOf(address: string): string {
   const { protocol, host, pathname } = new URL(address);
   return `${protocol}//${host}${pathname}`;
 }
@@ -62,7 +62,7 @@ class PostgresStore implements FenceStore {
 
   constructor(connection: PostgresConnection, version: string) {
     this.#connection = connection;
-    this.name = `PostgreSQL ${version}, ${connection.place}`;
+    this.name = `PostgreSQL ${version}, ${connection.displayAddress}`;
   }
 
   async migrate() {
@@ -74,7 +74,7 @@ class PostgresStore implements FenceStore {
   }
 
   async *fences(): AsyncGenerator<StoredFence> {
-    await this.#refuseWithout();
+    await this.#requireSchema();
     let after: string | null = null;
     for (;;) {
       const sql = `${SELECT} where $1::text is null or f.domain > $1 order by f.domain limit ${PAGE}`;
@@ -87,7 +87,7 @@ class PostgresStore implements FenceStore {
   }
 
   async fence(domain: string) {
-    await this.#refuseWithout();
+    await this.#requireSchema();
     return await this.#read(domain);
   }
 
@@ -108,7 +108,7 @@ class PostgresStore implements FenceStore {
   }
 
   async reset({ domain, token, note, incarnation }: ResetRequest) {
-    await this.#refuseWithout();
+    await this.#requireSchema();
     return await this.#connection.transaction(async () => {
       const before = await this.#read(domain);
       if (before === undefined) return undefined;
@@ -132,7 +132,7 @@ class PostgresStore implements FenceStore {
     const installed = await this.#version();
     const { version: shipped } = postgres.migration();
     if (installed === undefined) return { findings: [NOT_MIGRATED], readable: false };
-    const findings: Finding[] = installed === shipped ? [] : [wrongVersion('fencing', installed, shipped)];
+    const findings: Finding[] = installed === shipped ? [] : [versionFinding('fencing', installed, shipped)];
     findings.push(...(await diagnoseTables(this.#connection)));
     findings.push(...(await diagnoseRoles(this.#connection)));
     findings.push(...(await diagnoseServer(this.#connection)));
@@ -154,9 +154,9 @@ class PostgresStore implements FenceStore {
     return row === undefined ? undefined : Number(row['version']);
   }
 
-  async #refuseWithout(): Promise<void> {
+  async #requireSchema(): Promise<void> {
     if ((await this.#version()) === undefined)
-      throw new ResourceError('NOT_MIGRATED', `${this.#connection.place}: ${NOT_MIGRATED.message}`);
+      throw new ResourceError('NOT_MIGRATED', `${this.#connection.displayAddress}: ${NOT_MIGRATED.message}`);
   }
 }
 

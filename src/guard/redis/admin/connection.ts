@@ -1,8 +1,8 @@
 import type { Outcome } from '../../../base/errors.js';
-import { loadOneOf, unusable } from '../../admin/driver.js';
-import { ResourceError, textOf } from '../../admin/resource-error.js';
-import type { Surroundings } from '../../admin/store.js';
-import { inTime } from '../../core/timeout.js';
+import { loadOneOf, unusableDriverError } from '../../admin/driver.js';
+import { ResourceError, errorMessage } from '../../admin/resource-error.js';
+import type { OpenOptions } from '../../admin/store.js';
+import { withTimeout } from '../../core/timeout.js';
 
 /** The part of a driver that is used. It connects to a single server and never resends a command. */
 interface Driver {
@@ -14,34 +14,36 @@ interface Driver {
 /** A connection for `fencepost fence`. Every failure becomes a `ResourceError`, with advice where there is some. */
 export class RedisConnection {
   /** The server address without credentials. */
-  readonly place: string;
+  readonly displayAddress: string;
   readonly #driver: Driver;
   readonly #timeoutMs: number;
 
-  constructor(address: URL, surroundings: Surroundings) {
-    this.#timeoutMs = surroundings.timeoutMs;
+  constructor(address: URL, runtime: OpenOptions) {
+    this.#timeoutMs = runtime.timeoutMs;
     const { protocol, host, pathname } = address;
-    this.place = `${protocol}//${host}${pathname}`;
+    this.displayAddress = `${protocol}//${host}${pathname}`;
     const server = new URL(address);
     // `open` selects the database with an explicit SELECT, so that a failure is reported.
     server.pathname = '';
-    this.#driver = driverFor(server.href, surroundings);
+    this.#driver = driverFor(server.href, runtime);
   }
 
   /** Connects, selects the database and returns the server's INFO reply. */
   async open(database: string): Promise<string> {
     try {
-      await this.#inTime(this.#driver.connect());
+      await this.#withTimeout(this.#driver.connect());
     } catch (error) {
-      const message = textOf(error);
+      const message = errorMessage(error);
       this.close();
       // The driver authenticates while it connects, so the error may be a reply of the server.
-      if (isReply(message)) throw this.#refusal(message, error);
-      throw new ResourceError('NO_CONNECTION', `${this.place} cannot be reached: ${message}`, { cause: error });
+      if (isReply(message)) throw this.#replyError(message, error);
+      throw new ResourceError('NO_CONNECTION', `${this.displayAddress} cannot be reached: ${message}`, {
+        cause: error,
+      });
     }
     try {
-      await this.ask('SELECT', database);
-      return String(await this.ask('INFO'));
+      await this.query('SELECT', database);
+      return String(await this.query('INFO'));
     } catch (error) {
       this.close();
       throw error;
@@ -49,7 +51,7 @@ export class RedisConnection {
   }
 
   /** Sends a read-only command and returns the reply. */
-  async ask(command: string, ...args: string[]): Promise<unknown> {
+  async query(command: string, ...args: string[]): Promise<unknown> {
     return this.#send('not-done', command, args);
   }
 
@@ -64,24 +66,24 @@ export class RedisConnection {
 
   async #send(lost: Outcome, command: string, args: string[]): Promise<unknown> {
     try {
-      return await this.#inTime(this.#driver.send(command, args));
+      return await this.#withTimeout(this.#driver.send(command, args));
     } catch (error) {
-      const message = textOf(error);
-      if (isReply(message)) throw this.#refusal(message, error);
-      const look = lost === 'unknown' ? '; check whether the change was applied' : '';
-      const text = `${this.place} did not respond: ${message}${look}`;
+      const message = errorMessage(error);
+      if (isReply(message)) throw this.#replyError(message, error);
+      const advice = lost === 'unknown' ? '; check whether the change was applied' : '';
+      const text = `${this.displayAddress} did not respond: ${message}${advice}`;
       throw new ResourceError('NO_CONNECTION', text, { outcome: lost, cause: error });
     }
   }
 
   /** The drivers' own timeouts do not cover every phase of a request. */
-  #inTime<T>(answer: Promise<T>): Promise<T> {
-    return inTime(answer, this.#timeoutMs, () => new Error(`no response within ${this.#timeoutMs} ms`));
+  #withTimeout<T>(reply: Promise<T>): Promise<T> {
+    return withTimeout(reply, this.#timeoutMs, () => new Error(`no response within ${this.#timeoutMs} ms`));
   }
 
-  #refusal(message: string, cause: unknown): ResourceError {
+  #replyError(message: string, cause: unknown): ResourceError {
     const advice = ADVICE[/^[A-Z]+/.exec(message)?.[0] ?? ''] ?? '';
-    return new ResourceError('REFUSED', `${this.place} rejected the request: ${message}${advice}`, { cause });
+    return new ResourceError('REFUSED', `${this.displayAddress} rejected the request: ${message}${advice}`, { cause });
   }
 }
 
@@ -114,11 +116,11 @@ interface NodeRedis {
   on(event: 'error', listener: (error: Error) => void): unknown;
 }
 
-function driverFor(address: string, { folder }: Surroundings): Driver {
+function driverFor(address: string, { folder }: OpenOptions): Driver {
   const { name, driver } = loadOneOf(['ioredis', 'redis'], folder);
   if (name === 'ioredis') {
     const { Redis } = driver as { readonly Redis?: new (address: string, options: object) => Ioredis };
-    if (Redis === undefined) throw unusable(name, 'it does not export Redis');
+    if (Redis === undefined) throw unusableDriverError(name, 'it does not export Redis');
     return ofIoredis(
       new Redis(address, {
         lazyConnect: true,
@@ -128,7 +130,7 @@ function driverFor(address: string, { folder }: Surroundings): Driver {
     );
   }
   const { createClient } = driver as { readonly createClient?: (options: object) => NodeRedis };
-  if (createClient === undefined) throw unusable(name, 'it does not export createClient');
+  if (createClient === undefined) throw unusableDriverError(name, 'it does not export createClient');
   return ofNodeRedis(createClient({ url: address, socket: { reconnectStrategy: false } }));
 }
 

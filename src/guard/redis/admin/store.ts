@@ -2,27 +2,27 @@
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
 import type { Diagnosis, FenceStore, Finding, ResetRequest, ResourceKind, StoredFence } from '../../admin/store.js';
-import { FAULT, fenceKey, PREFIX } from '../script.js';
-import { serverFaults } from '../server-check.js';
+import { FENCE_DAMAGE_LUA, fenceKey, PREFIX } from '../script.js';
+import { serverProblems } from '../server-check.js';
 import { RedisConnection } from './connection.js';
 
 /** Number of fences read per batch. */
 const PAGE = 1_000;
 
 /** Lua prelude: returns `{}` if the fence is absent and `{damage}` if it is damaged. Otherwise it sets `stored`. */
-const LOOK = `
-${FAULT}
+const LOAD_FENCE = `
+${FENCE_DAMAGE_LUA}
 local ttl = redis.call('PTTL', KEYS[1])
 if ttl == -2 then return {} end
 local stored = redis.pcall('HMGET', KEYS[1], 'token', 'issuer', 'incarnation')
 local damage = fault(stored, ttl)
 if damage then return {damage} end`;
 
-const READ = `#!lua flags=no-writes${LOOK}
+const READ = `#!lua flags=no-writes${LOAD_FENCE}
 return stored`;
 
 /** ARGV: token, note and optionally a new incarnation. A single script, so that no raise can interleave. */
-const RESET = `#!lua${LOOK}
+const RESET = `#!lua${LOAD_FENCE}
 local time = redis.call('TIME')
 redis.call('HSET', KEYS[1], 'token', ARGV[1], 'incarnation', ARGV[3] or stored[3])
 redis.call('RPUSH', KEYS[2], cjson.encode({
@@ -38,17 +38,17 @@ function historyKey(domain: string): string {
 /** Redis support for `fencepost fence`. It uses the user's own `ioredis` or node-redis package. */
 export const redis: ResourceKind = {
   schemes: ['redis', 'rediss'],
-  form: 'redis://HOST:PORT/DATABASE',
+  addressFormat: 'redis://HOST:PORT/DATABASE',
   migration: () => undefined,
-  addressFault: (address) => {
+  addressError: (address) => {
     if (!URL.canParse(address)) return 'is not a URL; write special characters as %XX';
     const { hostname, pathname } = new URL(address);
     if (hostname === '') return 'names no host: redis://HOST:PORT/DATABASE';
     return databaseOf(pathname) === undefined ? 'has a non-numeric database: use redis://HOST:PORT/0' : undefined;
   },
-  async open(address, surroundings) {
+  async open(address, runtime) {
     const url = new URL(address);
-    const connection = new RedisConnection(url, surroundings);
+    const connection = new RedisConnection(url, runtime);
     return new RedisStore(connection, await connection.open(databaseOf(url.pathname) ?? '0'));
   },
 };
@@ -59,7 +59,7 @@ function databaseOf(pathname: string): string | undefined {
 }
 
 /** A valid fence, a description of a damaged one, or undefined if the domain has no fence. */
-type Look = StoredFence | { readonly domain: string; readonly damage: string } | undefined;
+type FenceLookup = StoredFence | { readonly domain: string; readonly damage: string } | undefined;
 
 class RedisStore implements FenceStore {
   readonly name: string;
@@ -71,7 +71,7 @@ class RedisStore implements FenceStore {
     this.#connection = connection;
     const valkey = /^valkey_version:(\S+)/m.exec(info)?.[1];
     const version = valkey ?? /^redis_version:(\S+)/m.exec(info)?.[1] ?? '';
-    this.name = `${valkey === undefined ? 'Redis' : 'Valkey'} ${version}, ${connection.place}`;
+    this.name = `${valkey === undefined ? 'Redis' : 'Valkey'} ${version}, ${connection.displayAddress}`;
     this.#isNode = /^cluster_enabled:1/m.test(info);
   }
 
@@ -80,12 +80,12 @@ class RedisStore implements FenceStore {
   }
 
   async *fences(): AsyncGenerator<StoredFence> {
-    for await (const look of this.#all()) yield whole(look);
+    for await (const lookup of this.#all()) yield requireIntact(lookup);
   }
 
   async fence(domain: string) {
-    const look = await this.#read(domain);
-    return look === undefined ? undefined : whole(look);
+    const lookup = await this.#read(domain);
+    return lookup === undefined ? undefined : requireIntact(lookup);
   }
 
   observed() {
@@ -97,8 +97,8 @@ class RedisStore implements FenceStore {
     const keys = [fenceKey(domain), historyKey(domain)];
     const more = incarnation === undefined ? [] : [incarnation];
     const reply = await this.#connection.change('EVAL', RESET, '2', ...keys, String(token), note, ...more);
-    const look = lookOf(domain, reply);
-    return look === undefined ? undefined : whole(look);
+    const lookup = parseLookup(domain, reply);
+    return lookup === undefined ? undefined : requireIntact(lookup);
   }
 
   async diagnose(): Promise<Diagnosis> {
@@ -112,10 +112,10 @@ class RedisStore implements FenceStore {
         ),
       );
     let readable = true;
-    for await (const look of this.#all())
-      if ('damage' in look) {
+    for await (const lookup of this.#all())
+      if ('damage' in lookup) {
         readable = false;
-        findings.push(fault('damaged', look.domain, whatToDo(look)));
+        findings.push(fault('damaged', lookup.domain, describeDamage(lookup)));
       }
     return { findings, readable };
   }
@@ -127,9 +127,9 @@ class RedisStore implements FenceStore {
 
   async #settings(): Promise<readonly Finding[]> {
     try {
-      const server = { call: (command: string, args: string[]) => this.#connection.ask(command, ...args) };
-      const faults = await serverFaults(server);
-      return faults.map(({ code, subject, message }) => fault(code, subject, message));
+      const server = { call: (command: string, args: string[]) => this.#connection.query(command, ...args) };
+      const problems = await serverProblems(server);
+      return problems.map(({ code, subject, message }) => fault(code, subject, message));
     } catch (error) {
       if (!(error instanceof ResourceError) || error.code !== 'REFUSED') throw error;
       const where = 'where the server is managed: maxmemory-policy, appendonly, appendfsync, replicas';
@@ -138,12 +138,12 @@ class RedisStore implements FenceStore {
   }
 
   /** Yields all fences, sorted by domain. */
-  async *#all(): AsyncGenerator<Exclude<Look, undefined>> {
+  async *#all(): AsyncGenerator<Exclude<FenceLookup, undefined>> {
     // SCAN may return a key more than once.
     const found = new Set<string>();
     let cursor = '0';
     do {
-      const reply = await this.#connection.ask('SCAN', cursor, 'MATCH', `${PREFIX}{*}`, 'COUNT', String(PAGE));
+      const reply = await this.#connection.query('SCAN', cursor, 'MATCH', `${PREFIX}{*}`, 'COUNT', String(PAGE));
       const [next, keys] = reply as readonly [unknown, readonly unknown[]];
       for (const key of keys) found.add(String(key).slice(PREFIX.length + 1, -1));
       cursor = String(next);
@@ -151,28 +151,28 @@ class RedisStore implements FenceStore {
     const domains = [...found].sort();
     for (let at = 0; at < domains.length; at += PAGE) {
       const page = await Promise.all(domains.slice(at, at + PAGE).map((domain) => this.#read(domain)));
-      yield* page.filter((look) => look !== undefined);
+      yield* page.filter((lookup) => lookup !== undefined);
     }
   }
 
-  async #read(domain: string): Promise<Look> {
-    return lookOf(domain, await this.#connection.ask('EVAL_RO', READ, '1', fenceKey(domain)));
+  async #read(domain: string): Promise<FenceLookup> {
+    return parseLookup(domain, await this.#connection.query('EVAL_RO', READ, '1', fenceKey(domain)));
   }
 }
 
-function lookOf(domain: string, reply: unknown): Look {
+function parseLookup(domain: string, reply: unknown): FenceLookup {
   const [first, issuer, incarnation] = (reply as readonly unknown[]).map(String);
   if (first === undefined) return undefined;
   if (issuer === undefined || incarnation === undefined) return { domain, damage: first };
   return { domain, token: BigInt(first), issuer, incarnation, raisedAt: undefined };
 }
 
-function whole(look: Exclude<Look, undefined>): StoredFence {
-  if ('damage' in look) throw new ResourceError('REFUSED', `the fence of ${look.domain} ${whatToDo(look)}`);
-  return look;
+function requireIntact(lookup: Exclude<FenceLookup, undefined>): StoredFence {
+  if ('damage' in lookup) throw new ResourceError('REFUSED', `the fence of ${lookup.domain} ${describeDamage(lookup)}`);
+  return lookup;
 }
 
-function whatToDo({ domain, damage }: { readonly domain: string; readonly damage: string }): string {
+function describeDamage({ domain, damage }: { readonly domain: string; readonly damage: string }): string {
   return (
     `is damaged, in ${fenceKey(domain)}: ${damage}. Find out which client wrote to that key, then call the guard's ` +
     'reset with the most recently granted lease'

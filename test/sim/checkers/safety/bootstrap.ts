@@ -1,6 +1,6 @@
 /** Checks that bootstrap creates one incarnation with a safe token base. */
 import type { Incarnation, NodeId } from '../../../../src/base/ids.js';
-import { MAX_FORMING_CLOCK_SPREAD_MS } from '../../../../src/base/limits.js';
+import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../../../../src/base/limits.js';
 import type { Member } from '../../../../src/raft/types.js';
 import type { Machine } from '../../machine.js';
 import type { Process, Report } from '../../observation.js';
@@ -26,7 +26,7 @@ interface FirstStart {
  *
  * The checker reads the machines' clocks directly and does not trust the values that bootstrap reports.
  */
-export class FormingJudge {
+export class BootstrapChecker {
   readonly #now: () => number;
   readonly #report: Report;
   readonly #isAdmitted: (member: Member) => boolean;
@@ -44,7 +44,7 @@ export class FormingJudge {
   }
 
   /** Records that every member has an empty disk again. */
-  anew(): void {
+  reset(): void {
     this.#incarnation = undefined;
     this.#starts.clear();
   }
@@ -69,35 +69,35 @@ export class FormingJudge {
    * an incarnation, returns whether the highest clock was ahead of `issued`. Only then are the new tokens guaranteed to
    * exceed all earlier ones.
    */
-  runs({ member, genesis }: Process, issued: number): { readonly ahead: boolean } | undefined {
+  replicaStarted({ member, genesis }: Process, issued: number): { readonly ahead: boolean } | undefined {
     const { incarnation, history, members } = genesis;
     if (!members.some(({ directory }) => directory === member.directory) && !this.#isAdmitted(member)) {
-      this.#fault(`${member.node} runs with a directory that neither ${incarnation} nor any configuration lists`);
+      this.#violation(`${member.node} runs with a directory that neither ${incarnation} nor any configuration lists`);
     }
     if (this.#incarnation === incarnation) return undefined;
     if (this.#incarnation !== undefined) {
-      this.#fault(`${member.node} runs incarnation ${incarnation}, but other members run ${this.#incarnation}`);
+      this.#violation(`${member.node} runs incarnation ${incarnation}, but other members run ${this.#incarnation}`);
       return undefined;
     }
     this.#incarnation = incarnation;
     const starts = this.#known.get(incarnation);
     if (starts === undefined) {
-      this.#fault(`no member created incarnation ${incarnation}`);
+      this.#violation(`no member created incarnation ${incarnation}`);
       return undefined;
     }
     const steady = starts.filter((start) => this.#isSteady(start));
-    const greatestUs = Math.max(0, ...steady.map(({ wallMs }) => Math.floor(wallMs) * 1_000));
-    if (history.base < greatestUs) {
-      this.#fault(`base ${history.base} is below a member's clock, which was ${greatestUs}`);
+    const highestUs = Math.max(0, ...steady.map(({ wallMs }) => Math.floor(wallMs) * 1_000));
+    if (history.base < highestUs) {
+      this.#violation(`base ${history.base} is below a member's clock, which was ${highestUs}`);
     }
     const errors = starts.map(({ wallMs, at }) => wallMs - at);
     const apartMs = Math.max(...errors) - Math.min(...errors);
-    if (steady.length === starts.length && apartMs > MAX_FORMING_CLOCK_SPREAD_MS + CLOCK_TOLERANCE_MS) {
-      this.#fault(`bootstrap succeeded although two clocks are ${apartMs.toFixed(0)} ms apart`);
+    if (steady.length === starts.length && apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS + CLOCK_TOLERANCE_MS) {
+      this.#violation(`bootstrap succeeded although two clocks are ${apartMs.toFixed(0)} ms apart`);
     }
-    const ahead = greatestUs > issued;
+    const ahead = highestUs > issued;
     if (ahead && history.base <= issued)
-      this.#fault(`base ${history.base} is not above the earlier revision ${issued}`);
+      this.#violation(`base ${history.base} is not above the earlier revision ${issued}`);
     return { ahead };
   }
 
@@ -106,7 +106,7 @@ export class FormingJudge {
     return Math.abs(machine.wallMs - wallMs - (this.#now() - at) * machine.rate) < 1;
   }
 
-  #fault(text: string): void {
+  #violation(text: string): void {
     this.#report({ code: 'FORM', text });
   }
 }

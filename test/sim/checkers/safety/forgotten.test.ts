@@ -33,7 +33,7 @@ describe('BOUND', () => {
     ['an entry', leader('renew', { pending: new Map([[1, {}]]) })],
     ['a round', leader('renew', { rounds: [{}] })],
     ['the leader to serve', leader('renew', { waiting: [{}] })],
-    ['a hand-over', leader('renew', {}, { type: 'leader', handover: {} })],
+    ['a hand-over', leader('renew', {}, { type: 'leader', transfer: {} })],
     ['another node', follower('renew', 'forwarded')],
   ])('a renewal may wait for %s', (_, context) => {
     expect(isIdle(context)).toBe(false);

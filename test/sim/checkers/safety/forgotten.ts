@@ -9,7 +9,7 @@ import type { Context } from '../../../../src/replica/state.js';
  * call that it still holds then waits for a timer or for a client.
  */
 export function isIdle({ leadership, raft: { role } }: Readonly<Context>): boolean {
-  if (leadership === undefined || role.type !== 'leader' || role.handover !== undefined) return false;
+  if (leadership === undefined || role.type !== 'leader' || role.transfer !== undefined) return false;
   const { pending, rounds, waiting, holderCalls, largeRenewals, otherCalls } = leadership;
   if ([holderCalls, largeRenewals, otherCalls].some((queue) => queue.waiting.length > 0)) return false;
   return pending.size + rounds.length + waiting.length === 0;
@@ -24,7 +24,7 @@ export function forgottenCall(context: Readonly<Context>): string | undefined {
         return `a ${call.type} call waits for a leader term that has ended`;
     }
   } else if (isIdle(context)) {
-    for (const { call } of leadership.served.values())
+    for (const { call } of leadership.request.values())
       if (call.type === 'renew') return 'a renewal waits at an idle leader';
   }
   return undefined;

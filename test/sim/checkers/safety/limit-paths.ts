@@ -19,13 +19,13 @@ export function countLimits(
     if (over) coverage.count('queue longer than a lowered limit');
     return;
   }
-  if (state.limits === first || !isRefused(outcome)) return;
+  if (state.limits === first || !isRejected(outcome)) return;
   // A rejected command leaves the state unchanged, so it can be retried on a copy under the initial limits.
   const before = state.copy();
   before.limits = first;
-  if (!isRefused(before.apply(0, command))) coverage.count('refused by a changed limit');
+  if (!isRejected(before.apply(0, command))) coverage.count('refused by a changed limit');
 }
 
-function isRefused(outcome: Outcome): boolean {
+function isRejected(outcome: Outcome): boolean {
   return outcome.type === 'overQuota' || (outcome.type === 'notGranted' && outcome.reason === 'queue_full');
 }

@@ -6,16 +6,16 @@ import type { Coverage } from '../../coverage.js';
 import type { Observer, Process, Step } from '../../observation.js';
 
 /** A member's state at the end of its previous step. */
-interface Before {
+interface MemberState {
   readonly configuration: Configuration;
   readonly index: number;
   readonly leading: boolean;
 }
 
 /** Counts the stages and rare cases of membership changes, as seen in the logs of the running members. */
-export class MemberPaths implements Observer {
+export class MemberPathCounter implements Observer {
   readonly #coverage: Coverage;
-  readonly #before = new Map<number, Before>();
+  readonly #before = new Map<number, MemberState>();
   /** Every member that has been leader. */
   readonly #led = new Set<string>();
 
@@ -24,7 +24,7 @@ export class MemberPaths implements Observer {
   }
 
   started({ member, genesis }: Process): void {
-    if (!isNamed(genesis.members, member)) this.#count('member started that was added');
+    if (!includesMember(genesis.members, member)) this.#count('member started that was added');
   }
 
   stepped(step: Step): void {
@@ -43,7 +43,7 @@ export class MemberPaths implements Observer {
     this.#before.delete(run);
   }
 
-  #changed({ process: { member }, context: { raft } }: Step, before: Before, now: Before): void {
+  #changed({ process: { member }, context: { raft } }: Step, before: MemberState, now: MemberState): void {
     const { voters, outgoing } = now.configuration;
     if (now.index < before.index) this.#count('change of the members cut off');
     if (!now.leading) return;
@@ -56,10 +56,11 @@ export class MemberPaths implements Observer {
     this.#count('joint configuration begun');
     this.#count(`change with ${voters.length} voters`);
     this.#count(`change with ${outgoing.length} voters`);
-    if (!isNamed(voters, member)) this.#count('leader about to leave');
-    if (raft.log.anchor.index > before.index) this.#count('joint configuration behind a compacted one');
+    if (!includesMember(voters, member)) this.#count('leader about to leave');
+    if (raft.log.compactionPoint.index > before.index) this.#count('joint configuration behind a compacted one');
     const replaced = outgoing.some(
-      (old) => this.#led.has(keyOf(old)) && !isNamed(voters, old) && voters.some(({ node }) => node === old.node),
+      (old) =>
+        this.#led.has(keyOf(old)) && !includesMember(voters, old) && voters.some(({ node }) => node === old.node),
     );
     if (replaced) this.#count('former leader replaced');
   }
@@ -68,13 +69,13 @@ export class MemberPaths implements Observer {
     if (effect.type === 'persist') {
       const { install } = effect.write;
       if (install === undefined) return;
-      if (!isNamed(genesis.members, member)) this.#count('joined by a snapshot');
+      if (!includesMember(genesis.members, member)) this.#count('joined by a snapshot');
       if (install.configuration.outgoing.length > 0) this.#count('joint configuration in a snapshot');
       return;
     }
     if (effect.type !== 'send') return;
     const { message } = effect;
-    const votes = isNamed(configuration.voters, member) || isNamed(configuration.outgoing, member);
+    const votes = includesMember(configuration.voters, member) || includesMember(configuration.outgoing, member);
     if (message.type === 'notMember') this.#count('told to be no member');
     else if (message.type === 'timeoutNow' && !votes) this.#count('leader that left handed over');
     else if (message.type === 'voteReply' && message.granted && !votes)
@@ -86,6 +87,6 @@ export class MemberPaths implements Observer {
   }
 }
 
-function isNamed(members: readonly Member[], member: Member): boolean {
+function includesMember(members: readonly Member[], member: Member): boolean {
   return members.some((each) => sameMember(each, member));
 }

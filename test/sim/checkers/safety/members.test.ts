@@ -4,7 +4,7 @@ import type { DiskView } from '../../../scenario/harness/invariants.js';
 import { member, parseConfiguration } from '../../../scenario/harness/text.js';
 import type { Step } from '../../observation.js';
 import { keyOf } from '../../reference/members.js';
-import { MembersJudge } from './members.js';
+import { MembershipChecker } from './members.js';
 
 describe('MEMBER: a new voter', () => {
   const LEARNS = '{A} learners {B}';
@@ -15,7 +15,7 @@ describe('MEMBER: a new voter', () => {
   /** These configurations are committed from index 5 on, B's disk ends at `last`, and the leader goes by `newest`. */
   function faults(committed: readonly string[], last: number, { newest = '{A}->{A,B}', commit = 9 } = {}): string[] {
     const found: string[] = [];
-    const judge = new MembersJudge(({ code, text }) => found.push(`${code}: ${text}`));
+    const judge = new MembershipChecker(({ code, text }) => found.push(`${code}: ${text}`));
     for (const [at, text] of committed.entries())
       judge.committed({ index: 5 + at, configuration: parseConfiguration(text) } as Entry);
     const raft = { role: { type: 'leader' }, commit, configurations: [{ configuration: parseConfiguration(newest) }] };
@@ -62,7 +62,7 @@ describe('MEMBER: who is told in term 2 to be no member', () => {
     ['may campaign after a restart', [told(2), { ...campaigns, run: 2 }], []],
   ])('%s', (_, turns, codes) => {
     const found: string[] = [];
-    const judge = new MembersJudge(({ code }) => found.push(code));
+    const judge = new MembershipChecker(({ code }) => found.push(code));
     for (const { events = [TICK], effects = [], leader, run = 1 } of turns) {
       const context = { raft: { role: { type: 'follower' }, hard: { term: 2 }, leader } };
       judge.stepped({ process: { run, member: member('B') }, events, effects, context } as unknown as Step, new Map());

@@ -8,7 +8,7 @@ import { keyOf } from '../../reference/members.js';
  * Reports MEMBER if a learner is promoted before its disk holds the entry that added it, or if a node campaigns after
  * the leader reported its removal. Each incarnation has its own instance.
  */
-export class MembersJudge {
+export class MembershipChecker {
   readonly #report: Report;
   /** The learners of the newest committed configuration, each with the index that added it. */
   #added = new Map<string, number>();
@@ -16,7 +16,7 @@ export class MembersJudge {
    * Processes that received `notMember` and have not heard from a leader since. A step with several events clears the
    * mark, because the process may have heard from a leader in the middle of it.
    */
-  readonly #told = new Set<number>();
+  readonly #removed = new Set<number>();
 
   constructor(report: Report) {
     this.#report = report;
@@ -41,16 +41,16 @@ export class MembersJudge {
         });
       }
     }
-    if (raft.leader !== undefined || events.length > 1) this.#told.delete(run);
+    if (raft.leader !== undefined || events.length > 1) this.#removed.delete(run);
     else if (
-      this.#told.has(run) &&
+      this.#removed.has(run) &&
       effects.some((effect) => effect.type === 'send' && effect.message.type === 'preVote')
     ) {
       this.#report({ code: 'MEMBER', text: `${member.node} campaigns after it was told that it is not a member` });
     } else {
       const [event] = events;
       if (event?.type === 'message' && event.message.type === 'notMember' && event.message.term >= raft.hard.term)
-        this.#told.add(run);
+        this.#removed.add(run);
     }
   }
 }

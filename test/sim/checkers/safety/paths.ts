@@ -6,7 +6,7 @@ import type { Event } from '../../../../src/replica/types.js';
 import type { Coverage } from '../../coverage.js';
 import type { Observer, Process, Step } from '../../observation.js';
 
-interface Before {
+interface MemberState {
   readonly leading: boolean;
   readonly rounds: number;
   readonly pending: number;
@@ -18,7 +18,7 @@ interface Before {
   readonly expiring: boolean;
 }
 
-const NOTHING: Before = {
+const INITIAL_STATE: MemberState = {
   leading: false,
   rounds: 0,
   pending: 0,
@@ -30,19 +30,19 @@ const NOTHING: Before = {
 };
 
 /** Counts rare paths from a member's events, effects and state. A run that never takes a path cannot test it. */
-export class Paths implements Observer {
+export class PathCounter implements Observer {
   readonly #coverage: Coverage;
-  readonly #before = new Map<number, Before>();
+  readonly #before = new Map<number, MemberState>();
   /** The first index of each log write, by process. A truncation at any other index splits a write. */
-  readonly #firsts = new Map<number, Set<number>>();
+  readonly #firstIndexes = new Map<number, Set<number>>();
 
   constructor(coverage: Coverage) {
     this.#coverage = coverage;
   }
 
   started({ run }: Process): void {
-    this.#before.set(run, NOTHING);
-    this.#firsts.set(run, new Set());
+    this.#before.set(run, INITIAL_STATE);
+    this.#firstIndexes.set(run, new Set());
   }
 
   stepped(step: Step): void {
@@ -62,7 +62,7 @@ export class Paths implements Observer {
       case 'checkpoint':
         this.#count('checkpoint applied');
         return;
-      case 'void':
+      case 'clearCheckpoint':
         this.#count('checkpoint voided');
         return;
       case 'expire':
@@ -82,8 +82,8 @@ export class Paths implements Observer {
   }
 
   /** Counts one lease of an applied Expire. The lease either expired or had a newer version than the proposer saw. */
-  expiryDecided(over: boolean): void {
-    this.#count(over ? 'lease expired' : 'expiry refused');
+  expiryDecided(expired: boolean): void {
+    this.#count(expired ? 'lease expired' : 'expiry refused');
   }
 
   #count(name: string): void {
@@ -121,7 +121,7 @@ export class Paths implements Observer {
       case 'unreachable':
       case 'hello':
       case 'written':
-      case 'cutWritten':
+      case 'snapshotWritten':
       case 'chunksEnded':
       case 'staged':
       case 'diskFree':
@@ -136,14 +136,15 @@ export class Paths implements Observer {
   #effect(effect: Step['effects'][number], { process, context }: Step): void {
     switch (effect.type) {
       case 'persist': {
-        const { install, cutFrom, entries } = effect.write;
-        const firsts = this.#firsts.get(process.run);
+        const { install, truncateFrom, entries } = effect.write;
+        const firstIndexes = this.#firstIndexes.get(process.run);
         if (install !== undefined) this.#count('snapshot installed');
         if (install !== undefined && context.lease.queues.size > 0) this.#count('snapshot installed with waiters');
-        if (cutFrom !== undefined) this.#count('conflict cut');
-        if (cutFrom !== undefined && firsts?.has(cutFrom) === false) this.#count('conflict cut inside a block');
+        if (truncateFrom !== undefined) this.#count('conflict cut');
+        if (truncateFrom !== undefined && firstIndexes?.has(truncateFrom) === false)
+          this.#count('conflict cut inside a block');
         const [first] = entries;
-        if (first !== undefined) firsts?.add(first.index);
+        if (first !== undefined) firstIndexes?.add(first.index);
         return;
       }
       case 'send': {
@@ -157,7 +158,7 @@ export class Paths implements Observer {
       case 'sendSnapshot':
         this.#count('snapshot sent');
         return;
-      case 'refuseChunks':
+      case 'rejectChunks':
         this.#count('chunk refused');
         return;
       case 'abortSnapshot':
@@ -177,9 +178,9 @@ export class Paths implements Observer {
       case 'log':
         if (effect.message.includes('brought back from a copy')) this.#count('log shrank alarm');
         return;
-      case 'cut':
+      case 'saveSnapshot':
         this.#count('cut');
-        if (context.raft.log.anchor.index > 0) this.#count('cut with a compacted log');
+        if (context.raft.log.compactionPoint.index > 0) this.#count('cut with a compacted log');
         return;
       case 'forward':
       case 'forwardCancel':
@@ -187,7 +188,7 @@ export class Paths implements Observer {
       case 'stage':
       case 'chunksDone':
       case 'serving':
-      case 'watchNews':
+      case 'watchUpdate':
       case 'watchFailed':
       case 'stopped':
       case 'peers':
@@ -198,7 +199,7 @@ export class Paths implements Observer {
 
   #role({ process, context }: Step): void {
     const { run } = process;
-    const before = this.#before.get(run) ?? NOTHING;
+    const before = this.#before.get(run) ?? INITIAL_STATE;
     const { raft, leadership, watchdog } = context;
     const leading = leadership !== undefined;
     const term = raft.hard.term;
@@ -219,11 +220,11 @@ export class Paths implements Observer {
     if (candidate && !before.candidate) this.#count('campaign');
     if (before.candidate && candidate && term > before.term) this.#count('campaign without a winner');
     if (watchdog.stalled && !before.stalled) this.#count('stall noticed');
-    const now: Before = {
+    const now: MemberState = {
       leading,
       rounds: leadership?.rounds.length ?? 0,
       pending: leadership?.pending.size ?? 0,
-      served: leadership?.served.size ?? 0,
+      served: leadership?.request.size ?? 0,
       term,
       candidate,
       stalled: watchdog.stalled,

@@ -13,11 +13,11 @@ import { hashState } from '../../../support/hash-state.js';
 import type { Observer, Process, Report, Step } from '../../observation.js';
 import { keyOf } from '../../reference/members.js';
 import { forgottenCall } from './forgotten.js';
-import { MembersJudge } from './members.js';
-import { Shadow } from './shadow.js';
+import { MembershipChecker } from './members.js';
+import { ShadowDisk } from './shadow.js';
 
 /** Callbacks for the client-side checkers. They run when the first member applies an entry. */
-export interface Facts {
+export interface LogListener {
   /** `command` is undefined for a no-op or a configuration. `revision` is that of the entry. */
   entry(entry: Entry, command: Command | undefined, revision: number): void;
   /** A lease expired. */
@@ -27,12 +27,12 @@ export interface Facts {
 }
 
 /** The fields of a Raft core that are compared to detect a change since the previous step. */
-type Look = readonly (string | number)[];
+type Fingerprint = readonly (string | number)[];
 
 /** Messages that change a leader's view of a follower's log. */
-const CHANGES: ReadonlySet<string> = new Set(['appendReply']);
+const PROGRESS_MESSAGES: ReadonlySet<string> = new Set(['appendReply']);
 /** Messages that make a promise about the sender's disk. */
-const SPEAKS: ReadonlySet<string> = new Set(['vote', 'voteReply', 'appendReply']);
+const DURABILITY_MESSAGES: ReadonlySet<string> = new Set(['vote', 'voteReply', 'appendReply']);
 
 /** State hashes are compared after each step whose applied index is a multiple of this. */
 const HASH_EVERY = 5;
@@ -41,24 +41,24 @@ const HASH_EVERY = 5;
  * Checks the invariants that `test/scenario` uses, under the same codes. It also checks that members have equal states
  * at equal indexes, and passes applied entries on to the client-side checkers. Each incarnation has its own instance.
  */
-export class Safety implements Observer {
+export class SafetyChecker implements Observer {
   readonly #report: Report;
-  readonly #facts: Facts;
+  readonly #listener: LogListener;
   readonly #invariants = new Invariants();
-  readonly #members: MembersJudge;
-  readonly #shadows = new Map<string, Shadow>();
-  #disks: readonly Shadow[] = [];
+  readonly #members: MembershipChecker;
+  readonly #shadows = new Map<string, ShadowDisk>();
+  #disks: readonly ShadowDisk[] = [];
   /** Each process's fingerprint at its previous check. */
-  readonly #looked = new Map<number, Look>();
+  readonly #fingerprints = new Map<number, Fingerprint>();
   readonly #applied = new Map<number, number>();
   readonly #hashes = new Map<number, string>();
   /** The highest index that any member has applied. */
   #seen = 0;
 
-  constructor(report: Report, facts: Facts) {
+  constructor(report: Report, listener: LogListener) {
     this.#report = report;
-    this.#facts = facts;
-    this.#members = new MembersJudge(report);
+    this.#listener = listener;
+    this.#members = new MembershipChecker(report);
   }
 
   started(process: Process, loaded: Loaded, context: Readonly<Context>): void {
@@ -66,11 +66,11 @@ export class Safety implements Observer {
     const key = keyOf(member);
     const shadow = this.#shadows.get(key);
     if (shadow === undefined) {
-      this.#shadows.set(key, new Shadow(member, loaded));
+      this.#shadows.set(key, new ShadowDisk(member, loaded));
       this.#disks = [...this.#shadows.values()];
     } else {
-      const fault = shadow.restarted(loaded);
-      if (fault !== undefined) this.#report({ code: 'DUR', text: `${member.node} at restart: ${fault}` });
+      const violation = shadow.restarted(loaded);
+      if (violation !== undefined) this.#report({ code: 'DUR', text: `${member.node} at restart: ${violation}` });
     }
     this.#invariants.restored(member, run, context.applied);
     this.#applied.set(run, context.applied);
@@ -87,26 +87,26 @@ export class Safety implements Observer {
     if (effects.length === 0 && context.applied === before && events.every(({ type }) => type === 'tick')) return;
     for (const event of events) {
       if (event.type === 'written') shadow.written(event.seq);
-      else if (event.type === 'cutWritten') shadow.cutWritten(event.index);
+      else if (event.type === 'snapshotWritten') shadow.snapshotWritten(event.index);
     }
     this.#observeApplied(step, before);
     let view: NodeView | undefined;
-    const see = (): NodeView => (view ??= viewOf(context.raft, { member, run, applied: context.applied }));
-    if (this.#hasChanged(step)) this.#invariants.observe([see()], this.#disks);
+    const getView = (): NodeView => (view ??= viewOf(context.raft, { member, run, applied: context.applied }));
+    if (this.#hasChanged(step)) this.#invariants.observe([getView()], this.#disks);
     for (const effect of effects) {
-      if (effect.type === 'send' && SPEAKS.has(effect.message.type)) {
-        this.#invariants.sent(effect.message, shadow, see());
+      if (effect.type === 'send' && DURABILITY_MESSAGES.has(effect.message.type)) {
+        this.#invariants.sent(effect.message, shadow, getView());
       } else if (effect.type === 'persist') shadow.submitted(effect.write);
-      else if (effect.type === 'cut') {
-        shadow.cutSubmitted(effect.cut.meta.index, effect.cut.keepFrom);
-        this.#invariants.saved(member, effect.cut.meta);
+      else if (effect.type === 'saveSnapshot') {
+        shadow.snapshotSubmitted(effect.snapshot.meta.index, effect.snapshot.keepFrom);
+        this.#invariants.saved(member, effect.snapshot.meta);
       }
     }
     this.#members.stepped(step, this.#shadows);
     const forgotten = forgottenCall(context);
     if (forgotten !== undefined) this.#report({ code: 'BOUND', text: `${member.node}: ${forgotten}` });
-    for (const fault of this.#invariants.faults.splice(0)) {
-      const [code = 'NOCRASH', ...text] = fault.split(': ');
+    for (const violation of this.#invariants.violations.splice(0)) {
+      const [code = 'NOCRASH', ...text] = violation.split(': ');
       this.#report({ code, text: text.join(': ') });
     }
   }
@@ -122,8 +122,8 @@ export class Safety implements Observer {
   }
 
   /** Describes how `loaded` differs from what a restart of this member must find. Returns undefined if it matches. */
-  wouldStart(member: Member, loaded: Loaded): string | undefined {
-    return this.#shadows.get(keyOf(member))?.faultOf(loaded);
+  restartMismatch(member: Member, loaded: Loaded): string | undefined {
+    return this.#shadows.get(keyOf(member))?.mismatchOf(loaded);
   }
 
   /** Whether this member's disk has expectations to meet. */
@@ -140,21 +140,21 @@ export class Safety implements Observer {
   #hasChanged({ process, events, context }: Step): boolean {
     const { raft, applied } = context;
     const { log, persistence, snapshot, commit, hard, role } = raft;
-    const look: Look = [
+    const fingerprint: Fingerprint = [
       hard.term,
       role.type,
       commit,
       applied,
       persistence.stable,
-      log.anchor.index,
+      log.compactionPoint.index,
       log.entries.length,
       log.entries.at(-1)?.term ?? 0,
       snapshot.index,
     ];
-    const before = this.#looked.get(process.run);
-    this.#looked.set(process.run, look);
-    if (before?.every((value, at) => value === look[at]) !== true) return true;
-    return events.some((event) => event.type === 'message' && CHANGES.has(event.message.type));
+    const before = this.#fingerprints.get(process.run);
+    this.#fingerprints.set(process.run, fingerprint);
+    if (before?.every((value, at) => value === fingerprint[at]) !== true) return true;
+    return events.some((event) => event.type === 'message' && PROGRESS_MESSAGES.has(event.message.type));
   }
 
   #observeApplied({ process, context, at }: Step, before: number): void {
@@ -163,9 +163,9 @@ export class Safety implements Observer {
     const { member, run, genesis } = process;
     this.#applied.set(run, applied);
     // If the log now starts after the previously applied index, a snapshot was installed.
-    const installed = before < raft.log.anchor.index;
+    const installed = before < raft.log.compactionPoint.index;
     if (installed || applied < before) this.#invariants.restored(member, run, Math.min(applied, raft.snapshot.index));
-    const from = Math.max(installed ? raft.snapshot.index : before, raft.log.anchor.index);
+    const from = Math.max(installed ? raft.snapshot.index : before, raft.log.compactionPoint.index);
     for (const entry of applied > from ? entriesBetween(raft, from, applied) : []) {
       this.#invariants.applied(member, run, entry);
       if (entry.index <= this.#seen) continue;
@@ -173,16 +173,16 @@ export class Safety implements Observer {
       this.#members.committed(entry);
       const command = entry.kind === 'command' ? context.codec.decode(entry.payload) : undefined;
       const revision = revisionAt(genesis.history, entry.index);
-      this.#facts.entry(entry, command, revision);
+      this.#listener.entry(entry, command, revision);
       if (command?.type !== 'expire') continue;
       for (const { domain, token } of command.leases) {
         // Another entry may have ended the lease earlier, so the state decides whether this Expire did.
         if (leaseOf(context.lease, domain)?.token === token) {
-          if (command.term === entry.term) this.#facts.outlived();
+          if (command.term === entry.term) this.#listener.outlived();
           continue;
         }
         if (finishedLease(context.lease, { domain, token })?.finishedAt === revision)
-          this.#facts.expired(domain, token, at);
+          this.#listener.expired(domain, token, at);
       }
     }
     if (applied % HASH_EVERY === 0) this.#compareState(process, context.lease, applied);

@@ -20,7 +20,7 @@ export function countWaiting(command: Command, state: LeaseModel, coverage: Cove
     coverage.count('waiter queued');
     if (state.queueOf(last.domain).length > 2) coverage.count('queue of three');
   }
-  for (const { finishedAt, reason, token } of state.over.slice(-8)) {
+  for (const { finishedAt, reason, token } of state.finished.slice(-8)) {
     if (finishedAt !== revision || reason !== 'left_queue') continue;
     coverage.count(token === undefined ? 'wait ended' : 'wait ended behind a grant');
   }

@@ -1,5 +1,5 @@
-import { maySpare } from '../../membership.js';
-import { type Plot, TTL_MS } from './stage.js';
+import { canLoseDisk } from '../../membership.js';
+import { type Scenario, TTL_MS } from './stage.js';
 
 /** A clock can be this far behind the others without preventing a bootstrap. */
 const BEHIND_MS = 9_000;
@@ -10,27 +10,27 @@ const ASKED_MS = 3_000;
  * Scenarios in which a new incarnation could begin while a holder from the old one is still active. The first member is
  * the one that writes Genesis.
  */
-export const FORMING_PLOTS: readonly Plot[] = [
+export const BOOTSTRAP_SCENARIOS: readonly Scenario[] = [
   {
     name: 'formed again under a holder',
-    needs: () => ({ holdMs: 1.02 * TTL_MS, durationMs: 5 * TTL_MS }),
-    async play(stage, leader) {
+    overrides: () => ({ holdMs: 1.02 * TTL_MS, durationMs: 5 * TTL_MS }),
+    async run(stage, leader) {
       // The old incarnation has the longer log. By the first member's clock, it has not even begun yet.
       await stage.fillLog(leader, 60);
       await stage.acquire(leader);
       stage.world.members[0]?.machine.jumpWall(-BEHIND_MS);
-      stage.inflict('form again');
+      stage.inject('form again');
       await stage.acquire(await stage.leader());
     },
   },
   {
     name: 'first member wiped behind a partition',
-    async play(stage) {
+    async run(stage) {
       const { members } = stage.world;
-      const first = await stage.given(members.slice(0, 1).find((member) => maySpare(members, member)));
-      stage.cut([first], stage.others(first));
-      stage.cut(stage.others(first), [first]);
-      first.kill({ lose: 'unsynced', underWay: 'lost' });
+      const first = await stage.orWaitForever(members.slice(0, 1).find((member) => canLoseDisk(members, member)));
+      stage.partition([first], stage.others(first));
+      stage.partition(stage.others(first), [first]);
+      first.kill({ lose: 'unsynced', inFlight: 'lost' });
       first.disk.wipe();
       first.wiped = true;
       first.start();

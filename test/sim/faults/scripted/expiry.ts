@@ -1,34 +1,34 @@
 import type { Call } from '../../../../src/base/api.js';
 import type { SimMember } from '../../member.js';
 import { plantExpiry } from '../old-expiry.js';
-import { DOMAIN, type Plot, type Stage, TTL_MS } from './stage.js';
+import { DOMAIN, type Scenario, type Stage, TTL_MS } from './stage.js';
 
 /**
  * Scenarios in which a call races with the Checkpoint or Expire of its lease. Each ends with another client trying to
  * acquire the domain.
  */
-export const EXPIRY_PLOTS: readonly Plot[] = [
+export const EXPIRY_SCENARIOS: readonly Scenario[] = [
   {
     // If the renewal were acknowledged before the Checkpoint is cleared, the next leader would expire the lease early.
     name: 'renewed while a checkpoint is open',
-    async play(stage, leader) {
+    async run(stage, leader) {
       const { renew } = await checkpointed(stage, leader);
       const resume = stage.stall(stage.others(leader));
       await stage.send(leader, renew);
       resume();
-      await stage.acquire(await stage.handOver(leader));
+      await stage.acquire(await stage.transferLeadership(leader));
     },
   },
   {
     // If the renewal were acknowledged before its ClearCheckpoint commits, the outage would leave the Checkpoint valid.
     name: 'void lost in an outage',
-    async play(stage, leader) {
+    async run(stage, leader) {
       const { members } = stage.world;
       const { renew } = await checkpointed(stage, leader);
-      await stage.beat();
+      await stage.settle();
       const resume = stage.stall(members);
       await stage.send(leader, renew);
-      for (const member of members) member.kill({ lose: 'unsynced', underWay: 'lost' });
+      for (const member of members) member.kill({ lose: 'unsynced', inFlight: 'lost' });
       resume();
       for (const member of members) if (!member.gone) member.start();
       await stage.acquire(await stage.leader());
@@ -37,25 +37,25 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
   {
     // A repeated Acquire is a renewal, so it must also clear a Checkpoint that an earlier leader wrote.
     name: 'acquired again behind an inherited checkpoint',
-    async play(stage, first) {
+    async run(stage, first) {
       const { request } = await checkpointed(stage, first);
-      const second = await stage.handOver(first);
+      const second = await stage.transferLeadership(first);
       await stage.call(second, request);
-      await stage.acquire(await stage.handOver(second));
+      await stage.acquire(await stage.transferLeadership(second));
     },
   },
   {
     // An Expire that was decided before a ClearCheckpoint names an old version of the lease, and must be ignored.
     name: 'expiry from before a void',
-    async play(stage, leader) {
+    async run(stage, leader) {
       const { renew } = await checkpointed(stage, leader);
-      await stage.beat();
-      const before = await stage.given(leader.replica?.context.lease.leases.get(DOMAIN));
-      await stage.given(stage.call(leader, renew));
+      await stage.settle();
+      const before = await stage.orWaitForever(leader.replica?.context.lease.leases.get(DOMAIN));
+      await stage.orWaitForever(stage.call(leader, renew));
       const now = await stage.leader();
       // If the Checkpoint was lost with its leader, there was no ClearCheckpoint and this Expire would be valid.
-      const voided = (now.replica?.context.lease.leases.get(DOMAIN)?.version ?? 0) > before.version;
-      if (voided) plantExpiry(now, [before], 'this term');
+      const cleared = (now.replica?.context.lease.leases.get(DOMAIN)?.version ?? 0) > before.version;
+      if (cleared) plantExpiry(now, [before], 'this term');
       await stage.call(leader, stage.request());
     },
   },
@@ -63,8 +63,8 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
     // A renewal must wait for the outcome of an Expire in flight. One uncommitted entry leaves the leader no room for a
     // Checkpoint, whose ClearCheckpoint would delay the response anyway and hide a bug.
     name: 'renewed while an expiry is open',
-    needs: ({ replica }) => ({ replica: { ...replica, maxUncommittedBytes: 1 } }),
-    async play(stage, leader) {
+    overrides: ({ replica }) => ({ replica: { ...replica, maxUncommittedBytes: 1 } }),
+    async run(stage, leader) {
       const request = stage.request();
       const lease = await stage.acquire(leader, request);
       await stage.wait(TTL_MS / 3);
@@ -79,7 +79,7 @@ export const EXPIRY_PLOTS: readonly Plot[] = [
   {
     // An Expire that commits after a release and a new grant must not end the new lease.
     name: 'expiry behind the next grant',
-    async play(stage, leader) {
+    async run(stage, leader) {
       const lease = await stage.acquire(leader);
       await stage.wait(TTL_MS - 100);
       const resume = stage.stall(stage.others(leader));

@@ -1,5 +1,5 @@
 import type { Call } from '../../../../src/base/api.js';
-import { DOMAIN, type Plot, TTL_MS } from './stage.js';
+import { DOMAIN, type Scenario, TTL_MS } from './stage.js';
 
 /** Longer than the safety margins of client and leader together, but shorter than the client's attempt timeout. */
 const LATE_MS = 400;
@@ -7,13 +7,13 @@ const LATE_MS = 400;
 const REMEMBERED = 10;
 
 /** Scenarios in which a holder gets a response late or never, or a copy of its request arrives late. */
-export const HOLDER_PLOTS: readonly Plot[] = [
-  lastHeardLate('grant heard late, then nothing', 'acquire'),
-  lastHeardLate('renewal heard late, then nothing', 'renew'),
+export const HOLDER_SCENARIOS: readonly Scenario[] = [
+  lateResponseThenPartition('grant heard late, then nothing', 'acquire'),
+  lateResponseThenPartition('renewal heard late, then nothing', 'renew'),
   {
     name: 'holder woken behind its successor',
-    async play(stage, leader) {
-      await stage.given(stage.holder.hold(DOMAIN, TTL_MS));
+    async run(stage, leader) {
+      await stage.orWaitForever(stage.holder.hold(DOMAIN, TTL_MS));
       const ms = 1.2 * TTL_MS;
       stage.holder.ports.sleep(ms, ms);
       await Promise.all([stage.acquire(leader), stage.wait(ms)]);
@@ -21,22 +21,22 @@ export const HOLDER_PLOTS: readonly Plot[] = [
   },
   {
     name: 'copy of a forgotten request',
-    needs: ({ limits }) => ({ limits: { ...limits, finishedRequests: REMEMBERED } }),
-    async play(stage, leader) {
+    overrides: ({ limits }) => ({ limits: { ...limits, finishedRequests: REMEMBERED } }),
+    async run(stage, leader) {
       const { holder } = stage;
       const { links, attempts, name } = holder.ports;
       const holdOnce = async (): Promise<void> => {
-        const lease = await stage.given(holder.hold(DOMAIN, TTL_MS));
-        await stage.given(lease.release().then(() => true));
+        const lease = await stage.orWaitForever(holder.hold(DOMAIN, TTL_MS));
+        await stage.orWaitForever(lease.release().then(() => true));
       };
       // Only an established connection can still deliver a call that the client has abandoned.
       await holdOnce();
-      const { node } = await stage.given(attempts.all.findLast(({ client }) => client === name));
-      links.cut(node);
+      const { node } = await stage.orWaitForever(attempts.all.findLast(({ client }) => client === name));
+      links.partition(node);
       await holdOnce();
       await stage.fillLog(leader, REMEMBERED + 1);
       links.heal();
-      await stage.beat();
+      await stage.settle();
     },
   },
 ];
@@ -45,22 +45,22 @@ export const HOLDER_PLOTS: readonly Plot[] = [
  * The holder is paused while the response to an acquire or renew arrives, and then cannot reach any node. The leader's
  * clock runs fast, and another client waits for the domain.
  */
-function lastHeardLate(name: string, type: 'acquire' | 'renew'): Plot {
-  const isIt = (call: Call): boolean =>
+function lateResponseThenPartition(name: string, type: 'acquire' | 'renew'): Scenario {
+  const matches = (call: Call): boolean =>
     call.type === type && (call.type === 'renew' ? call.leases[0] : call)?.domain === DOMAIN;
   return {
     name,
-    needs: ({ rates }) => ({ rates: rates.map(() => 1.01) }),
-    async play(stage, leader) {
+    overrides: ({ rates }) => ({ rates: rates.map(() => 1.01) }),
+    async run(stage, leader) {
       const { holder, world } = stage;
       stage.begin(holder.hold(DOMAIN, TTL_MS));
       await stage.step(leader, ({ events }) =>
-        events.some((event) => (event.type === 'call' || event.type === 'forwarded') && isIt(event.call)),
+        events.some((event) => (event.type === 'call' || event.type === 'forwarded') && matches(event.call)),
       );
       holder.halt('stopped');
       await stage.wait(LATE_MS);
-      for (const { node } of world.members) holder.ports.links.cut(node);
-      holder.goOn('stopped');
+      for (const { node } of world.members) holder.ports.links.partition(node);
+      holder.resume('stopped');
       await stage.acquire(leader);
     },
   };

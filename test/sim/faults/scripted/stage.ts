@@ -15,12 +15,12 @@ import type { FaultKind } from '../kinds.js';
  * A known dangerous sequence of faults and client calls that is too long to arise at random. A scenario asserts
  * nothing; the usual checkers detect violations.
  */
-export interface Plot {
+export interface Scenario {
   /** Also names the coverage counter for runs that complete the scenario. */
   readonly name: string;
   /** Overrides parameters that `profiles/scripted.ts` sets. */
-  readonly needs?: (parameters: Parameters) => Partial<Parameters>;
-  readonly play: (stage: Stage, leader: SimMember) => Promise<void>;
+  readonly overrides?: (parameters: Parameters) => Partial<Parameters>;
+  readonly run: (stage: Stage, leader: SimMember) => Promise<void>;
 }
 
 /** The domain that the scenarios use. No other client acquires it. */
@@ -30,7 +30,7 @@ export const QUEUE = 'plot-queue' as Domain;
 /** The TTL in the scenarios. It is long compared with the safety margins, which would otherwise hide a small error. */
 export const TTL_MS = 3_000;
 /** The range of a delay that lets a call arrive, be replicated and get its response. */
-const BEAT_MS = [20, 40] as const;
+const SETTLE_MS = [20, 40] as const;
 
 /**
  * The operations with which scenarios are written. Other clients and faults run at the same time, so an awaited event
@@ -39,15 +39,15 @@ const BEAT_MS = [20, 40] as const;
 export class Stage {
   readonly world: World;
   /** Injects an ordinary fault now. */
-  readonly inflict: (kind: FaultKind) => void;
+  readonly inject: (kind: FaultKind) => void;
   /** A client whose clocks run as slowly as the guarantees allow. */
   readonly holder: Actor;
   /** The client that makes individual calls. */
   readonly #caller: Actor;
   readonly #random: Random;
 
-  constructor(world: World, random: Random, inflict: Stage['inflict']) {
-    this.inflict = inflict;
+  constructor(world: World, random: Random, inject: Stage['inject']) {
+    this.inject = inject;
     this.world = world;
     this.#random = random;
     this.holder = world.clients.join('holder', (ports) => new Actor(ports), 0.99);
@@ -55,12 +55,12 @@ export class Stage {
   }
 
   /** Runs the scenario once a leader serves. The safety phase ends when the scenario does. */
-  async play(plot: Plot): Promise<void> {
+  async run(scenario: Scenario): Promise<void> {
     const leader = await this.leader();
-    await this.beat();
-    await plot.play(this, leader);
-    this.world.coverage.count(plot.name);
-    this.world.played = true;
+    await this.settle();
+    await scenario.run(this, leader);
+    this.world.coverage.count(scenario.name);
+    this.world.scenarioFinished = true;
   }
 
   /** Lets `work` run in the background. The run fails if it rejects. */
@@ -71,28 +71,28 @@ export class Stage {
   }
 
   /** Resolves to the given value. Never settles if the value is undefined or arrives after healing. */
-  async given<T>(coming: Promise<T | undefined> | T | undefined): Promise<T> {
-    const value = await coming;
+  async orWaitForever<T>(pending: Promise<T | undefined> | T | undefined): Promise<T> {
+    const value = await pending;
     return value === undefined || this.world.healed ? new Promise(() => undefined) : value;
   }
 
   /** Waits for `ms` of true time. */
   async wait(ms: number): Promise<void> {
     await new Promise<void>((resolve) => this.world.scheduler.after(ms, resolve));
-    await this.given(true);
+    await this.orWaitForever(true);
   }
 
   /** Waits long enough for the messages in flight to arrive. */
-  beat(): Promise<void> {
-    return this.wait(between(this.#random, ...BEAT_MS));
+  settle(): Promise<void> {
+    return this.wait(between(this.#random, ...SETTLE_MS));
   }
 
   /** Resolves right after the next step of `member` that passes `test`. */
   async step(member: SimMember, test: (step: Step) => boolean): Promise<void> {
     await new Promise<void>((resolve) => {
-      this.world.moments.when(Infinity, (step) => step.process === member.process && test(step), resolve);
+      this.world.stepTriggers.when(Infinity, (step) => step.process === member.process && test(step), resolve);
     });
-    await this.given(true);
+    await this.orWaitForever(true);
   }
 
   /** Waits until `leader` writes a command of this type for {@link DOMAIN} to its log. */
@@ -110,23 +110,23 @@ export class Stage {
     for (;;) {
       const leader = this.world.leader();
       if (leader !== undefined && leader !== old) return leader;
-      await this.beat();
+      await this.settle();
     }
   }
 
   /** Returns all members except the given ones. */
-  others(...than: readonly SimMember[]): readonly SimMember[] {
-    return this.world.members.filter((member) => !than.includes(member));
+  others(...excluded: readonly SimMember[]): readonly SimMember[] {
+    return this.world.members.filter((member) => !excluded.includes(member));
   }
 
   /** Returns a random member other than the given ones. */
-  other(...than: readonly SimMember[]): SimMember {
-    return pick(this.#random, this.others(...than));
+  other(...excluded: readonly SimMember[]): SimMember {
+    return pick(this.#random, this.others(...excluded));
   }
 
   /** Breaks the links from each member of `from` to each member of `to`, in that direction only. */
-  cut(from: readonly SimMember[], to: readonly SimMember[]): void {
-    for (const source of from) for (const target of to) this.world.network.cut(source.node, target.node);
+  partition(from: readonly SimMember[], to: readonly SimMember[]): void {
+    for (const source of from) for (const target of to) this.world.network.partition(source.node, target.node);
   }
 
   /** Stalls the disks of these members until the returned function is called. */
@@ -138,14 +138,14 @@ export class Stage {
   }
 
   /** Requests a leadership transfer and returns the next serving leader. */
-  handOver(from: SimMember, to = this.other(from)): Promise<SimMember> {
+  transferLeadership(from: SimMember, to = this.other(from)): Promise<SimMember> {
     this.begin(this.call(from, { type: 'transferLeadership', to: to.node }));
     return this.leader(from);
   }
 
   /** Makes one call and returns its response, or undefined if the call failed. */
   async call(at: SimMember, call: Call): Promise<Answer | undefined> {
-    const reply = await this.given(this.#caller.call(at.node, call));
+    const reply = await this.orWaitForever(this.#caller.call(at.node, call));
     return reply.type === 'answer' ? reply.answer : undefined;
   }
 
@@ -153,7 +153,7 @@ export class Stage {
   async send(at: SimMember, ...calls: readonly Call[]): Promise<void> {
     for (const call of calls) {
       this.begin(this.call(at, call));
-      await this.beat();
+      await this.settle();
     }
   }
 
@@ -179,7 +179,7 @@ export class Stage {
     const answer = await this.call(at, request);
     const outcome = answer?.type === 'acquire' ? answer.outcome : undefined;
     if (outcome?.type === 'queued') return this.acquire(at, request);
-    const { domain, token } = await this.given(outcome?.type === 'granted' ? outcome.lease : undefined);
+    const { domain, token } = await this.orWaitForever(outcome?.type === 'granted' ? outcome.lease : undefined);
     return { domain, token };
   }
 
@@ -188,6 +188,6 @@ export class Stage {
     for (let left = entries; left > 0; left--) {
       this.begin(this.call(at, { type: 'withdraw', domain: DOMAIN, requestId: requestId(this.#random) }));
     }
-    await this.beat();
+    await this.settle();
   }
 }
