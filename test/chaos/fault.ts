@@ -1,5 +1,5 @@
 import { nextInt, type Random } from '../../src/base/random.js';
-import type { Testbed } from './stage.js';
+import type { Testbed } from './testbed.js';
 
 /** The longest TTL that clients request, in milliseconds. */
 export const LONGEST_TTL_MS = 4_000;

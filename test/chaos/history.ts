@@ -1,5 +1,5 @@
 /** Converts the recorded calls on one domain into a history for the checker in `test/linearizability`. */
-import { judge, type Verdict } from '../linearizability/judge.js';
+import { judge, type Verdict } from '../linearizability/check-history.js';
 import type { Operation, Outcome } from '../linearizability/operations.js';
 import type { CallStarted, CallEnded } from './events.js';
 

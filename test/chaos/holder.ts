@@ -6,11 +6,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { nextInt, type Random } from '../../src/base/random.js';
 import type { Client, Lease } from '../../src/client/index.js';
 import { askResource } from './ask-resource.js';
+import { epochAt, POOL_SLOTS } from './child-config.js';
 import { now } from './clock.js';
 import { codeOf } from './codes.js';
+import type { EventLog } from './event-log.js';
 import type { ClientEvent } from './events.js';
-import type { EventLog } from './notebook.js';
-import { epochAt, POOL_SLOTS } from './orders.js';
 
 /** The kinds of domains. `domains` is their number in one epoch; `share` is their part of 20 acquires. */
 const KINDS = [

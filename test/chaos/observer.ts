@@ -6,8 +6,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Client, DomainChange, Observation } from '../../src/client/index.js';
 import { now } from './clock.js';
 import { codeOf } from './codes.js';
+import type { EventLog } from './event-log.js';
 import type { ClientEvent, SeenLease } from './events.js';
-import type { EventLog } from './notebook.js';
 
 const RETRY_MS = 100;
 

@@ -9,10 +9,10 @@ import { createServer } from 'node:http';
 import { Level } from 'level';
 import type { FencedLease } from '../../src/guard/core/types.js';
 import type * as guard from '../../src/guard/leveldb.js';
+import { readChildConfig, type ResourceConfig } from './child-config.js';
 import { now } from './clock.js';
+import { EventLog } from './event-log.js';
 import type { Applied } from './events.js';
-import { EventLog } from './notebook.js';
-import { readChildConfig, type ResourceConfig } from './orders.js';
 
 const config = readChildConfig() as ResourceConfig;
 const { levelFence } = (await import(`${config.package}/dist/guard/leveldb.js`)) as typeof guard;

@@ -6,14 +6,14 @@ import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/r
 import { ZERO_REVISION } from '../../src/base/revision.js';
 import { until } from '../process/cluster.js';
 import { PLAIN } from '../support/answers.js';
+import { type Counts, ChaosChecker } from './checker.js';
 import { CLIENT_FAULTS, CONNECTION_FAULTS } from './client-faults.js';
 import { now } from './clock.js';
 import type { Fault, FaultPorts } from './fault.js';
-import { type Counts, ChaosChecker } from './judge.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { DISK_FAULTS, NODE_FAULTS } from './node-faults.js';
 import { FaultSchedule } from './schedule.js';
-import { Testbed, type TestbedSettings } from './stage.js';
+import { Testbed, type TestbedSettings } from './testbed.js';
 
 /**
  * The time limit for each step after healing: the cluster serves again, the clients finish, and the states converge.

@@ -1,14 +1,14 @@
 /** A client process of a chaos run, with library users and plain gRPC callers. It runs until it is stopped. */
 import { createRandom, nextUint32 } from '../../src/base/random.js';
 import type * as library from '../../src/client/index.js';
+import { BulkHolder } from './bulk-holder.js';
 import { Caller } from './caller.js';
+import { readChildConfig, type WorkerConfig } from './child-config.js';
+import { EventLog } from './event-log.js';
 import type { ClientEvent } from './events.js';
 import { hold } from './holder.js';
-import { BulkHolder } from './keeper.js';
-import { EventLog } from './notebook.js';
 import { observe } from './observer.js';
-import { readChildConfig, type WorkerConfig } from './orders.js';
-import { PlainGrpcChannels } from './stock-channel.js';
+import { PlainGrpcChannels } from './plain-grpc.js';
 
 const config = readChildConfig() as WorkerConfig;
 const { connect } = (await import(`${config.package}/dist/client/index.js`)) as typeof library;

@@ -1,9 +1,9 @@
 /** A conformance kit store behind a network service. Every guarded operation is a call to that service. */
 import type { Between, GuardedStore } from '../../src/guard/conformance/index.js';
 import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
+import { discard, levelStore, type BackingStore } from './backing-store.js';
 import type { HttpService } from './http/frameworks.js';
 import { builtModule, killMidOperation } from './killed.js';
-import { discard, levelStore, type BackingStore } from './served-store.js';
 
 /** A running service and its client. An address is a URL path with a query. */
 export interface RunningService extends AsyncDisposable {

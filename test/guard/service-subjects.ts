@@ -1,5 +1,5 @@
 import type { GuardSubject } from '../../src/guard/conformance/index.js';
-import { freshLevelStore, memoryStore } from './served-store.js';
+import { freshLevelStore, memoryStore } from './backing-store.js';
 import { IN_PROCESS_SKIPS, ServiceStore, type Transport } from './service-store.js';
 
 /** A race over a network is slow. service-races.test.ts runs the kit's full 1 000 rounds, from another seed. */

@@ -8,7 +8,7 @@
  * it would not say "live". So an expiry must not come before the latest safe deadline of that lease in the history.
  */
 import type { RequestId } from '../../src/base/ids.js';
-import type { Model, Interval } from './checker.js';
+import type { Model, Interval } from './search.js';
 import type { Span } from './spans.js';
 import type { Tenure } from './tenures.js';
 

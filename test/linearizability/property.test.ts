@@ -1,8 +1,8 @@
 /** The checker accepts valid random histories, and detects a single wrong response in them. */
 import { describe, expect, it } from 'vitest';
 import { createRandom } from '../../src/base/random.js';
+import { judge } from './check-history.js';
 import { corrupt, type Corruption, CORRUPTIONS } from './corrupt-history.js';
-import { judge } from './judge.js';
 import { randomHistory, type Shape } from './random-history.js';
 
 const SHAPE: Shape = {

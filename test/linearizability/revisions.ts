@@ -8,10 +8,10 @@
  */
 import type { RequestId } from '../../src/base/ids.js';
 import { describe } from './describe.js';
+import type { Observation } from './observation.js';
 import type { LogFacts, Operation } from './operations.js';
 import { revisionOf, type Span } from './spans.js';
 import type { DomainFacts } from './tenures.js';
-import type { Observation } from './told.js';
 
 /**
  * Returns true if the response must reflect every call that returned before this call was sent. A `queued` response

@@ -1,8 +1,8 @@
 /** Locates each response in its domain's sequence of states. */
 import type { Revision } from '../../src/base/revision.js';
 import { describe } from './describe.js';
+import type { Observation } from './observation.js';
 import type { DomainFacts, Request } from './tenures.js';
-import type { Observation } from './told.js';
 
 /**
  * The range of positions at which a domain can have given a response. Tokens fix the order of the tenures, so a domain

@@ -10,8 +10,8 @@ import type { RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import { safeDeadline } from '../scenario/harness/lease-oracle.js';
 import { describe } from './describe.js';
+import { type End, tokenOf, type Observation } from './observation.js';
 import type { LogFacts } from './operations.js';
-import { type End, tokenOf, type Observation } from './told.js';
 
 /** The known facts about one request id. */
 export interface Request {

@@ -10,7 +10,7 @@ import { POSTGRES, PostgresServer } from '../servers/postgres.js';
 import { REDIS_MISSING, RedisServer } from '../servers/redis.js';
 import { S3Fake } from '../servers/s3-fake.js';
 import { SQLITE } from '../servers/sqlite.js';
-import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../support/guard-readme-stages.js';
+import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../support/guard-examples.js';
 import { MailServer } from '../support/mail-server.js';
 import { freePorts } from '../support/ports.js';
 import { snippetsIn, UserProject } from '../support/snippets.js';

@@ -1,8 +1,8 @@
 /** A process that acquires one lease with the client library, polls its state, and writes to a resource under it. */
 import { existsSync } from 'node:fs';
 import type * as library from '../../src/client/index.js';
+import { readChildConfig } from '../chaos/child-config.js';
 import { now } from '../chaos/clock.js';
-import { readChildConfig } from '../chaos/orders.js';
 import type { HolderReport, HolderConfig, HolderTask, Written } from './holder-process.js';
 
 /** The interval between two checks of the lease. */

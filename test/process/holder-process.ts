@@ -2,10 +2,10 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { ResourceConfig } from '../chaos/child-config.js';
 import { Program } from '../chaos/children.js';
-import type { ResourceConfig } from '../chaos/orders.js';
 import { freePorts } from '../support/ports.js';
-import { bundle, IpcChild } from './talking-child.js';
+import { bundle, IpcChild } from './ipc-child.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 

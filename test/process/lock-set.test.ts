@@ -9,7 +9,7 @@ import { FencedDatabase } from '../guard/postgres/database.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { ProcessCluster, until } from './cluster.js';
 import type { SetWorkerConfig } from './guards/set-child.js';
-import { bundle, IpcChild } from './talking-child.js';
+import { bundle, IpcChild } from './ipc-child.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const NAMES = ['a', 'b', 'c'];

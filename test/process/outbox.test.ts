@@ -12,7 +12,7 @@ import { POSTGRES } from '../servers/postgres.js';
 import { MailServer } from '../support/mail-server.js';
 import { ProcessCluster, until } from './cluster.js';
 import type { OutboxReport, OutboxConfig, OutboxTask } from './guards/outbox-child.js';
-import { bundle, IpcChild } from './talking-child.js';
+import { bundle, IpcChild } from './ipc-child.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');

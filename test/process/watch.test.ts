@@ -12,8 +12,8 @@ import {
 import { loadSync } from '@grpc/proto-loader';
 import { describe, expect, it } from 'vitest';
 import { type Client, connect, type DomainChange, type Observation } from '../../src/client/index.js';
+import { ObserverChecker } from '../chaos/observer-checker.js';
 import { toObservedFields } from '../chaos/observer.js';
-import { ObserverChecker } from '../chaos/observers.js';
 import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');

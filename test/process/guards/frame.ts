@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Program } from '../../chaos/children.js';
 import { freePorts } from '../../support/ports.js';
 import { ProcessCluster, until } from '../cluster.js';
-import { bundle, IpcChild } from '../talking-child.js';
+import { bundle, IpcChild } from '../ipc-child.js';
 import type { RunningResource } from './resource.js';
 import type { ServerConfig } from './store-server-child.js';
 import type { StoreKind } from './stores.js';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type * as library from '../../../src/client/index.js';
 import type * as postgres from '../../../src/guard/postgres/index.js';
 import type * as outbox from '../../../src/guard/postgres/outbox.js';
-import { readChildConfig } from '../../chaos/orders.js';
+import { readChildConfig } from '../../chaos/child-config.js';
 import type { Pool } from '../../servers/postgres.js';
 
 /** The child's start options. */

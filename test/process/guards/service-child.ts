@@ -7,7 +7,7 @@
  *     POST /read
  */
 import type { Outcome } from '../../../src/guard/core/types.js';
-import { readChildConfig } from '../../chaos/orders.js';
+import { readChildConfig } from '../../chaos/child-config.js';
 import { startGrpc } from '../../guard/grpc/service.js';
 import { HTTP } from '../../guard/http/frameworks.js';
 import { type StoreKind, STORES } from './stores.js';

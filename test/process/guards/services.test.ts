@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect } from 'vitest';
 import { fencedCall } from '../../../src/guard/grpc/index.js';
 import { GrpcCaller } from '../../guard/grpc/service.js';
 import { HTTP } from '../../guard/http/frameworks.js';
-import { bundle, IpcChild } from '../talking-child.js';
+import { bundle, IpcChild } from '../ipc-child.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';
 import type { ServiceConfig } from './service-child.js';

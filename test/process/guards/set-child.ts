@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type * as library from '../../../src/client/index.js';
 import type * as postgres from '../../../src/guard/postgres/index.js';
-import { readChildConfig } from '../../chaos/orders.js';
+import { readChildConfig } from '../../chaos/child-config.js';
 import type { Pool } from '../../servers/postgres.js';
 
 /** The worker's start options. */

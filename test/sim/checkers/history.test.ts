@@ -3,10 +3,10 @@ import type { AcquireAnswer, Call } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { requestId } from '../../client/world.js';
-import { judge } from '../../linearizability/judge.js';
+import { judge } from '../../linearizability/check-history.js';
 import { Attempts } from '../clients/attempts.js';
+import { acquireOf, exchange, INCARNATION } from './exchanges.js';
 import { historyOf } from './history.js';
-import { acquireOf, exchange, INCARNATION } from './told.js';
 
 const COUNTING: Call = { ...acquireOf(1), slots: 2, waitMs: 100 };
 const WAIT_OVER: AcquireAnswer['outcome'] = {

@@ -2,7 +2,7 @@
 import type { AcquireAnswer, LeaseRef } from '../../../src/base/api.js';
 import { slotOf } from '../../../src/base/domain.js';
 import type { Incarnation, RequestId } from '../../../src/base/ids.js';
-import { judge } from '../../linearizability/judge.js';
+import { judge } from '../../linearizability/check-history.js';
 import { splitRenewal, type CheckedCall, type Operation, type Outcome } from '../../linearizability/operations.js';
 import type { Attempt } from '../clients/attempts.js';
 import type { Violation } from '../observation.js';

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { Incarnation } from '../../../src/base/ids.js';
 import { requestId } from '../../client/world.js';
 import { Coverage } from '../coverage.js';
+import { DOMAIN, INCARNATION, attempt, grant, ref, renewal } from './exchanges.js';
 import { HolderChecker } from './holds.js';
-import { DOMAIN, INCARNATION, attempt, grant, ref, renewal } from './told.js';
 
 function judging(): { readonly codes: string[]; readonly coverage: Coverage; readonly holds: HolderChecker } {
   const codes: string[] = [];

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { Attempt } from '../clients/attempts.js';
 import { Coverage } from '../coverage.js';
 import type { Violation } from '../observation.js';
+import { acquireOf, attempt, DOMAIN, exchange, grant, rejection } from './exchanges.js';
 import { LibraryChecker } from './library.js';
-import { acquireOf, attempt, DOMAIN, exchange, grant, rejection } from './told.js';
 
 function setUp(): { library: LibraryChecker; faults: Violation[]; send: (n: number, seen?: number) => Attempt } {
   const faults: Violation[] = [];

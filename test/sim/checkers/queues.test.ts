@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { requestId } from '../../client/world.js';
 import { Coverage } from '../coverage.js';
 import type { Process, Step } from '../observation.js';
+import { DOMAIN, INCARNATION, acquireOf } from './exchanges.js';
 import { QueueChecker } from './queues.js';
-import { DOMAIN, INCARNATION, acquireOf } from './told.js';
 
 const PROCESS = { run: 1, genesis: { incarnation: INCARNATION, history: { base: 0, start: 0 } } } as unknown as Process;
 

@@ -4,8 +4,8 @@ import type { Command } from '../../../src/lease/commands.js';
 import type { Entry } from '../../../src/raft/types.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import type { Attempt } from '../clients/attempts.js';
+import { INCARNATION, TTL_MS, acquireOf, attempt, ref } from './exchanges.js';
 import { ReplayChecker } from './replay.js';
-import { INCARNATION, TTL_MS, acquireOf, attempt, ref } from './told.js';
 
 /** An empty table; the first entry has revision 101. */
 const FIRST = {

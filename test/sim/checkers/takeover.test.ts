@@ -8,8 +8,8 @@ import type { Effect, Event, Loaded } from '../../../src/replica/types.js';
 import { requestId } from '../../client/world.js';
 import { Coverage } from '../coverage.js';
 import type { Process } from '../observation.js';
+import { DOMAIN, INCARNATION, TTL_MS, ref } from './exchanges.js';
 import { TakeoverChecker } from './takeover.js';
-import { DOMAIN, INCARNATION, TTL_MS, ref } from './told.js';
 
 const LEASE: Lease = {
   domain: DOMAIN,

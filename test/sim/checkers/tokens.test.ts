@@ -3,8 +3,8 @@ import type { Incarnation } from '../../../src/base/ids.js';
 import { requestId } from '../../client/world.js';
 import { Coverage } from '../coverage.js';
 import { Resource, checkWrites } from '../resource.js';
+import { DOMAIN, INCARNATION, acquireOf, exchange, grant, ref, rejection, renewal } from './exchanges.js';
 import { TokenChecker } from './tokens.js';
-import { DOMAIN, INCARNATION, acquireOf, exchange, grant, ref, rejection, renewal } from './told.js';
 
 const LATER = 'b'.repeat(32) as Incarnation;
 

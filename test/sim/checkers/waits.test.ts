@@ -3,7 +3,7 @@ import type { Answer } from '../../../src/base/api.js';
 import type { Incarnation } from '../../../src/base/ids.js';
 import { CLOCK_DRIFT } from '../../../src/base/limits.js';
 import { Coverage } from '../coverage.js';
-import { DOMAIN, INCARNATION, acquireOf, attempt, exchange, grant } from './told.js';
+import { DOMAIN, INCARNATION, acquireOf, attempt, exchange, grant } from './exchanges.js';
 import { WaitChecker } from './waits.js';
 
 const WAIT_MS = 1_000;

@@ -7,7 +7,7 @@ import type { Loaded } from '../../../src/replica/types.js';
 import { Coverage } from '../coverage.js';
 import type { Process, Step } from '../observation.js';
 import type { LeaseModel } from '../reference/lease-model.js';
-import { INCARNATION } from './told.js';
+import { INCARNATION } from './exchanges.js';
 import { WatchChecker } from './watches.js';
 
 const PROCESS = {

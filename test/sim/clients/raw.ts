@@ -7,7 +7,7 @@ import type { Claim } from '../checkers/holds.js';
 import { chance, pick, skewed, skewedInt, between, weighted } from '../random.js';
 import { openChannel } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
-import { planExpiryRace } from './endings.js';
+import { planExpiryRace } from './expiry-races.js';
 import { Holdings } from './holdings.js';
 import { ClientProcess } from './process.js';
 import { Queueing } from './queueing.js';

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { genesisFor } from '../../storage/fixtures.js';
 import { Coverage } from '../coverage.js';
 import { ByteDisk } from './byte-disk.js';
+import { CRASH_KINDS, runCrashLoop } from './crash-loop.js';
 import { DiskWorld, KINDS } from './fixtures.js';
-import { StoreWorkload } from './life.js';
-import { CRASH_KINDS, runCrashLoop } from './lives.js';
+import { StoreWorkload } from './workload.js';
 
 describe.each(KINDS)('%s', (_, kind) => {
   it('gives back what was reported after any crash at any time, failures and stalls included', async () => {

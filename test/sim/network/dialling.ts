@@ -4,7 +4,7 @@ import type { Message } from '../../../src/raft/types.js';
 import type { FormRequest, FormResponse, Hello } from '../../../src/replica/types.js';
 import type { IncomingKind } from '../../../src/transport/incoming.js';
 import type { ForwardedResult } from '../../../src/wire/peer/forward.js';
-import type { PeerCodec, Packed } from './carriage.js';
+import type { PeerCodec, Packed } from './codec.js';
 import type { Part } from './part.js';
 import type { SimProcess } from './process.js';
 import type { Stream } from './stream.js';

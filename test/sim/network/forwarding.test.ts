@@ -5,7 +5,7 @@ import { failure } from '../../../src/base/errors.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { CallResult } from '../../../src/replica/types.js';
-import { member, type TestProcess, TestWorld } from './kit.js';
+import { member, type TestProcess, TestWorld } from './fixtures.js';
 
 type Two = [TestProcess, TestProcess];
 

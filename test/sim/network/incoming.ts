@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/base/ids.js';
 import type { Message } from '../../../src/raft/types.js';
 import type { CallId, CallResult, Hello } from '../../../src/replica/types.js';
 import { helloProblem } from '../../../src/transport/handshake.js';
-import type { Packed } from './carriage.js';
+import type { Packed } from './codec.js';
 import type { DialOwner, Network } from './dialling.js';
 import { Incoming, type StreamHandler } from './incoming-stream.js';
 import type { Part } from './part.js';

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { FormRequest, FormResponse } from '../../../src/replica/types.js';
 import { NetworkFaults } from './faults.js';
-import { member, type TestProcess, TestWorld } from './kit.js';
+import { member, type TestProcess, TestWorld } from './fixtures.js';
 import type { NetworkParameters } from './parameters.js';
 
 const rounds = (process: TestProcess | undefined): number[] =>

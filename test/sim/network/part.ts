@@ -1,7 +1,7 @@
 import type { Message } from '../../../src/raft/types.js';
 import type { SnapshotChunk } from '../../../src/replica/types.js';
 import type { ForwardedCall } from '../../../src/wire/peer/forward.js';
-import type { Packed } from './carriage.js';
+import type { Packed } from './codec.js';
 
 /** A Raft message in transit. */
 export interface MessagePart {

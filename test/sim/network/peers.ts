@@ -8,8 +8,8 @@ import type { StreamKind } from '../../../src/transport/channel.js';
 import { isReply } from '../../../src/transport/message-stream.js';
 import type { Network } from './dialling.js';
 import { IncomingStreams } from './incoming.js';
-import { SimPeerLink } from './lane.js';
 import { messagePart } from './part.js';
+import { SimPeerLink } from './peer-link.js';
 import type { SimProcess } from './process.js';
 import { SnapshotSender } from './sender.js';
 

@@ -6,7 +6,7 @@ import type { Revision } from '../../../src/base/revision.js';
 import type { SnapshotMeta } from '../../../src/raft/types.js';
 import type { SnapshotReader } from '../../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../../src/replica/types.js';
-import { member, type TestProcess, TestWorld } from './kit.js';
+import { member, type TestProcess, TestWorld } from './fixtures.js';
 
 const meta: SnapshotMeta = {
   index: 4_711,

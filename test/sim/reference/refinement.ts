@@ -9,7 +9,7 @@ import type { Loaded } from '../../../src/replica/types.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 import { type AppliedListener, LeaseHistory } from './lease-history.js';
 import { stateOnDisk } from './lease-model.js';
-import { ProcessChecker } from './watched.js';
+import { ProcessChecker } from './process-checker.js';
 
 /** Like {@link AppliedListener}, but for all incarnations. */
 export type IncarnationAppliedListener = (...of: [...Parameters<AppliedListener>, incarnation: string]) => void;

@@ -6,7 +6,7 @@ import { ForwardIds } from '../../../src/transport/forward-ids.js';
 import { helloProblem } from '../../../src/transport/handshake.js';
 import { backoffMs, type LinkPhase, type LinkSignal, transition } from '../../../src/transport/peer-link.js';
 import type { ForwardedResult } from '../../../src/wire/peer/forward.js';
-import type { Packed } from './carriage.js';
+import type { Packed } from './codec.js';
 import type { Dialled, Network } from './dialling.js';
 import type { Part } from './part.js';
 import type { SimProcess } from './process.js';

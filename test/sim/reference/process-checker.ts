@@ -15,7 +15,7 @@ import { leasesOf } from './matching.js';
 import { checkRequested, updatePeers } from './member-changes.js';
 import { keyOf, nodeOf } from './members.js';
 import { checkSent } from './messages.js';
-import { checkObligations } from './owed.js';
+import { checkObligations } from './obligations.js';
 import { noticeDisk, noticeGap, passTicks, TickCount, writeDone } from './raft-clock.js';
 import { adopt, compareRaft, takeWrite } from './raft-compare.js';
 import { confirm, leaderDown, receive } from './raft-messages.js';

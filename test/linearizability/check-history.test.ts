@@ -1,6 +1,6 @@
 /** Small example histories: valid ones, and invalid ones with the violation code that the checker must report. */
 import { describe, expect, it } from 'vitest';
-import { judge } from './judge.js';
+import { judge } from './check-history.js';
 import {
   acquireEnded,
   ended,

@@ -3,7 +3,7 @@ import type { Store } from '../../../src/replica/ports.js';
 import { Coverage } from '../coverage.js';
 import type { CrashOptions } from '../ports.js';
 import { DiskWorld, type Kind } from './fixtures.js';
-import { StoreWorkload } from './life.js';
+import { StoreWorkload } from './workload.js';
 
 /** Every kind of crash. */
 export const CRASH_KINDS: readonly CrashOptions[] = (['unsynced', 'none'] as const).flatMap((lose) =>

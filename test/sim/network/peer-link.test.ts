@@ -1,6 +1,6 @@
 /** Simulated peer links report the same events as the real transport; see the tests in `test/transport`. */
 import { describe, expect, test } from 'vitest';
-import { type TestProcess, TestWorld } from './kit.js';
+import { type TestProcess, TestWorld } from './fixtures.js';
 
 type Two = [TestProcess, TestProcess];
 type Three = [TestProcess, TestProcess, TestProcess];

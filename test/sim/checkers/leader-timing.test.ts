@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { requestId } from '../../client/world.js';
 import type { Step } from '../observation.js';
-import { LeaderTimingChecker } from './patience.js';
-import { DOMAIN, TTL_MS, acquireOf } from './told.js';
+import { DOMAIN, TTL_MS, acquireOf } from './exchanges.js';
+import { LeaderTimingChecker } from './leader-timing.js';
 
 const GRACE_MS = 200;
 const WAIT_MS = 300;

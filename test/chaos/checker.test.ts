@@ -3,8 +3,8 @@ import type { Answer, LeaseRef, LeaseView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { domainAnswer, PLAIN } from '../support/answers.js';
+import { ChaosChecker } from './checker.js';
 import type { Applied, ClientCall, ClientEvent, Observed } from './events.js';
-import { ChaosChecker } from './judge.js';
 
 const DOMAIN = 'd' as Domain;
 const TTL_MS = 3_000;

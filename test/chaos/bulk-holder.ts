@@ -4,9 +4,9 @@ import type { AcquireCall, LeaseRef } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { nextInt } from '../../src/base/random.js';
 import { PLAIN } from '../support/answers.js';
+import { epochAt } from './child-config.js';
 import { now } from './clock.js';
-import { type CallPorts, RecordedCalls } from './noted-calls.js';
-import { epochAt } from './orders.js';
+import { type CallPorts, RecordedCalls } from './recorded-calls.js';
 
 const ACQUIRE_INTERVAL_MS = 100;
 const RENEW_MS = 1_200;

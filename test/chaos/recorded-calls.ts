@@ -4,9 +4,9 @@ import type { Answer } from '../../src/base/api.js';
 import { nextInt, type Random } from '../../src/base/random.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { now } from './clock.js';
+import type { EventLog } from './event-log.js';
 import type { ClientCall, ClientEvent } from './events.js';
-import type { EventLog } from './notebook.js';
-import type { PlainGrpcChannels } from './stock-channel.js';
+import type { PlainGrpcChannels } from './plain-grpc.js';
 
 /** The maximum number of attempts for a call that gets no response. */
 const ATTEMPTS = 4;

@@ -1,6 +1,6 @@
 /** Tests the generic search with the textbook model of a register. */
 import { describe, expect, it } from 'vitest';
-import { type Model, search, type Interval } from './checker.js';
+import { type Model, search, type Interval } from './search.js';
 
 interface Access extends Interval {
   readonly type: 'read' | 'write' | 'swap';

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { createRandom, nextUint32 } from '../../src/base/random.js';
 import { ProcessCluster } from '../process/cluster.js';
 import { freePorts } from '../support/ports.js';
+import type { ResourceConfig, WorkerConfig } from './child-config.js';
 import { Program } from './children.js';
 import { now } from './clock.js';
 import type { Applied, ClientEvent } from './events.js';
 import { Mesh } from './mesh.js';
 import { Nodes } from './nodes.js';
-import type { ResourceConfig, WorkerConfig } from './orders.js';
 import { SmallDisk } from './small-disk.js';
 import { Tail } from './tail.js';
 

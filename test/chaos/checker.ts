@@ -1,11 +1,11 @@
 import type { Answer } from '../../src/base/api.js';
 import { slotOf } from '../../src/base/domain.js';
 import type { Domain } from '../../src/base/ids.js';
+import { POOL_SLOTS } from './child-config.js';
 import { DomainFacts, type LeaseFacts } from './domain-facts.js';
 import type { Applied, CallStarted, ClientCall, ClientEvent, CallEnded, Granted, Observed } from './events.js';
 import { DomainHistory } from './history.js';
-import { ObserverChecker } from './observers.js';
-import { POOL_SLOTS } from './orders.js';
+import { ObserverChecker } from './observer-checker.js';
 
 /** A domain is retired after this many milliseconds without an event. No call, pause and tenure add up to as much. */
 const RETIRE_AFTER_MS = 60_000;

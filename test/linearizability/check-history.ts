@@ -1,8 +1,8 @@
 /** Runs every check of this folder on a history. Linearizability is local, so each domain is searched separately. */
 import type { Domain } from '../../src/base/ids.js';
-import { search } from './checker.js';
 import { describe } from './describe.js';
 import { leaseModel, type Read } from './lease-model.js';
+import { domainOf, type Observation, observationOf } from './observation.js';
 import { splitRenewal, type LogFacts, type Operation } from './operations.js';
 import {
   checkAcrossDomains,
@@ -11,9 +11,9 @@ import {
   checkWithdrawals,
   isLinearizable,
 } from './revisions.js';
+import { search } from './search.js';
 import { type Span, spansOf } from './spans.js';
 import { type DomainFacts, collectFacts } from './tenures.js';
-import { domainOf, type Observation, observationOf } from './told.js';
 
 /** The result of a check. Each violation starts with a code: ANSWER, LEASE, ONCE, ORDER, PHANTOM, STALE or LINEAR. */
 export type Verdict =
