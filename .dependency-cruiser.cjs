@@ -1,4 +1,4 @@
-/** Who may import whom. Read each rule as: files of `from` import nothing but what `may` lists. */
+/** The import rules. Files that match `from` may import only project files that match `may`. */
 const only = (name, from, may, comment) => ({
   name,
   comment,
@@ -16,18 +16,18 @@ module.exports = {
     {
       name: 'pure-imports-only-pure',
       comment:
-        'base, raft, lease, replica and bootstrap use no package and no node: module, also not for types: the declarations of one would bring timers and Buffer into the whole pure project.',
+        'The core imports no package and no node: module, not even for types. Their declarations would bring timers and Buffer into the whole core.',
       severity: 'error',
       from: { path: PURE },
       to: { pathNot: PURE },
     },
-    only('base-is-the-leaf', '^src/base/', '^src/base/', 'Everything stands on base.'),
+    only('base-is-the-leaf', '^src/base/', '^src/base/', 'Every other module may import base.'),
     only('raft-knows-base', '^src/raft/', '^src/(raft|base)/', 'The consensus core knows no domain and no lease.'),
     only(
       'lease-knows-base',
       '^src/lease/',
       '^src/(lease|base)/',
-      'The state machine knows no term but the one it is given.',
+      'The state machine does not depend on Raft.',
     ),
     only('replica', '^src/replica/', '^src/(replica|raft|lease|base)/', 'A replica starts after the bootstrap.'),
     only(
@@ -36,18 +36,18 @@ module.exports = {
       '^src/(wire/public|wire/codec/writer|base/)',
       'The client must not load a server.',
     ),
-    only('wire', '^src/wire/', '^src/(wire|replica|raft|lease|base)/', 'Bytes and the types they stand for.'),
+    only('wire', '^src/wire/', '^src/(wire|replica|raft|lease|base)/', 'Codecs depend only on the types that they encode.'),
     only(
       'outside',
       '^src/(server|storage|transport)/',
       '^src/($1|wire|replica|raft|lease|base)/',
-      'Ports do not know each other.',
+      'Server, storage and transport do not import each other.',
     ),
     only(
       'node',
       '^src/node/',
       '^src/(node|server|storage|transport|wire|bootstrap|replica|raft|lease|base)/',
-      'Assembly.',
+      'A node assembles the other modules.',
     ),
     only(
       'client',
@@ -57,7 +57,7 @@ module.exports = {
     ),
     {
       name: 'client-reaches-no-server',
-      comment: 'Whatever the client imports, at whatever remove: no server, no disk, no consensus.',
+      comment: 'The client must not reach server, storage or Raft code, even indirectly.',
       severity: 'error',
       from: { path: '^src/client/' },
       to: {
@@ -77,18 +77,18 @@ module.exports = {
       'testing',
       '^src/testing/(?!memory-)',
       '^src/(testing|node|client|base)/',
-      'A server in memory, for tests of users: the assembly of a node, and a client.',
+      'The test server is an embedded node and a client.',
     ),
     only(
       'memory-ports',
       '^src/testing/memory-',
       '^src/(testing/memory-|replica|raft|lease|base)',
-      'The twins of the ports in memory know the ports and nothing that stands on them.',
+      'The in-memory store depends only on the core.',
     ),
-    only('cli', '^src/cli/', '^src/(cli|node|client|guard|base)/', 'The command line uses what everybody may use.'),
+    only('cli', '^src/cli/', '^src/(cli|node|client|guard|base)/', 'The command line uses the node, the client and the guards.'),
     {
       name: 'outside-knows-types-of-the-core',
-      comment: 'Server, storage and transport speak in the types of raft and lease and never call them.',
+      comment: 'Server, storage and transport use the types of raft and lease and never call them.',
       severity: 'error',
       from: { path: '^src/(server|storage|transport)/' },
       to: { path: '^src/(raft|lease)/', dependencyTypesNot: ['type-only'] },
@@ -107,7 +107,7 @@ module.exports = {
     },
     {
       name: 'no-development-package-in-src',
-      comment: 'Whoever installs the package does not have it.',
+      comment: 'Users do not install development packages.',
       severity: 'error',
       from: { path: '^src/' },
       to: { dependencyTypes: ['npm-dev', 'npm-no-pkg', 'npm-unknown'], dependencyTypesNot: ['type-only'] },

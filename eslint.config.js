@@ -3,12 +3,12 @@ import { defineConfig, globalIgnores } from 'eslint/config';
 import { builtinRules } from 'eslint/use-at-your-own-risk';
 import tseslint from 'typescript-eslint';
 
-// Must give the same result for the same input on every machine, so no clock, chance, locale or promise.
+// The core must be deterministic, so it may use no clock, randomness, locale or promise.
 const pure = ['src/{base,raft,lease,replica,bootstrap}/**/*.ts'];
 
 const eagerMessage = {
   selector: "CallExpression[callee.name='assert'] > TemplateLiteral.arguments[expressions.length>0]",
-  message: 'Give a function: the text is made each time otherwise, and that costs more than the check.',
+  message: 'Pass a function. Building the message on every call costs more than the check.',
 };
 
 export default defineConfig(
@@ -19,7 +19,7 @@ export default defineConfig(
     extends: [tseslint.configs.strictTypeChecked, tseslint.configs.stylisticTypeChecked],
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
     linterOptions: { reportUnusedDisableDirectives: 'error' },
-    // ESLint knows each rule once; under a second name the limit on length can warn before it fails.
+    // A rule has one severity, so the length limit needs a second name to warn before it fails.
     plugins: { early: { rules: { 'max-lines': builtinRules.get('max-lines') } } },
     rules: {
       '@typescript-eslint/no-floating-promises': ['error', { checkThenables: true, ignoreVoid: false }],

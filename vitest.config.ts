@@ -46,7 +46,7 @@ function project(
   return { extends: true, test: { name, testTimeout: timeoutMs, hookTimeout: timeoutMs, ...options } };
 }
 
-/** `npm test` runs the projects `quick-*`; `npm run test:all` also runs `slow-*`. See test/README.md. */
+/** `npm test` runs the projects `quick-*`; `npm run test:all` also runs `slow-*`. See docs/testing/README.md. */
 export default defineConfig({
   test: {
     pool: 'forks',

@@ -111,7 +111,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 5_000,
     remedy:
-      'Free disk space is below the minimum on the leader or on a majority of the members. New leases are rejected; renewals and releases continue. Free some space, and the error clears by itself.',
+      'Free disk space is below the minimum on the leader or on at least half of the voters. New leases are rejected; renewals and releases continue. Free some space, and the error clears by itself.',
   },
   TIMED_OUT: {
     code: DEADLINE_EXCEEDED,

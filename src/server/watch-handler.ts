@@ -36,6 +36,7 @@ export function createWatchHandler(
     try {
       const id = context.watches.open(callerOf(stream), parsed.ok, {
         send: (message, sent) => {
+          // The watch ends if its connection has too many unread responses.
           const overload = message.update.type === 'events' ? accounts.of(stream)?.overload('not-done') : undefined;
           if (overload !== undefined) {
             end(overload);

@@ -1,4 +1,4 @@
-/** The setup and expected output of each code block in the pages under `docs/guards`. */
+/** The setup and expected output of each code block in the README and in the pages under `docs/guards`. */
 
 /** A server or driver that a block needs besides Node. */
 export type Need = 'dynamodb' | 'mariadb' | 'postgres' | 'redis' | 's3' | 'sqlite';
@@ -227,6 +227,14 @@ globalThis.fetch = async (...args) => {
     show: `const body = JSON.stringify({ text: 'one mail' });
 for (let at = 0; at < 2; at++) await fetch('http://127.0.0.1:PORT', { method: 'POST', headers: { 'idempotency-key': 'x' }, body });`,
     prints: /^one mail$/,
+  },
+  {
+    // The README's example. The outbox's block has set this order to `shipped` before.
+    block: "update orders set status = 'paid'",
+    given: '',
+    show: "console.log((await new pg.Pool().query('select status from orders')).rows[0].status);",
+    prints: /^applied\npaid$/,
+    needs: 'postgres',
   },
   // This block has no output to check. The tests of the conformance kit run the same code.
   { block: 'conformanceCases(subject)', given: '', show: '', prints: /^never$/ },

@@ -55,7 +55,8 @@ interface Attempt {
 /**
  * Joins successive watches at any of the endpoints into one stream that has each change once and in order. A new watch
  * resumes after the last complete revision; a partial revision is discarded and requested again. A gap that no node can
- * fill throws a `CompactedError`, and other failures throw another `FencepostError`. Returns when `signal` aborts.
+ * fill throws a `CompactedError`, and other failures throw another `FencepostError`. Closing the client throws a
+ * `ClosedError`. Returns when `signal` aborts.
  */
 export async function* observe(
   ports: ObservePorts,
@@ -126,7 +127,7 @@ function endingOf({ header, update }: DecodedWatchMessage, position: Position, e
   return { type: 'failed', error };
 }
 
-/** Advances `position` and returns the changes of all complete revisions. Returns undefined for an unknown body. */
+/** Advances `position` and returns the changes of all complete revisions. Returns undefined for an unknown update. */
 function advance({ header, update }: DecodedWatchMessage, position: Position): Observation | undefined {
   if (update === undefined || update.type === 'compacted') return undefined;
   position.incarnation = header.incarnation;
@@ -134,8 +135,8 @@ function advance({ header, update }: DecodedWatchMessage, position: Position): O
   const known = position.parts;
   if (update.type === 'events') known.push(...update.events);
   // A revision above the header's continues in the next message.
-  const complete = known.findIndex(({ revision }) => revision > header.revision);
-  position.parts = complete < 0 ? [] : known.splice(complete);
+  const firstIncomplete = known.findIndex(({ revision }) => revision > header.revision);
+  position.parts = firstIncomplete < 0 ? [] : known.splice(firstIncomplete);
   return serializable({ revision: BigInt(header.revision), changes: known.map(domainChange) });
 }
 

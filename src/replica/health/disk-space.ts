@@ -1,9 +1,9 @@
-/** The free-space floor. All members store the same data and fill up together, so the leader considers every voter. */
+/** The minimum of free disk space. All members fill up together, so the leader considers every voter. */
 import { step } from '../../raft/raft.js';
 import { followers } from '../../raft/view.js';
 import { type Context, log } from '../state.js';
 
-/** Whether new acquires must be rejected: the leader is below the floor, or no majority of voters is above it. */
+/** Whether new acquires must be rejected: the leader is below the minimum, or no majority of voters is above it. */
 export function diskIsLow(context: Context): boolean {
   if (ownDiskLow(context)) return true;
   const voters = followers(context.raft).filter((each) => each.voter);

@@ -5,6 +5,7 @@ import { entryCodec } from '../../../src/wire/record/command.js';
 import { hashState } from '../../support/hash-state.js';
 import type { Claim, ClaimResult } from './claims.js';
 import { matches, parsePattern } from './network.js';
+import { traceName } from './replica-text.js';
 import type { ReplicaWorld } from './replica-world.js';
 
 function is(found: string, words: readonly string[]): ClaimResult {
@@ -50,7 +51,7 @@ export const REPLICA_CLAIMS: Readonly<Record<string, Claim<ReplicaWorld>>> = {
     const view = world.node(name).view();
     const types = view
       .entries(view.compactionPoint.index, view.last)
-      .map((entry) => (entry.kind === 'command' ? entryCodec.decode(entry.payload).type : entry.kind));
+      .map((entry) => (entry.kind === 'command' ? traceName(entryCodec.decode(entry.payload)) : entry.kind));
     return { holds: types.some((type) => type === what), found: types.join(' ') };
   },
   /** `count A>B HB 2`: the previous command sent at most this many matching messages. */

@@ -3,6 +3,11 @@ import type { Entry, Message } from '../../../src/raft/types.js';
 import type { CallResult } from '../../../src/replica/types.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
 
+/** The name of a command in the trace language, which calls a ClearCheckpoint `void`. */
+export function traceName({ type }: { readonly type: string }): string {
+  return type === 'clearCheckpoint' ? 'void' : type;
+}
+
 /** Formats an entry as its command type followed by the domains that it names. */
 export function commandText(entry: Entry): string {
   if (entry.kind !== 'command') return '';
@@ -15,8 +20,7 @@ export function commandText(entry: Entry): string {
         : 'domains' in command
           ? command.domains.map((each) => each.domain)
           : [];
-  // The trace language calls a ClearCheckpoint `void`.
-  return [command.type === 'clearCheckpoint' ? 'void' : command.type, ...domains].join('-');
+  return [traceName(command), ...domains].join('-');
 }
 
 /** Whether a message is a heartbeat, its reply or an empty append. These would flood the trace, so it omits them. */

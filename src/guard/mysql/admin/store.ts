@@ -87,6 +87,7 @@ class MysqlStore implements FenceStore {
       literal(domain),
       String(token),
       literal(note),
+      // The issuer stays as it is.
       'null',
       newIncarnation === undefined ? 'null' : literal(newIncarnation),
     ];
@@ -126,7 +127,7 @@ class MysqlStore implements FenceStore {
     return row === undefined ? undefined : Number(row['version']);
   }
 
-  /** Lists missing procedures and views. Only `fencing.sql` is required: a wholly absent later file is not reported. */
+  /** Lists missing procedures and views. An optional file such as `protect.sql` counts only if partly installed. */
   async #missing(): Promise<readonly string[]> {
     const rows = await this.#connection.query(
       `select routine_name as name from information_schema.routines where routine_schema = database()
