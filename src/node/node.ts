@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { AssertionFailed } from '../base/assert.js';
+import { errorMessage } from '../base/error-message.js';
 import { failure } from '../base/errors.js';
 import type { BootId, DirectoryId, Incarnation } from '../base/ids.js';
 import { MAX_TTL_MS } from '../base/limits.js';
@@ -160,7 +161,7 @@ export class Node {
       this.#end(
         error instanceof AssertionFailed
           ? { type: 'defect', error }
-          : { type: 'disk', error: error instanceof Error ? error : new Error(messageOf(error)) },
+          : { type: 'disk', error: error instanceof Error ? error : new Error(errorMessage(error)) },
       );
     }
   }
@@ -201,7 +202,7 @@ export class Node {
     const results = await Promise.allSettled([this.#server.listen(), this.#transport.listen(), this.#monitor.listen()]);
     const [clients] = results;
     if (clients.status === 'fulfilled') this.#clientPort = clients.value;
-    const problems = results.flatMap((result) => (result.status === 'rejected' ? [messageOf(result.reason)] : []));
+    const problems = results.flatMap((result) => (result.status === 'rejected' ? [errorMessage(result.reason)] : []));
     if (problems.length === 0) return;
     await Promise.all([this.#server.close(0), this.#transport.close(), this.#monitor.close()]);
     throw new UsageError('The node cannot listen', problems);
@@ -239,7 +240,7 @@ export class Node {
         this.#end({ type: 'refused', message });
       },
       failed: (error) => {
-        this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(messageOf(error)) });
+        this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(errorMessage(error)) });
       },
       log: (message) => {
         this.#waitingFor = [message];
@@ -349,7 +350,7 @@ export class Node {
             this.#end({ type: 'disk', error: new Error(`${this.#config.dataDir} no longer exists; ${next}`) });
             return;
           }
-          this.#log.warn('the free space of the data directory cannot be read', { error: messageOf(error) });
+          this.#log.warn('the free space of the data directory cannot be read', { error: errorMessage(error) });
         },
       );
     };
@@ -373,7 +374,7 @@ export class Node {
       this.#end({ type: 'stopped' });
     };
     closing().catch((error: unknown) => {
-      this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(messageOf(error)) });
+      this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(errorMessage(error)) });
     });
   }
 }
@@ -384,8 +385,4 @@ function namesOf(nodes: readonly string[]): string {
 
 function hexId(): string {
   return randomBytes(16).toString('hex');
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,4 +1,5 @@
 /** The database port of a data directory. `leveldb/database.ts` implements it on LevelDB. */
+import { errorMessage } from '../base/error-message.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import type { Files } from './files.js';
 import type { KeyRange } from './format/keys.js';
@@ -56,7 +57,7 @@ export function isLevelError(error: unknown): error is Error & { readonly code: 
 
 /** Wraps a LevelDB error with advice. A full or unreadable disk is not damage, so the member need not be replaced. */
 export function wrapLevelError(location: string, error: unknown): DirectoryRefused {
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = errorMessage(error);
   const next = isLevelError(error) && error.code === 'LEVEL_IO_ERROR' ? CHECK_DISK : REPLACE_MEMBER;
   return new DirectoryRefused(location, `LevelDB failed: ${reason}`, next, { cause: error });
 }

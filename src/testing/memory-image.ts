@@ -8,6 +8,7 @@ import {
   ZERO_DIGEST,
   type Digest,
 } from '../base/digest.js';
+import { errorMessage } from '../base/error-message.js';
 import { ZERO_REVISION } from '../base/revision.js';
 import type { RecordKey, StateRecord, StateSummary } from '../lease/types.js';
 import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../raft/types.js';
@@ -108,7 +109,7 @@ export function replayBatch(image: MemoryImage, { batch, count, sum }: WrittenBa
   try {
     applyBatch(image, batch);
   } catch (error) {
-    image.damage ??= error instanceof Error ? error.message : String(error);
+    image.damage ??= errorMessage(error);
   }
   image.table.count = count;
   image.table.sum = sum;

@@ -1,11 +1,12 @@
 /** The client side of the `Form` RPC, which bootstrap uses. Each call has its own short-lived connection. */
 import * as grpc from '@grpc/grpc-js';
+import { errorMessage } from '../base/error-message.js';
 import { handshakeProblemIn } from '../base/handshake.js';
 import type { NodeId } from '../base/ids.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
 import { decodeFormResponse, encodeFormRequest } from '../wire/peer/hello.js';
-import { asBuffer, identity, messageOf, PATHS } from './channel.js';
+import { asBuffer, identity, PATHS } from './channel.js';
 import { Connection } from './connection.js';
 import type { PeerTls } from './peer-tls.js';
 
@@ -69,7 +70,7 @@ export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number
           try {
             resolve(decodeFormResponse(bytes ?? Buffer.alloc(0)));
           } catch (corrupt) {
-            reject(new FormCallError(peer, 'refused', `its response cannot be decoded: ${messageOf(corrupt)}`));
+            reject(new FormCallError(peer, 'refused', `its response cannot be decoded: ${errorMessage(corrupt)}`));
           }
         }
       },

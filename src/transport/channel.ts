@@ -4,6 +4,7 @@
  */
 import type * as grpc from '@grpc/grpc-js';
 import { AssertionFailed } from '../base/assert.js';
+import { errorMessage } from '../base/error-message.js';
 
 /** The maximum size of a frame in either direction. Batches are far smaller. */
 export const MAX_FRAME_BYTES = 4 * 1024 * 1024;
@@ -88,10 +89,5 @@ export function peerErrorMessage(error: unknown): string {
       throw error;
     });
   }
-  return messageOf(error);
-}
-
-/** Returns the message of any thrown value. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return errorMessage(error);
 }

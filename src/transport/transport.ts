@@ -7,6 +7,7 @@
  */
 import { assert } from '../base/assert.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
+import { errorMessage } from '../base/error-message.js';
 import { failure } from '../base/errors.js';
 import type { NodeId } from '../base/ids.js';
 import type { Member, MemberAddress, Message } from '../raft/types.js';
@@ -14,7 +15,7 @@ import type { PeerEffect, PeerPort, SnapshotReader } from '../replica/ports.js';
 import type { Event, FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
 import { parsePeerAddress } from './address.js';
 import { type FormCall, ask, FormCallError, identityOf, identityRequest } from './bootstrap.js';
-import { type Log, messageOf } from './channel.js';
+import type { Log } from './channel.js';
 import { ForwardedStream } from './forwarded-stream.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import { isReply, MessageStream } from './message-stream.js';
@@ -287,7 +288,7 @@ class GrpcTransport implements Transport {
         report(identityOf(response));
       },
       (error: unknown) => {
-        report({ type: 'failed', reason: error instanceof FormCallError ? error.detail : messageOf(error) });
+        report({ type: 'failed', reason: error instanceof FormCallError ? error.detail : errorMessage(error) });
       },
     );
   }

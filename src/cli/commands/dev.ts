@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { errorMessage } from '../../base/error-message.js';
 import { loadConfig } from '../../node/config/load.js';
 import { UsageError } from '../../node/usage-error.js';
 import type { CommandSpec } from '../command.js';
@@ -78,7 +79,7 @@ async function loadNodes(directory: string): Promise<LocalNode[]> {
     names = (await readdir(directory)).filter((name) => name.endsWith('.json')).sort();
     if (names.length === 0) problems.push(`${directory} has no .json file`);
   } catch (error) {
-    problems.push(`${directory} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    problems.push(`${directory} cannot be read: ${errorMessage(error)}`);
   }
   const nodes = names.flatMap((name): LocalNode[] => {
     const file = join(directory, name);

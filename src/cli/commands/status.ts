@@ -1,4 +1,5 @@
 import type { GetStatusAnswer, GetStatusCall, MemberView } from '../../base/api.js';
+import { errorMessage } from '../../base/error-message.js';
 import { HANDSHAKE_FAILED } from '../../base/handshake.js';
 import type { NodeId } from '../../base/ids.js';
 import type { CallResponse, Cluster } from '../cluster.js';
@@ -47,7 +48,7 @@ export async function queryStatus(cluster: Cluster, endpoint: string): Promise<N
   try {
     return { endpoint, answered: await cluster.ask(endpoint, { type: 'getStatus' }) };
   } catch (error) {
-    const text = error instanceof Error ? error.message : String(error);
+    const text = errorMessage(error);
     // Strip the endpoint from the message, since it is printed separately.
     return { endpoint, error: text.startsWith(`${endpoint}: `) ? text.slice(endpoint.length + 2) : text };
   }

@@ -1,5 +1,6 @@
 /** The client side of the Pipeline RPC. */
 import type { Client, ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
+import { errorMessage } from '../../base/error-message.js';
 import { readResults } from '../../wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import { PIPELINE_METHOD, RequestBatch } from '../../wire/public/pipeline.js';
@@ -144,7 +145,7 @@ export class PipelineStream {
     try {
       read = readResults(bytes);
     } catch (error) {
-      const why = `the response cannot be decoded: ${error instanceof Error ? error.message : String(error)}`;
+      const why = `the response cannot be decoded: ${errorMessage(error)}`;
       this.abort({ type: 'unexpected', why });
       return;
     }

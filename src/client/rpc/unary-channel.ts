@@ -1,6 +1,7 @@
 /** A {@link Channel} that makes one unary gRPC call for each send. */
 import { Metadata, type ServiceError, status, type StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
+import { errorMessage } from '../../base/error-message.js';
 import { HANDSHAKE_FAILED, handshakeProblemIn } from '../../base/handshake.js';
 import { METHOD_OF, encodeCall } from '../../wire/public/methods.js';
 import { failureFromTrailers } from '../../wire/public/status.js';
@@ -81,7 +82,7 @@ function decodeReply(type: keyof typeof METHOD_OF, bytes: Buffer | undefined): R
   } catch (error) {
     return {
       type: 'unexpected',
-      why: `the response cannot be decoded: ${error instanceof Error ? error.message : String(error)}`,
+      why: `the response cannot be decoded: ${errorMessage(error)}`,
     };
   }
 }

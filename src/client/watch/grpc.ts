@@ -1,5 +1,6 @@
 /** The gRPC implementation of {@link OpenWatch}: one connection with one stream. */
 import type { ChannelOptions, ServiceError } from '@grpc/grpc-js';
+import { errorMessage } from '../../base/error-message.js';
 import type { WatchCall } from '../../base/watch.js';
 import { WATCH_METHOD } from '../../wire/public/watch.js';
 import { onAbort } from '../abort.js';
@@ -96,7 +97,7 @@ function watchOver(
     try {
       return responseDeserialize(bytes);
     } catch (error) {
-      return { why: `a watch message cannot be decoded: ${error instanceof Error ? error.message : String(error)}` };
+      return { why: `a watch message cannot be decoded: ${errorMessage(error)}` };
     }
   }
 }

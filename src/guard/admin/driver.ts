@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { codeOf, ResourceError, errorMessage } from './resource-error.js';
+import { codeOf, ResourceError, driverMessage } from './resource-error.js';
 
 /**
  * Loads a database driver as a program in `folder` would resolve it. Fencepost does not depend on any driver, so each
@@ -41,7 +41,7 @@ export function loadOneOf<Name extends string>(
 
 /** Returns the error for a driver that is installed but does not work. */
 export function unusableDriverError(name: string, cause: unknown): ResourceError {
-  return new ResourceError('NO_DRIVER', `the package ${name} cannot be used: ${errorMessage(cause)}; reinstall it`, {
+  return new ResourceError('NO_DRIVER', `the package ${name} cannot be used: ${driverMessage(cause)}; reinstall it`, {
     cause,
   });
 }

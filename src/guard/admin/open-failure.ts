@@ -2,7 +2,7 @@
  * Keeps passwords out of the error for a resource that cannot be opened. If the address has a typo, a driver may parse
  * part of the password as the user, host or database. Errors from the driver and the server then quote that part.
  */
-import { codeOf, ResourceError, errorMessage } from './resource-error.js';
+import { codeOf, ResourceError, driverMessage } from './resource-error.js';
 
 const NAME = String.raw`(?:[\p{L}\p{N}_.$+-]|%(?!3[ABDabd])\p{AHex}{2})*`;
 const USER = `${NAME}(?:@${NAME})?(?::[^/?#]*)?@`;
@@ -24,7 +24,7 @@ export function openFailure(address: string, error: unknown): ResourceError {
   if (known !== undefined && (quotable || known.code === 'NO_DRIVER')) return known;
   const code = codeOf(known?.cause ?? error);
   const message = quotable
-    ? `--at cannot be used: ${errorMessage(error)}`
+    ? `--at cannot be used: ${driverMessage(error)}`
     : `--at cannot be opened${code === '' ? '' : ` (${code})`}. The details are hidden, because the address is ` +
       `ambiguous and they may show its password; ${ADDRESS_HINT}`;
   return new ResourceError(known?.code ?? 'NO_CONNECTION', message);

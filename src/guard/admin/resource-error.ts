@@ -1,3 +1,4 @@
+import { errorMessage } from '../../base/error-message.js';
 import type { Outcome } from '../../base/errors.js';
 
 /**
@@ -26,10 +27,10 @@ export class ResourceError extends Error {
   }
 }
 
-/** Returns the message of any thrown value. Some network errors have a message only in their inner errors. */
-export function errorMessage(error: unknown): string {
-  if (error instanceof AggregateError && error.message === '') return error.errors.map(errorMessage).join('; ');
-  return error instanceof Error ? error.message : String(error);
+/** Returns the message of a driver's error. Some network errors have a message only in their inner errors. */
+export function driverMessage(error: unknown): string {
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(driverMessage).join('; ');
+  return errorMessage(error);
 }
 
 /** Returns the `code` of a driver or system error, or an empty string if it has none. */

@@ -5,6 +5,7 @@
  *
  * @packageDocumentation
  */
+import { errorMessage } from '../../base/error-message.js';
 import * as identity from './identity.js';
 import * as interrupted from './interrupted.js';
 import * as order from './order.js';
@@ -106,7 +107,7 @@ export function conformanceCases(subject: GuardSubject, options: ConformanceOpti
         try {
           await withTimeout(limitMs, RUNS[name](store, { rounds, seed }));
         } catch (error) {
-          throw new Error(`${title}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+          throw new Error(`${title}: ${errorMessage(error)}`, { cause: error });
         } finally {
           await store.close();
         }
@@ -133,7 +134,7 @@ export async function checkConformance(
       await run();
       results.push({ name, status: 'passed', reason: undefined });
     } catch (error) {
-      results.push({ name, status: 'failed', reason: error instanceof Error ? error.message : String(error) });
+      results.push({ name, status: 'failed', reason: errorMessage(error) });
     }
   }
   return results;

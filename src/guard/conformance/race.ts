@@ -1,4 +1,5 @@
 /** The case in which two holders of one domain race for many rounds, with seeded random pauses. */
+import { errorMessage } from '../../base/error-message.js';
 import { createRandom, nextInt, type Random } from '../../base/random.js';
 import type { Outcome } from '../core/types.js';
 import { Actor, assertApplied, check, ITEM, leaseOf, retryUntilSettled, show, sleep } from './check.js';
@@ -15,7 +16,7 @@ export async function race(store: GuardedStore, rounds: number, seed: number): P
       // Each holder has its own random stream. With a shared one, scheduling would decide which holder gets a pause.
       await raceOnce(actor, 2 * round + 1, createRandom(nextInt(random, 0, 2 ** 32 - 1)), random);
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
+      const message = errorMessage(error);
       throw new Error(`round ${round} of ${rounds}, seed ${seed}: ${message}`, { cause: error });
     }
   }

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { loadDriver, unusableDriverError } from '../admin/driver.js';
 import { fault, note } from '../admin/findings.js';
-import { codeOf, ResourceError, errorMessage } from '../admin/resource-error.js';
+import { codeOf, ResourceError, driverMessage } from '../admin/resource-error.js';
 import type {
   Diagnosis,
   FenceStore,
@@ -90,7 +90,7 @@ function open(file: string, { folder, timeoutMs }: OpenOptions): FenceStore {
 
 function failure(code: 'NO_CONNECTION' | 'REFUSED', file: string, cause: unknown): ResourceError {
   const what = code === 'NO_CONNECTION' ? 'cannot be opened' : 'refused';
-  return new ResourceError(code, `${file} ${what}: ${errorMessage(cause)}`, { cause });
+  return new ResourceError(code, `${file} ${what}: ${driverMessage(cause)}`, { cause });
 }
 
 class SqliteStore implements FenceStore {
@@ -205,7 +205,7 @@ class SqliteStore implements FenceStore {
       const rows = this.#db.prepare("pragma integrity_check('fencepost_fence')").all();
       return rows.map((row) => String(Object.values(row as object)[0])).filter((text) => text !== 'ok');
     } catch (error) {
-      if (codeOf(error).startsWith('SQLITE_CORRUPT')) return [errorMessage(error)];
+      if (codeOf(error).startsWith('SQLITE_CORRUPT')) return [driverMessage(error)];
       throw error;
     }
   }

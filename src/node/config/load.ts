@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isLoopback, parseAddress } from '../../base/address.js';
+import { errorMessage } from '../../base/error-message.js';
 import { repeatedPrefixes } from '../../base/shared-limits.js';
 import { UsageError } from '../usage-error.js';
 import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName, parseSetting } from './fields.js';
@@ -51,7 +52,7 @@ function readFile(path: string | undefined, given: RawValues, problems: string[]
     content = JSON.parse(readFileSync(path, 'utf8'));
   } catch (error) {
     const problem = error instanceof SyntaxError ? 'is not JSON' : 'cannot be read';
-    problems.push(`${path} ${problem}: ${error instanceof Error ? error.message : String(error)}`);
+    problems.push(`${path} ${problem}: ${errorMessage(error)}`);
     return false;
   }
   if (typeof content !== 'object' || content === null || Array.isArray(content)) {

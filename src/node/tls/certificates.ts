@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { errorMessage } from '../../base/error-message.js';
 import type { NodeId } from '../../base/ids.js';
-import { messageOf } from '../../transport/channel.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
 import { checkMaterial, type FileContents, type TlsMaterial, type PortFiles } from './material.js';
@@ -119,7 +119,7 @@ function readNow({ name, path }: FileSetting): FileContents {
   try {
     return { name, text: readFileSync(path, 'utf8') };
   } catch (error) {
-    return { name, error: messageOf(error) };
+    return { name, error: errorMessage(error) };
   }
 }
 
@@ -128,6 +128,6 @@ async function read({ name, path }: FileSetting): Promise<FileContents> {
   try {
     return { name, text: await readFile(path, 'utf8') };
   } catch (error) {
-    return { name, error: messageOf(error) };
+    return { name, error: errorMessage(error) };
   }
 }

@@ -1,8 +1,8 @@
 /** Validates the certificate, key and CAs of one port. The same rules apply at startup and at a reload. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { errorMessage } from '../../base/error-message.js';
 import { type NodeId, nodeUri } from '../../base/ids.js';
-import { messageOf } from '../../transport/channel.js';
 import { nodesNamed } from '../../transport/peer-tls.js';
 
 /** The result of reading a file. `name` is the setting and the path, for use in messages. */
@@ -53,7 +53,7 @@ export function checkMaterial(
   try {
     return { options, context: createSecureContext(options), own, intermediates, authorities };
   } catch (error) {
-    return { problems: [`${files.cert.name} was rejected by OpenSSL: ${messageOf(error)}`] };
+    return { problems: [`${files.cert.name} was rejected by OpenSSL: ${errorMessage(error)}`] };
   }
 }
 
@@ -73,7 +73,7 @@ function certificatesIn(file: FileContents, problems: string[]): X509Certificate
     else if (blocks.length === 0) problems.push(`${file.name} contains no certificate in PEM format`);
     else return blocks.map(([block]) => new X509Certificate(block));
   } catch (error) {
-    problems.push(`${file.name} contains a damaged certificate: ${messageOf(error)}`);
+    problems.push(`${file.name} contains a damaged certificate: ${errorMessage(error)}`);
   }
   return [];
 }

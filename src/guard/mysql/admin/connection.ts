@@ -1,5 +1,5 @@
 import { loadDriver, unusableDriverError } from '../../admin/driver.js';
-import { codeOf, ResourceError, errorMessage } from '../../admin/resource-error.js';
+import { codeOf, ResourceError, driverMessage } from '../../admin/resource-error.js';
 import type { OpenOptions } from '../../admin/store.js';
 import { errnoOf } from '../transaction.js';
 
@@ -56,7 +56,7 @@ export class MysqlConnection {
     try {
       await this.#client.connect();
     } catch (error) {
-      const message = `${this.displayAddress} cannot be reached: ${errorMessage(error) || codeOf(error)}`;
+      const message = `${this.displayAddress} cannot be reached: ${driverMessage(error) || codeOf(error)}`;
       throw new ResourceError('NO_CONNECTION', message, { cause: error });
     }
     try {
@@ -82,7 +82,7 @@ export class MysqlConnection {
       return (Array.isArray(first) ? first : given) as readonly Row[];
     } catch (error) {
       const advice = ADVICE[errnoOf(error) ?? 0] ?? '';
-      throw new ResourceError('REFUSED', `${this.displayAddress} refused: ${errorMessage(error)}${advice}`, {
+      throw new ResourceError('REFUSED', `${this.displayAddress} refused: ${driverMessage(error)}${advice}`, {
         // An error from the server means that the statement failed. Without a response, the outcome is unknown.
         outcome: error instanceof Error && 'sqlState' in error ? 'not-done' : 'unknown',
         cause: error,

@@ -1,4 +1,4 @@
-import { codeOf, ResourceError, errorMessage } from '../../admin/resource-error.js';
+import { codeOf, ResourceError, driverMessage } from '../../admin/resource-error.js';
 
 /** A row, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
@@ -29,7 +29,7 @@ export class PostgresConnection {
     try {
       await this.#client.connect();
     } catch (error) {
-      const message = `${this.displayAddress} cannot be reached: ${errorMessage(error) || codeOf(error)}`;
+      const message = `${this.displayAddress} cannot be reached: ${driverMessage(error) || codeOf(error)}`;
       throw new ResourceError('NO_CONNECTION', message, { cause: error });
     }
     try {
@@ -52,7 +52,7 @@ export class PostgresConnection {
     } catch (error) {
       throw new ResourceError(
         'REFUSED',
-        `${this.displayAddress} refused: ${errorMessage(error)}${ADVICE[codeOf(error)] ?? ''}`,
+        `${this.displayAddress} refused: ${driverMessage(error)}${ADVICE[codeOf(error)] ?? ''}`,
         {
           cause: error,
         },
@@ -80,7 +80,7 @@ export class PostgresConnection {
     try {
       await this.query('commit');
     } catch (error) {
-      throw new ResourceError('REFUSED', `${errorMessage(error)}; check whether the change was committed`, {
+      throw new ResourceError('REFUSED', `${driverMessage(error)}; check whether the change was committed`, {
         outcome: 'unknown',
         cause: error,
       });

@@ -1,6 +1,6 @@
 import type { Outcome } from '../../../base/errors.js';
 import { loadOneOf, unusableDriverError } from '../../admin/driver.js';
-import { ResourceError, errorMessage } from '../../admin/resource-error.js';
+import { ResourceError, driverMessage } from '../../admin/resource-error.js';
 import type { OpenOptions } from '../../admin/store.js';
 import { withTimeout } from '../../core/timeout.js';
 
@@ -33,7 +33,7 @@ export class RedisConnection {
     try {
       await this.#withTimeout(this.#driver.connect());
     } catch (error) {
-      const message = errorMessage(error);
+      const message = driverMessage(error);
       this.close();
       // The driver authenticates while it connects, so the error may be a reply of the server.
       if (isReply(message)) throw this.#replyError(message, error);
@@ -68,7 +68,7 @@ export class RedisConnection {
     try {
       return await this.#withTimeout(this.#driver.send(command, args));
     } catch (error) {
-      const message = errorMessage(error);
+      const message = driverMessage(error);
       if (isReply(message)) throw this.#replyError(message, error);
       const advice = lost === 'unknown' ? '; check whether the change was applied' : '';
       const text = `${this.displayAddress} did not respond: ${message}${advice}`;
