@@ -1,9 +1,9 @@
 /** Parsing and validation of a command's arguments. */
+import { distance } from 'fastest-levenshtein';
 import { domainProblem, leasedDomainProblem } from '../base/domain.js';
 import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } from '../base/ids.js';
 import { MAX_NOTE_BYTES } from '../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
-import { editDistance } from '../base/spelling.js';
 import { UsageError } from '../node/usage-error.js';
 
 /** The arguments after the command's name. */
@@ -186,7 +186,7 @@ export class Input {
   /** Suggests a flag that is at most two edits away, or that only adds the unit, as `--ttl-ms` does to `--ttl`. */
   #suggestion(word: string): string {
     const typed = word.replace(/^-+/, '').split('=')[0] ?? '';
-    const near = Object.keys(this.#options).find((flag) => editDistance(typed, flag) <= 2 || flag === `${typed}-ms`);
+    const near = Object.keys(this.#options).find((flag) => distance(typed, flag) <= 2 || flag === `${typed}-ms`);
     return near === undefined ? '' : `; did you mean --${near}?`;
   }
 

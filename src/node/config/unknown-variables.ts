@@ -1,5 +1,5 @@
 /** Finds `FENCEPOST_*` variables that a node ignores. A misspelt one can silently leave TLS or authentication off. */
-import { editDistance } from '../../base/spelling.js';
+import { distance } from 'fastest-levenshtein';
 import { environmentName, FIELD_NAMES } from './fields.js';
 import type { NodeConfig } from './types.js';
 
@@ -34,5 +34,5 @@ export function unknownVariables(
 }
 
 function nearest(name: string): string {
-  return SETTINGS.reduce((best, each) => (editDistance(name, each) < editDistance(name, best) ? each : best));
+  return SETTINGS.reduce((best, each) => (distance(name, each) < distance(name, best) ? each : best));
 }
