@@ -7,8 +7,9 @@
  */
 import { serializable } from '../base/json.js';
 import { encodeUtf8 } from '../base/utf8.js';
-import { admitAll, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
 import { Mutex } from './core/mutex.js';
+import { openTenure } from './core/tenure.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
 
@@ -157,13 +158,7 @@ export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptio
 
   return {
     run,
-    async open(lease) {
-      const opened = copyLease(lease);
-      const { domain, token } = opened;
-      const raised = await run(opened, () => undefined);
-      if (raised.status !== 'applied') return raised;
-      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
-    },
+    open: (lease) => openTenure<Tenure<K, V>['run']>(lease, (opened) => (work) => run(opened, work)),
     fence: (domain) => mutex.run(() => read(domain)),
     allowIssuer: (domain, cluster) =>
       mutex.run(async () => {

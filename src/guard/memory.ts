@@ -11,8 +11,9 @@
  * @packageDocumentation
  */
 import { serializable } from '../base/json.js';
-import { admitAll, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
 import { Mutex } from './core/mutex.js';
+import { openTenure } from './core/tenure.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
 
@@ -142,13 +143,7 @@ export function memoryFence<R extends object>(resource: R, options: WorkTimeOpti
 
   return {
     run,
-    async open(lease) {
-      const opened = copyLease(lease);
-      const { domain, token } = opened;
-      const raised = await run(opened, () => undefined);
-      if (raised.status !== 'applied') return raised;
-      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
-    },
+    open: (lease) => openTenure<MemoryTenure<R>['run']>(lease, (opened) => (work) => run(opened, work)),
     fence: (domain) => domainStates.get(domain)?.fence,
     allowIssuer(domain, cluster) {
       const state = domainStates.get(domain);

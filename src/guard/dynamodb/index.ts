@@ -14,9 +14,9 @@
  * @packageDocumentation
  */
 import { randomUUID } from 'node:crypto';
-import { serializable } from '../../base/json.js';
-import { admitAll, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
 import { type Attempt, withRetries } from '../core/retry.js';
+import { openTenure } from '../core/tenure.js';
 import type { FencedLease, Outcome } from '../core/types.js';
 import {
   type DynamoClient,
@@ -185,13 +185,7 @@ export function dynamoFence<W extends DynamoWrite>(
 
   return {
     run,
-    async open(lease) {
-      const opened = copyLease(lease);
-      const { domain, token } = opened;
-      const raised = await run(opened, () => undefined);
-      if (raised.status !== 'applied') return raised;
-      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
-    },
+    open: (lease) => openTenure<DynamoTenure<W>['run']>(lease, (opened) => (work) => run(opened, work)),
     fence: read,
     async allowIssuer(domain, cluster) {
       const outcome = await withRetries(async (): Promise<Attempt<boolean>> => {

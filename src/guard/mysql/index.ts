@@ -17,8 +17,9 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { admit, checkLease, copyLease, type Fence, issuerOf, leasesOf } from '../core/fence.js';
+import { admit, checkLease, type Fence, issuerOf, leasesOf } from '../core/fence.js';
 import { type Attempt, withRetries } from '../core/retry.js';
+import { openTenure } from '../core/tenure.js';
 import { withTimeout } from '../core/timeout.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import {
@@ -146,13 +147,7 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
 
   return {
     run,
-    async open(lease) {
-      const opened = copyLease(lease);
-      const { domain, token } = opened;
-      const raised = await run(opened, () => undefined);
-      if (raised.status !== 'applied') return raised;
-      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
-    },
+    open: (lease) => openTenure<MysqlTenure['run']>(lease, (opened) => (work) => run(opened, work)),
     async fence(domain) {
       const [row] = await rowsOf(pool, `call fencing_show(${literal(domain)})`);
       if (row === undefined) return undefined;

@@ -16,8 +16,9 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { checkLease, copyLease, type Fence, issuerOf, leasesOf } from '../core/fence.js';
+import { checkLease, type Fence, issuerOf, leasesOf } from '../core/fence.js';
 import { type Attempt, withRetries } from '../core/retry.js';
+import { openTenure } from '../core/tenure.js';
 import { withTimeout } from '../core/timeout.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import {
@@ -145,13 +146,7 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
 
   return {
     run,
-    async open(lease) {
-      const opened = copyLease(lease);
-      const { domain, token } = opened;
-      const raised = await run(opened, () => undefined);
-      if (raised.status !== 'applied') return raised;
-      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
-    },
+    open: (lease) => openTenure<PostgresTenure['run']>(lease, (opened) => (work) => run(opened, work)),
     async fence(domain) {
       const sql =
         'select s.token::text as token, s.issuer, s.incarnation from fencing.show($1) s where s.token is not null';

@@ -16,6 +16,7 @@
  */
 import { serializable } from '../../base/json.js';
 import { admit, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { withTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, Rejected, Stale } from '../core/types.js';
 import { evaluatorOf, type RedisArgument, type RedisClient, type Script } from './client.js';
 import {
@@ -192,11 +193,8 @@ export function redisFence(client: RedisClient): RedisFence {
     run: run as RedisFence['run'],
     async open(lease) {
       const opened = copyLease(lease);
-      const { domain, token } = opened;
-      const raised = await run(opened, []);
-      if (raised.status !== 'applied') return raised;
       const runOpened = (work: readonly RedisCommand[] | ScriptCall) => run(opened, work);
-      return { ...raised, value: serializable({ domain, token, run: runOpened as RedisTenure['run'] }) };
+      return withTenure(await runOpened([]), opened, runOpened as RedisTenure['run']);
     },
     async fence(domain) {
       const [, , stored] = (await runScript([domain], READ, [], [])) as [string, unknown, readonly unknown[]];

@@ -16,9 +16,9 @@
  *
  * @packageDocumentation
  */
-import { serializable } from '../../base/json.js';
-import { admit, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { admit, checkLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
 import { type Attempt, withRetries } from '../core/retry.js';
+import { openTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
 import { Bucket, type NextManifest, type S3Client, type Version } from './bucket.js';
 import { type FencedObjects, LostObject, Objects } from './objects.js';
@@ -177,13 +177,7 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
 
   return {
     run,
-    async open(lease) {
-      const opened = copyLease(lease);
-      const { domain, token } = opened;
-      const raised = await run(opened, () => undefined);
-      if (raised.status !== 'applied') return raised;
-      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
-    },
+    open: (lease) => openTenure<S3Tenure['run']>(lease, (opened) => (work) => run(opened, work)),
     async read(domain, objectName) {
       let key: string | undefined;
       for (let reads = 0; reads < MAX_READS; reads++) {

@@ -11,8 +11,8 @@
  *
  * @packageDocumentation
  */
-import { serializable } from '../../base/json.js';
 import { admitAll, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { withTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
 import { FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
 
@@ -163,10 +163,8 @@ export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
     run,
     open(lease) {
       const raised = run(lease, () => undefined);
-      if (raised.status !== 'applied') return raised;
       const opened = copyLease(lease);
-      const { domain, token } = opened;
-      return { ...raised, value: serializable({ domain, token, run: (work) => run(opened, work) }) };
+      return withTenure(raised, opened, <T>(work: SqliteWork<D, T>) => run(opened, work));
     },
     fence: read,
     allowIssuer: (domain, cluster) => Number(update.run(issuerOf(cluster), domain).changes) > 0,

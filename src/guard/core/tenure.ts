@@ -1,0 +1,32 @@
+/** The part of `open` that all guards with one fence per domain share. */
+import { serializable } from '../../base/json.js';
+import { copyLease } from './fence.js';
+import type { Applied, FencedLease, Outcome } from './types.js';
+
+/** The outcome of `open`: a tenure whose `run` is `R`, or any outcome of `O` other than `applied`. */
+type Opened<R, O> =
+  Applied<{ readonly domain: string; readonly token: bigint; readonly run: R }> | Exclude<O, Applied<unknown>>;
+
+/**
+ * Raises the fence by running empty work, and returns the tenure. `bind` returns the guard's `run` for one lease. It
+ * gets a copy of `lease`, because the caller's object may change during the tenure.
+ */
+export async function openTenure<R extends (work: () => undefined) => Promise<Outcome<unknown>>>(
+  lease: FencedLease,
+  bind: (opened: FencedLease) => R,
+): Promise<Opened<R, Awaited<ReturnType<R>>>> {
+  const opened = copyLease(lease);
+  const run = bind(opened);
+  return withTenure((await run(() => undefined)) as Awaited<ReturnType<R>>, opened, run);
+}
+
+/** Makes a tenure the value of `raised` if that outcome is `applied`. Returns any other outcome unchanged. */
+export function withTenure<R, O extends Outcome<unknown>>(
+  raised: O,
+  { domain, token }: FencedLease,
+  run: R,
+): Opened<R, O> {
+  if (raised.status !== 'applied') return raised as Exclude<O, Applied<unknown>>;
+  const applied: Applied<unknown> = raised;
+  return { ...applied, value: serializable({ domain, token, run }) };
+}
