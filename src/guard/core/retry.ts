@@ -18,3 +18,18 @@ export async function withRetries<T>(attempt: () => Promise<Attempt<T>>): Promis
     await sleep(Math.random() * BASE_BACKOFF_MS * 2 ** (attempts - 1));
   }
 }
+
+/** Like {@link withRetries}, for an operation that reports contention by throwing. Other errors are rethrown. */
+export function retryOnError<T>(
+  isRetryable: (error: unknown) => boolean,
+  operation: () => Promise<Outcome<T>>,
+): Promise<Outcome<T>> {
+  return withRetries(async (): Promise<Attempt<T>> => {
+    try {
+      return await operation();
+    } catch (cause) {
+      if (isRetryable(cause)) return { status: 'again', cause, last: false };
+      throw cause;
+    }
+  });
+}

@@ -16,11 +16,17 @@
  *
  * @packageDocumentation
  */
-import { serializable } from '../../base/json.js';
 import { admit, checkLease, type Fence, issuerOf, leasesOf } from '../core/fence.js';
 import { type Attempt, withRetries } from '../core/retry.js';
+import {
+  checkOptions,
+  DEFAULT_LIMIT_MS,
+  NoRowMatchedError,
+  runWork,
+  storedFence,
+  WorkTimeoutError,
+} from '../core/sql.js';
 import { openTenure } from '../core/tenure.js';
-import { withTimeout } from '../core/timeout.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   DOES_NOT_EXIST,
@@ -28,7 +34,6 @@ import {
   isTimeout,
   literal,
   isRetryable,
-  NoRowMatchedError,
   type MysqlPool,
   type MysqlWork,
   rowsOf,
@@ -120,10 +125,7 @@ export interface MysqlFence {
   reset(lease: FencedLease, note: string): Promise<void>;
 }
 
-const DEFAULT_LIMIT_MS = 3_000;
 const MIN_LIMIT_MS = 2_000;
-const MAX_LIMIT_MS = 3_600_000;
-const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
 
 /**
  * Creates a guard for the pool's database, with one fence per domain. Apply `fencing.sql` to the database first.
@@ -131,13 +133,7 @@ const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
  */
 export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): MysqlFence {
   const { limitMs = DEFAULT_LIMIT_MS, isolation = 'repeatable read' } = options;
-  const problems: string[] = [];
-  if (!Number.isInteger(limitMs) || limitMs < MIN_LIMIT_MS || limitMs > MAX_LIMIT_MS) {
-    problems.push(`limitMs must be an integer from ${MIN_LIMIT_MS} to ${MAX_LIMIT_MS}, not ${limitMs}`);
-  }
-  if (!ISOLATIONS.includes(isolation))
-    problems.push(`isolation must be one of ${ISOLATIONS.join(', ')}, not ${isolation}`);
-  if (problems.length > 0) throw new TypeError(problems.join('; '));
+  checkOptions(limitMs, isolation, MIN_LIMIT_MS);
 
   const run = async <T>(given: FencedLease | readonly FencedLease[], work: MysqlWork<T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
@@ -151,12 +147,7 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
     async fence(domain) {
       const [row] = await rowsOf(pool, `call fencing_show(${literal(domain)})`);
       if (row === undefined) return undefined;
-      const [issuer, incarnation] = [decodeHex(row['issuer']), decodeHex(row['incarnation'])];
-      return serializable({
-        token: BigInt(row['token'] as string),
-        ...(issuer === null ? {} : { issuer }),
-        ...(incarnation === null ? {} : { incarnation }),
-      });
+      return storedFence(row['token'] as string, decodeHex(row['issuer']), decodeHex(row['incarnation']));
     },
     async allowIssuer(domain, cluster, note) {
       const values = [domain, issuerOf(cluster), note].map(literal).join(', ');
@@ -221,11 +212,7 @@ async function runAttempt<T>(
       return rejectionOutcome(entered, leases);
     }
     const workMs = Number(entered.work_ms);
-    const call = async (): Promise<T> => work(handle.tx);
-    const value = await withTimeout(call(), workMs, () => {
-      const message = `the guarded work did not finish within ${workMs} ms (limitMs is ${limitMs}): nothing was written`;
-      return new WorkTimeoutError(message);
-    }).finally(() => {
+    const value = await runWork(() => work(handle.tx), workMs, limitMs).finally(() => {
       handle.close();
     });
     if (handle.failure !== undefined) throw handle.failure;
@@ -280,5 +267,3 @@ function rejectionOutcome(
   if (status === 'jump') return { status: 'rejected', reason: 'jump', message };
   throw new Error(`fencing_enter rejected the lease of ${lease.domain} (${status}), although its fence allows it`);
 }
-
-class WorkTimeoutError extends Error {}

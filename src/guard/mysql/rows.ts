@@ -1,7 +1,7 @@
 /** The MariaDB guard that stores the fence in the guarded row. */
 import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
-import { type Attempt, withRetries } from '../core/retry.js';
+import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
 import type { FencedLease, Outcome } from '../core/types.js';
 import { literal, isRetryable, type MysqlPool, type Row, rowsOf, decodeHex } from './transaction.js';
@@ -95,16 +95,11 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
       `fence_writes = fence_writes + 1 where ${where === undefined ? '' : `(${where}) and `}${key} = ? ` +
       `and fence_token between 0 and ${token} and (fence_token = 0 or ${token} - fence_token <= ${MAX_JUMP}) ` +
       `and (fence_issuer is null or fence_issuer = ${issuer})`;
-    return withRetries(async (): Promise<Attempt<undefined>> => {
-      try {
-        const [given] = await pool.query({ sql }, [...values, id]);
-        const { affectedRows } = given as { readonly affectedRows: number };
-        if (affectedRows !== 0) return { status: 'applied', value: undefined, earlierIncarnation: undefined };
-        return await explainNoMatch({ domain, token, cluster, incarnation }, id);
-      } catch (cause) {
-        if (isRetryable(cause)) return { status: 'again', cause, last: false };
-        throw cause;
-      }
+    return retryOnError(isRetryable, async (): Promise<Outcome<undefined>> => {
+      const [given] = await pool.query({ sql }, [...values, id]);
+      const { affectedRows } = given as { readonly affectedRows: number };
+      if (affectedRows !== 0) return { status: 'applied', value: undefined, earlierIncarnation: undefined };
+      return explainNoMatch({ domain, token, cluster, incarnation }, id);
     });
   };
 

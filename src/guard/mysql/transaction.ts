@@ -1,4 +1,5 @@
 /** The driver interface of the MariaDB guards, the transaction handle passed to work, and error classification. */
+import { NoRowMatchedError } from '../core/sql.js';
 
 /** A statement with driver options that override the pool's. */
 export interface MysqlStatement {
@@ -95,9 +96,6 @@ const ENDS_TRANSACTION = new RegExp(
 
 /** Matches the three counts in an update's info string (matched, changed, warnings) and captures the first. */
 const MATCHED = /^\D*(\d+)\D+\d+\D+\d+\D*$/;
-
-/** Thrown by {@link FencedTransaction.change} to abort the work when a statement matches no row. */
-export class NoRowMatchedError extends Error {}
 
 /** Provides the {@link FencedTransaction} for a connection and tracks whether it may commit. */
 export class TransactionHandle {

@@ -18,15 +18,21 @@
 import { serializable } from '../../base/json.js';
 import { checkLease, type Fence, issuerOf, leasesOf } from '../core/fence.js';
 import { type Attempt, withRetries } from '../core/retry.js';
+import {
+  checkOptions,
+  DEFAULT_LIMIT_MS,
+  NoRowMatchedError,
+  runWork,
+  storedFence,
+  WorkTimeoutError,
+} from '../core/sql.js';
 import { openTenure } from '../core/tenure.js';
-import { withTimeout } from '../core/timeout.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   codeOf,
   withSetupAdvice,
   literal,
   isRetryable,
-  NoRowMatchedError,
   type PostgresPool,
   type PostgresResult,
   type PostgresWork,
@@ -117,10 +123,7 @@ export interface PostgresFence {
   reset(lease: FencedLease, note: string): Promise<void>;
 }
 
-const DEFAULT_LIMIT_MS = 3_000;
 const MIN_LIMIT_MS = 100;
-const MAX_LIMIT_MS = 3_600_000;
-const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
 /** The SQLSTATE `lock_not_available`, raised when `lock_timeout` expires. */
 const LOCK_TIMEOUT = '55P03';
 
@@ -130,13 +133,7 @@ const LOCK_TIMEOUT = '55P03';
  */
 export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions = {}): PostgresFence {
   const { limitMs = DEFAULT_LIMIT_MS, isolation = 'read committed' } = options;
-  const problems: string[] = [];
-  if (!Number.isInteger(limitMs) || limitMs < MIN_LIMIT_MS || limitMs > MAX_LIMIT_MS) {
-    problems.push(`limitMs must be an integer from ${MIN_LIMIT_MS} to ${MAX_LIMIT_MS}, not ${limitMs}`);
-  }
-  if (!ISOLATIONS.includes(isolation))
-    problems.push(`isolation must be one of ${ISOLATIONS.join(', ')}, not ${isolation}`);
-  if (problems.length > 0) throw new TypeError(problems.join('; '));
+  checkOptions(limitMs, isolation, MIN_LIMIT_MS);
 
   const run = async <T>(given: FencedLease | readonly FencedLease[], work: PostgresWork<T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
@@ -152,13 +149,7 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
         'select s.token::text as token, s.issuer, s.incarnation from fencing.show($1) s where s.token is not null';
       const { rows } = await withSetupAdvice(pool.query(sql, [domain]));
       const [row] = rows as readonly { token: string; issuer: string | null; incarnation: string | null }[];
-      if (row === undefined) return undefined;
-      const { token, issuer, incarnation } = row;
-      return serializable({
-        token: BigInt(token),
-        ...(issuer === null ? {} : { issuer }),
-        ...(incarnation === null ? {} : { incarnation }),
-      });
+      return row === undefined ? undefined : storedFence(row.token, row.issuer, row.incarnation);
     },
     async allowIssuer(domain, cluster, note) {
       const sql = 'select fencing.allow_issuer($1, $2, $3) as done';
@@ -234,8 +225,7 @@ async function runAttempt<T>(
     }
     begun = true;
     const workMs = Math.min(...entered.map(({ work_ms: ms }) => ms));
-    const call = async (): Promise<T> => work(handle.tx);
-    const value = await withTimeout(call(), workMs, () => new WorkTimeoutError(workMs, limitMs));
+    const value = await runWork(() => work(handle.tx), workMs, limitMs);
     handle.close();
     if (handle.failure instanceof NoRowMatchedError || handle.failure instanceof MultiStatementError)
       throw handle.failure;
@@ -272,10 +262,4 @@ function rejectionOutcome({ status, fence, message }: EnterResult): Stale | Reje
   if (status === 'stale') return serializable({ status, fence: BigInt(fence) });
   if (status === 'applied') throw new Error('internal error: an applied lease was treated as rejected');
   return { status: 'rejected', reason: status, message };
-}
-
-class WorkTimeoutError extends Error {
-  constructor(workMs: number, limitMs: number) {
-    super(`the guarded work did not finish within ${workMs} ms (limitMs is ${limitMs}): nothing was written`);
-  }
 }

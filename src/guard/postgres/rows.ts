@@ -1,7 +1,7 @@
 /** The PostgreSQL guard that stores the fence in the guarded row. */
 import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
-import { type Attempt, withRetries } from '../core/retry.js';
+import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
 import type { FencedLease, Outcome } from '../core/types.js';
 import { isRetryable, type PostgresPool } from './transaction.js';
@@ -89,15 +89,10 @@ export function postgresRows(pool: PostgresPool, { table, key: keyColumn }: RowT
       `and (fence_issuer is null or fence_issuer = ${i}::text)${where === undefined ? '' : ` and (${where})`}${returning === undefined ? '' : ` returning ${returning}`}`;
     const { domain, token, cluster, incarnation } = lease;
     const all = [...values, token.toString(), issuerOf(cluster), id];
-    return withRetries(async (): Promise<Attempt<Row>> => {
-      try {
-        const { rows, rowCount } = await pool.query(sql, all);
-        if (rowCount !== 0) return { status: 'applied', value: rows[0] ?? {}, earlierIncarnation: undefined };
-        return await explainNoMatch({ domain, token, cluster, incarnation }, id);
-      } catch (cause) {
-        if (isRetryable(cause)) return { status: 'again', cause, last: false };
-        throw cause;
-      }
+    return retryOnError(isRetryable, async (): Promise<Outcome<Row>> => {
+      const { rows, rowCount } = await pool.query(sql, all);
+      if (rowCount !== 0) return { status: 'applied', value: rows[0] ?? {}, earlierIncarnation: undefined };
+      return explainNoMatch({ domain, token, cluster, incarnation }, id);
     });
   };
 

@@ -1,4 +1,5 @@
 /** The driver interface of the PostgreSQL guards, the transaction handle passed to work, and error classification. */
+import { NoRowMatchedError } from '../core/sql.js';
 
 /** The result of a statement. The `QueryResult` of `pg` fits. */
 export interface PostgresResult {
@@ -61,9 +62,6 @@ const ENDS_TRANSACTION =
 
 /** The command tags that reveal transaction control inside a multi-statement query. */
 const CONTROL = ['BEGIN', 'START', 'COMMIT', 'ROLLBACK', 'PREPARE'];
-
-/** Thrown by {@link FencedTransaction.change} to abort the work when a statement matches no row. */
-export class NoRowMatchedError extends Error {}
 
 /** Thrown by {@link FencedTransaction.query} when a multi-statement query contained transaction control. */
 export class MultiStatementError extends TypeError {}
