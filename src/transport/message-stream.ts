@@ -2,8 +2,7 @@ import type { NodeId } from '../base/ids.js';
 import type { Message } from '../raft/types.js';
 import type { Event, Hello } from '../replica/types.js';
 import { decodeFrame, partFrame } from '../wire/peer/frames.js';
-import { decodeMessage } from '../wire/peer/message-decode.js';
-import { encodeMessage } from '../wire/peer/message-encode.js';
+import { decodeMessage, encodeMessage } from '../wire/peer/message.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import { SendQueue } from './send-queue.js';
 

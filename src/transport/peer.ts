@@ -6,7 +6,7 @@ import type { CallId, Effect, Event, Hello } from '../replica/types.js';
 import { decodeForwardedResult, encodeForwardedCall } from '../wire/peer/forward.js';
 import { decodeFrame, helloFrame, numberFrame, partFrame } from '../wire/peer/frames.js';
 import { decodeHello, encodeHello } from '../wire/peer/hello.js';
-import { encodeMessage } from '../wire/peer/message-encode.js';
+import { encodeMessage } from '../wire/peer/message.js';
 import type { StreamKind, Log } from './channel.js';
 import { Connection } from './connection.js';
 import { ForwardIds } from './forward-ids.js';

@@ -7,8 +7,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../src/raft/types.js';
-import { decodeMessage } from '../../src/wire/peer/message-decode.js';
-import { encodeMessage } from '../../src/wire/peer/message-encode.js';
+import { decodeMessage, encodeMessage } from '../../src/wire/peer/message.js';
 import { runScenario, WORLDS } from './harness/run.js';
 
 const FOLDER = import.meta.dirname;

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import type { BootId, Incarnation, NodeId } from '../../src/base/ids.js';
 import type { Hello } from '../../src/replica/types.js';
 import { partFrame } from '../../src/wire/peer/frames.js';
-import { encodeMessage } from '../../src/wire/peer/message-encode.js';
+import { encodeMessage } from '../../src/wire/peer/message.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import {
   addresses,

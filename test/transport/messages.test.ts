@@ -4,7 +4,7 @@ import { AssertionFailed } from '../../src/base/assert.js';
 import type { Append, Message } from '../../src/raft/types.js';
 import type { Event } from '../../src/replica/types.js';
 import { partFrame } from '../../src/wire/peer/frames.js';
-import { encodeMessage } from '../../src/wire/peer/message-encode.js';
+import { encodeMessage } from '../../src/wire/peer/message.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import {
   addresses,

@@ -33,8 +33,7 @@ import {
   encodeFormResponse,
   encodeHello,
 } from '../../src/wire/peer/hello.js';
-import { decodeMessage } from '../../src/wire/peer/message-decode.js';
-import { encodeMessage } from '../../src/wire/peer/message-encode.js';
+import { decodeMessage, encodeMessage } from '../../src/wire/peer/message.js';
 import { encodeCall, METHOD_OF } from '../../src/wire/public/methods.js';
 import { parseRequest } from '../../src/wire/public/request-parse.js';
 import { failureFromTrailers } from '../../src/wire/public/status.js';

@@ -10,8 +10,7 @@ import {
   encodeFormResponse,
   encodeHello,
 } from '../../src/wire/peer/hello.js';
-import { decodeMessage } from '../../src/wire/peer/message-decode.js';
-import { encodeMessage } from '../../src/wire/peer/message-encode.js';
+import { decodeMessage, encodeMessage } from '../../src/wire/peer/message.js';
 import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
 import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
 import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';

@@ -10,7 +10,7 @@ import { PROTO_DIRECTORY } from '../../src/wire/public/proto-path.js';
 import { END_REASONS, NOT_GRANTED_REASONS, ROLES } from '../../src/wire/public/response-encode.js';
 import type * as wire from '../../src/wire/public/types.js';
 import { WATCH_METHOD } from '../../src/wire/public/watch.js';
-import { FINISH_REASONS } from '../../src/wire/record/state-bytes.js';
+import { FINISH_REASONS } from '../../src/wire/record/state.js';
 
 const root = new protobuf.Root();
 root.resolvePath = (_origin, target) => join(PROTO_DIRECTORY, target);

@@ -2,12 +2,14 @@
  * Validates requests. The result is a call that is within all limits, or a list of all problems. Each problem names the
  * field as in the `.proto` file, and gives its value and its allowed range.
  */
-import type { AcquireCall, Call, Freshness, LeaseRef, Metadata } from '../../base/api.js';
+import { parseAddress } from '../../base/address.js';
+import type { AcquireCall, Call, Freshness, LeaseRef, MemberChange, Metadata } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import { domainProblem, leasedDomainProblem, MAX_SEMAPHORE_NAME_BYTES, MAX_SLOTS } from '../../base/domain.js';
 import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } from '../../base/ids.js';
 import {
   DEFAULT_PAGE_SIZE,
+  MAX_ADDRESS_BYTES,
   MAX_COOL_DOWN_MS,
   MAX_HOLDER_BYTES,
   MAX_METADATA_BYTES,
@@ -19,11 +21,11 @@ import {
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { LIMIT_NAMES, LIMIT_RANGES, type LimitsChange, quotaProblems } from '../../base/shared-limits.js';
 import { utf8Length } from '../../base/utf8.js';
-import { parseMemberChange } from './request-parse-members.js';
 import type {
   RequestMessages,
   WireAcquireRequest,
   WireChangeLimitsRequest,
+  WireChangeMembersRequest,
   WireEnum,
   WireForceReleaseRequest,
   WireInt64,
@@ -307,4 +309,37 @@ function member(value: string, problems: string[]): NodeId | undefined {
 /** Invalid UTF-8 decodes to U+FFFD or lone surrogates. Accepting those could make two different names equal. */
 export function isCleanString(value: string): boolean {
   return value.isWellFormed() && !value.includes(REPLACEMENT);
+}
+
+/** Appends validation errors to `problems`. The result is valid only if none were added. */
+function parseMemberChange(
+  { add, promote, remove, replace, setAddress }: Omit<WireChangeMembersRequest, 'force'>,
+  problems: string[],
+): MemberChange {
+  if (add !== undefined)
+    return { type: 'add', node: memberId('add', add, problems), peerAddress: memberAddress('add', add, problems) };
+  if (promote !== undefined) return { type: 'promote', node: memberId('promote', promote, problems) };
+  if (remove !== undefined) return { type: 'remove', node: memberId('remove', remove, problems) };
+  if (replace !== undefined) {
+    const peerAddress = replace.peerAddress === '' ? undefined : memberAddress('replace', replace, problems);
+    return { type: 'replace', node: memberId('replace', replace, problems), peerAddress };
+  }
+  if (setAddress !== undefined) {
+    const peerAddress = memberAddress('set_address', setAddress, problems);
+    return { type: 'setAddress', node: memberId('set_address', setAddress, problems), peerAddress };
+  }
+  problems.push('no change is given: set one of add, promote, remove, replace, set_address');
+  return { type: 'remove', node: '' as NodeId };
+}
+
+function memberId(field: string, { nodeId }: { readonly nodeId: string }, problems: string[]): NodeId {
+  if (!isNodeId(nodeId)) problems.push(`${field}.node_id must be 1 to 63 characters of [A-Za-z0-9._-]`);
+  return nodeId as NodeId;
+}
+
+function memberAddress(field: string, { peerAddress }: { readonly peerAddress: string }, problems: string[]): string {
+  if (utf8Length(peerAddress) > MAX_ADDRESS_BYTES || parseAddress(peerAddress) === undefined) {
+    problems.push(`${field}.peer_address must be host:port, of at most ${MAX_ADDRESS_BYTES} bytes`);
+  }
+  return peerAddress;
 }

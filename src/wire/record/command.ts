@@ -21,17 +21,22 @@ import {
   variant,
   wellFormed,
 } from '../codec/fields.js';
-import { uint64 } from '../codec/numbers.js';
+import { uint32, uint64 } from '../codec/numbers.js';
 import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
-import { acquireBytes, releaseBytes } from './command-bytes.js';
+import { FieldWriter } from '../codec/writer.js';
 import { encodeConfiguration } from './configuration.js';
 import { limitsChangeFields, readLimitsChange } from './limits.js';
-import { readMetadata } from './metadata.js';
+import { readMetadata, writeMetadata } from './metadata.js';
 
 const COMMAND = messageType('Command');
 
+type Of<T extends Command['type']> = Extract<Command, { readonly type: T }>;
+
+const writer = new FieldWriter();
+
 /** Encodes a command. Asserts that its numbers are in range and its strings are well formed. */
 export function encodeCommand(command: Command): Uint8Array {
+  // The two most frequent commands have hand-written encoders.
   if (command.type === 'acquire') return acquireBytes(command);
   if (command.type === 'release') return releaseBytes(command);
   // A command's type is also the name of its field in the oneof.
@@ -142,6 +147,41 @@ export function decodeCommand(bytes: Uint8Array): Command {
 
 /** The replica's codec for entry payloads. */
 export const entryCodec: EntryCodec = { encode: encodeCommand, decode: decodeCommand, encodeConfiguration };
+
+/** Encodes a Command that holds an AcquireCommand. Asserts that numbers are in range and strings are well formed. */
+function acquireBytes(command: Of<'acquire'>): Uint8Array {
+  writer.clear();
+  writer.integer(1, FORMAT);
+  const body = writer.begin(2);
+  writer.text(1, command.domain);
+  writer.text(2, command.requestId);
+  writer.text(3, wellFormed(command.holder, 'holder'));
+  writer.integer(4, uint32(command.ttlMs, 'ttlMs'));
+  writeMetadata(writer, 5, command.metadata);
+  writer.integer(6, uint64(command.seenRevision, 'seenRevision'));
+  writer.integer(7, uint64(command.atUnixMs, 'atUnixMs'));
+  writer.text(8, wellFormed(command.owner, 'owner'));
+  writer.integer(9, uint32(command.waitMs, 'waitMs'));
+  writer.integer(10, uint32(command.coolDownMs, 'coolDownMs'));
+  writer.integer(11, uint32(command.slots, 'slots'));
+  writer.text(12, wellFormed(command.principal, 'principal'));
+  writer.end(body);
+  return writer.take();
+}
+
+/** Encodes a Command that holds a ReleaseCommand, with the same assertions. */
+function releaseBytes(command: Of<'release'>): Uint8Array {
+  writer.clear();
+  writer.integer(1, FORMAT);
+  const body = writer.begin(4);
+  writer.text(1, command.domain);
+  writer.integer(2, uint64(command.token, 'token'));
+  writer.text(3, wellFormed(command.owner, 'owner'));
+  for (const requestId of command.detached) writer.text(4, requestId);
+  writer.integer(5, uint64(command.atUnixMs, 'atUnixMs'));
+  writer.end(body);
+  return writer.take();
+}
 
 function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release' }>): Fields {
   switch (command.type) {

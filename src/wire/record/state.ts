@@ -21,10 +21,12 @@ import {
   checkFormat,
   domain,
   enumName,
+  enumNumber,
   has,
   integer,
   leasedDomain,
   name,
+  type Names,
   part,
   parts,
   positive,
@@ -36,8 +38,8 @@ import {
 } from '../codec/fields.js';
 import { uint32, uint64 } from '../codec/numbers.js';
 import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
-import { metadataFields, readMetadata } from './metadata.js';
-import { FINISH_REASONS, finishedBytes, leaseBytes } from './state-bytes.js';
+import { FieldWriter } from '../codec/writer.js';
+import { metadataFields, readMetadata, writeMetadata } from './metadata.js';
 
 const DOMAIN_RECORD = messageType('DomainRecord');
 const WAITER_RECORD = messageType('WaiterRecord');
@@ -47,6 +49,18 @@ const FINISHED_RECORD = messageType('FinishedRecord');
 
 /** First bytes of the keys: 'd', 'w', 'c', 'n' and 'f'. */
 const TAGS = { domain: 0x64, waiter: 0x77, coolDown: 0x63, semaphore: 0x6e, finished: 0x66 } as const;
+
+/** In the order of their numbers on the wire. */
+export const FINISH_REASONS: Names<FinishedRequest['reason']> = [
+  'expired',
+  'released',
+  'withdrawn',
+  'force_released',
+  'earlier_history',
+  'left_queue',
+];
+
+const writer = new FieldWriter();
 
 /** Encodes a record's key. */
 export function recordKey(key: RecordKey): Uint8Array {
@@ -296,4 +310,51 @@ function readAsked(fields: Fields, what: string): AcquireTerms {
     coolDownMs: integer(fields, 'coolDownMs', what),
     slots: slotCount(fields, 'slots', what),
   };
+}
+
+/** Encodes a DomainRecord. This record and FinishedRecord change most often, so their encoders are hand-written. */
+function leaseBytes(lease: Lease): Uint8Array {
+  writer.clear();
+  writer.integer(1, FORMAT);
+  writer.integer(2, uint64(lease.token, 'token'));
+  writer.text(3, lease.requestId);
+  writer.text(4, wellFormed(lease.holder, 'holder'));
+  writeMetadata(writer, 5, lease.metadata);
+  writer.integer(6, uint32(lease.ttlMs, 'ttlMs'));
+  writer.integer(7, uint64(lease.grantedAtUnixMs, 'grantedAtUnixMs'));
+  writer.text(8, wellFormed(lease.owner, 'owner'));
+  writer.integer(9, uint64(lease.version, 'version'));
+  if (lease.checkpointLeftMs !== undefined) writer.integer(10, uint64(lease.checkpointLeftMs, 'checkpointLeftMs'));
+  writer.integer(11, uint32(lease.coolDownMs, 'coolDownMs'));
+  writer.text(12, wellFormed(lease.principal, 'principal'));
+  return writer.take();
+}
+
+/** Encodes a FinishedRecord. */
+function finishedBytes(requests: readonly FinishedRequest[]): Uint8Array {
+  writer.clear();
+  writer.integer(1, FORMAT);
+  for (const request of requests) {
+    const one = writer.begin(2);
+    writer.text(1, request.requestId);
+    writer.text(2, request.domain);
+    writer.integer(3, uint64(request.finishedAt, 'finishedAt'));
+    if (request.token !== undefined) writer.integer(4, uint64(request.token, 'token'));
+    writer.integer(5, enumNumber(FINISH_REASONS, request.reason));
+    writer.text(6, wellFormed(request.by, 'by'));
+    writer.text(7, wellFormed(request.note, 'note'));
+    writer.text(8, wellFormed(request.owner, 'owner'));
+    if (request.asked !== undefined) writeAsked(9, request.asked);
+    writer.end(one);
+  }
+  return writer.take();
+}
+
+function writeAsked(field: number, { ttlMs, holder, coolDownMs, slots }: AcquireTerms): void {
+  const asked = writer.begin(field);
+  writer.integer(1, uint32(ttlMs, 'ttlMs'));
+  writer.text(2, wellFormed(holder, 'holder'));
+  writer.integer(3, uint32(coolDownMs, 'coolDownMs'));
+  writer.integer(4, uint32(slots, 'slots'));
+  writer.end(asked);
 }

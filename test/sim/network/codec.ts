@@ -26,8 +26,7 @@ import {
   encodeFormResponse,
   encodeHello,
 } from '../../../src/wire/peer/hello.js';
-import { decodeMessage } from '../../../src/wire/peer/message-decode.js';
-import { encodeMessage } from '../../../src/wire/peer/message-encode.js';
+import { decodeMessage, encodeMessage } from '../../../src/wire/peer/message.js';
 
 /** A value in transit. The receiver calls it to get the value. */
 export type Packed<T> = () => T;

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../src/lease/commands.js';
 import { messageType } from '../../../src/wire/codec/schema.js';
 import { FieldWriter } from '../../../src/wire/codec/writer.js';
-import { encodeMessage } from '../../../src/wire/peer/message-encode.js';
+import { encodeMessage } from '../../../src/wire/peer/message.js';
 import { encodeCommand } from '../../../src/wire/record/command.js';
 import { encodeStateRecord } from '../../../src/wire/record/state.js';
 import * as any from '../arbitraries.js';

@@ -14,8 +14,7 @@ import {
   partFrame,
 } from '../../../src/wire/peer/frames.js';
 import { encodeHello, readHello } from '../../../src/wire/peer/hello.js';
-import { readMessage } from '../../../src/wire/peer/message-decode.js';
-import { encodeMessage } from '../../../src/wire/peer/message-encode.js';
+import { encodeMessage, readMessage } from '../../../src/wire/peer/message.js';
 import * as any from '../arbitraries.js';
 
 const asType = (name: string, bytes: Uint8Array): Fields => decodeFields(messageType(name), bytes, name);
