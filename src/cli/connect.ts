@@ -1,8 +1,8 @@
 import type { Call } from '../base/api.js';
-import { Timeline } from '../client/clock.js';
 import { observeSettings } from '../client/options.js';
+import { createPorts } from '../client/ports.js';
 import { ReconnectingChannel } from '../client/rpc/reconnecting-channel.js';
-import { type OpenCall, Transport } from '../client/rpc/retry.js';
+import type { OpenCall } from '../client/rpc/retry.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
 import { securityOf } from '../client/rpc/tls.js';
 import { openGrpcChannel } from '../client/rpc/unary-channel.js';
@@ -13,32 +13,20 @@ import type { CallResponse, Cluster } from './cluster.js';
 
 /** Creates a gRPC connection to a cluster. It connects lazily, so this function succeeds even if no node is up. */
 export function connect(endpoints: readonly string[], timeoutMs: number, tls?: TlsOptions): Cluster {
-  const runtime = systemRuntime();
   const security = securityOf(tls);
-  const timeline = new Timeline(runtime.clocks);
   const closed = new AbortController();
-  const transport = new Transport(endpoints, {
-    timeline,
-    timers: runtime.timers,
-    random: () => runtime.random(),
-    open: (endpoint) => new ReconnectingChannel(() => openGrpcChannel(endpoint, security)),
-  });
+  const { transport, observePorts } = createPorts(
+    { endpoints, callTimeoutMs: timeoutMs },
+    systemRuntime(),
+    (endpoint) => new ReconnectingChannel(() => openGrpcChannel(endpoint, security)),
+    grpcWatches(security),
+    closed.signal,
+  );
   return {
     endpoints,
     call: (call) => responseOf(transport.call(call, timeoutMs)),
     ask: (endpoint, call) => responseOf(transport.once(call, timeoutMs, endpoint)),
-    observe: (prefix, from) =>
-      observe(
-        {
-          endpoints,
-          open: grpcWatches(security),
-          timeline,
-          runtime,
-          giveUpMs: timeoutMs,
-          closed: closed.signal,
-        },
-        observeSettings(prefix, from === undefined ? {} : { from }),
-      ),
+    observe: (prefix, from) => observe(observePorts, observeSettings(prefix, from === undefined ? {} : { from })),
     close: () => {
       closed.abort();
       transport.close();

@@ -1,7 +1,6 @@
 /** The client's public methods. `lease/holdings.ts` manages its leases. */
 import type { Call, Freshness } from '../base/api.js';
 import { MAX_PAGE_SIZE } from '../base/limits.js';
-import { Timeline } from './clock.js';
 import { ClosedError, type FencepostError, UnexpectedAnswerError } from './errors.js';
 import { elect, type ElectOptions } from './lease/elect.js';
 import { Holdings } from './lease/holdings.js';
@@ -23,8 +22,9 @@ import {
   type ObserveOptions,
   observeSettings,
 } from './options.js';
+import { createPorts } from './ports.js';
 import type { OpenChannel } from './rpc/channel.js';
-import { type ResponseTo, type CallOutcome, Transport } from './rpc/retry.js';
+import type { CallOutcome, ResponseTo, Transport } from './rpc/retry.js';
 import type { Runtime } from './runtime.js';
 import {
   domainInfo,
@@ -61,22 +61,10 @@ export class Client implements AsyncDisposable {
   private constructor(options: ConnectOptions, runtime: Runtime, open: OpenChannel, openWatch: OpenWatch) {
     this.#settings = clientSettings(options);
     this.#runtime = runtime;
-    const timeline = new Timeline(runtime.clocks);
-    this.#transport = new Transport(this.#settings.endpoints, {
-      timeline,
-      timers: runtime.timers,
-      random: () => runtime.random(),
-      open,
-    });
-    this.#holdings = new Holdings(this.#settings, runtime, timeline, this.#transport);
-    this.#observePorts = {
-      endpoints: this.#settings.endpoints,
-      open: openWatch,
-      timeline,
-      runtime,
-      giveUpMs: this.#settings.callTimeoutMs,
-      closed: this.#closed.signal,
-    };
+    const ports = createPorts(this.#settings, runtime, open, openWatch, this.#closed.signal);
+    this.#transport = ports.transport;
+    this.#observePorts = ports.observePorts;
+    this.#holdings = new Holdings(this.#settings, runtime, ports.timeline, ports.transport);
   }
 
   /** The configured endpoints. */

@@ -1,0 +1,24 @@
+/** Builds the parts through which the client and the command line reach a cluster. */
+import { Timeline } from './clock.js';
+import type { ClientSettings } from './options.js';
+import type { OpenChannel } from './rpc/channel.js';
+import { Transport } from './rpc/retry.js';
+import type { Runtime } from './runtime.js';
+import type { OpenWatch } from './watch/channel.js';
+import type { ObservePorts } from './watch/observe.js';
+
+/** Creates the transport for calls and the ports for `observe`, on one timeline. `closed` ends all observers. */
+export function createPorts(
+  { endpoints, callTimeoutMs }: Pick<ClientSettings, 'endpoints' | 'callTimeoutMs'>,
+  runtime: Runtime,
+  open: OpenChannel,
+  openWatch: OpenWatch,
+  closed: AbortSignal,
+): { readonly timeline: Timeline; readonly transport: Transport; readonly observePorts: ObservePorts } {
+  const timeline = new Timeline(runtime.clocks);
+  return {
+    timeline,
+    transport: new Transport(endpoints, { timeline, timers: runtime.timers, random: () => runtime.random(), open }),
+    observePorts: { endpoints, open: openWatch, timeline, runtime, giveUpMs: callTimeoutMs, closed },
+  };
+}
