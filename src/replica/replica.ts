@@ -3,19 +3,17 @@
  * and uses no promises, system timers or I/O. This file only dispatches to the other files of the module.
  */
 import { assert } from '../base/assert.js';
-import { createRandom, nextUint32 } from '../base/random.js';
-import { revisionAt } from '../base/revision.js';
-import { createState } from '../lease/load.js';
-import { createRaft, flush, step } from '../raft/raft.js';
-import type { Effect as RaftEffect, RaftOptions } from '../raft/types.js';
+import { flush, step } from '../raft/raft.js';
+import type { Effect as RaftEffect } from '../raft/types.js';
 import { lastIndex, leaderOf } from '../raft/view.js';
 import { applyUpTo, restore } from './apply.js';
+import { createContext } from './create-context.js';
 import { proposeClearCheckpoints, roundConfirmed } from './expiry/renewal.js';
 import { alarmRolledBack } from './health/alarms.js';
 import { recordDiskFree } from './health/disk-space.js';
 import { heardFrom, probeAgain, probed, streamEnded, handleHello } from './health/failure-detector.js';
 import { checkMemory, updateMemoryLimits } from './health/memory.js';
-import { createWatchdog, watchDisk, watchLoop, writeAge, writeStarted, writeEnded } from './health/watchdog.js';
+import { watchDisk, watchLoop, writeAge, writeStarted, writeEnded } from './health/watchdog.js';
 import { syncLeadership, leaderTick } from './leadership.js';
 import { advanceMemberWork, handleIdentified } from './membership/change.js';
 import { currentConfiguration, listedMembers, reportMembers } from './membership/current.js';
@@ -23,8 +21,8 @@ import { scanTransfers, transferAborted, transferBeforeStop } from './membership
 import type { Meter } from './metrics.js';
 import type { EntryCodec } from './ports.js';
 import { serve, serveWaiting } from './requests/dispatch.js';
-import { createLocalReads, resumeHash } from './requests/local-reads.js';
-import { createPacedQueue, resumePaced } from './requests/pacing.js';
+import { resumeHash } from './requests/local-reads.js';
+import { resumePaced } from './requests/pacing.js';
 import { abandon, complete } from './requests/respond.js';
 import {
   cancelCall,
@@ -35,7 +33,7 @@ import {
   acceptCall,
   handleForwardResult,
 } from './requests/route.js';
-import { createSnapshotState, saveSnapshotIfDue, snapshotWritten, entryApplied } from './snapshot/save.js';
+import { saveSnapshotIfDue, snapshotWritten } from './snapshot/save.js';
 import {
   chunkStaged,
   chunksEnded,
@@ -46,10 +44,8 @@ import {
   handleChunk,
 } from './snapshot/transfer.js';
 import { type Context, log, originKey, type LeaderRequest } from './state.js';
-import { createTimerWheel } from './timer-wheel.js';
 import type { Effect, Event, Loaded, ReplicaOptions, Time } from './types.js';
 import { deliverChanges } from './watch/delivery.js';
-import { createWatchState } from './watch/state.js';
 import { endWatchers, openWatch, scanWatchers, stoppingWatch, watchClosed, watchReady } from './watch/subscriptions.js';
 
 /**
@@ -88,81 +84,6 @@ export function createReplica(options: ReplicaOptions, codec: EntryCodec, loaded
       context.out = [];
       return out;
     },
-  };
-}
-
-function createContext(options: ReplicaOptions, codec: EntryCodec, loaded: Loaded, meter: Meter | undefined): Context {
-  const { genesis, snapshot, compactionPoint, entries, hard } = loaded;
-  const last = entries.at(-1)?.index ?? compactionPoint.index;
-  assert(
-    snapshot.index >= compactionPoint.index && snapshot.index <= last,
-    () => `snapshot at ${snapshot.index} is outside the log ${compactionPoint.index}–${last}`,
-  );
-  const raft = createRaft(raftOptions(options, codec, nextUint32(createRandom(options.seed))), {
-    hard,
-    snapshot,
-    compactionPoint,
-    entries,
-  });
-  const context: Context = {
-    options,
-    codec,
-    meter,
-    genesis,
-    raft,
-    lease: createState(loaded.summary, genesis.history, revisionAt(genesis.history, snapshot.index), loaded.records),
-    applied: snapshot.index,
-    appliedTerm: snapshot.term,
-    time: { nowMs: 0, unixMs: 0 },
-    out: [],
-    calls: new Map(),
-    callsDue: createTimerWheel(),
-    parked: 0,
-    callFootprint: 0,
-    bulkElements: { renew: 0, acquire: 0 },
-    callLimitBytes: options.memoryQuotaBytes,
-    memoryQuota: { node: options.self.node, bytes: options.memoryQuotaBytes },
-    reads: createPacedQueue(options.stepBudget),
-    localReads: createLocalReads(options.stepBudget),
-    leadership: undefined,
-    completed: [],
-    transfers: [],
-    peers: new Map(),
-    incoming: undefined,
-    outgoing: new Map(),
-    snapshots: createSnapshotState(snapshot.index, compactionPoint.index),
-    watchdog: createWatchdog(),
-    watching: createWatchState(revisionAt(genesis.history, snapshot.index), options.watch),
-    diskFree: undefined,
-    alarms: new Map(),
-    rolledBack: new Map(),
-    revisionAhead: undefined,
-    reportedMembers: undefined,
-    serving: undefined,
-    stopping: undefined,
-    lastTickAt: undefined,
-  };
-  for (const entry of entries) if (entry.index <= snapshot.index) entryApplied(context, entry);
-  context.snapshots.dirtySince = undefined;
-  return context;
-}
-
-function raftOptions(options: ReplicaOptions, codec: EntryCodec, seed: number): RaftOptions {
-  const ticks = (ms: number): number => Math.max(1, Math.round(ms / options.tickMs));
-  const { self, maxAppendBytes, maxInflightAppends, maxInflightBytes, maxUncommittedBytes, maxUnappliedEntries } =
-    options;
-  return {
-    self,
-    heartbeatTicks: ticks(options.heartbeatMs),
-    electionMinTicks: ticks(options.electionMinMs),
-    electionMaxTicks: ticks(options.electionMaxMs),
-    maxAppendBytes,
-    maxInflightAppends,
-    maxInflightBytes,
-    maxUncommittedBytes,
-    maxUnappliedEntries,
-    seed,
-    encodeConfiguration: (configuration) => codec.encodeConfiguration(configuration),
   };
 }
 

@@ -1,6 +1,6 @@
 /**
- * The in-memory state of one member, shared by the files of this module. `replica.ts` creates it. Times are monotonic
- * milliseconds unless a name says otherwise.
+ * The in-memory state of one member, shared by the files of this module. `create-context.ts` creates it. Times are
+ * monotonic milliseconds unless a name says otherwise.
  */
 import type { ChangeMembersCall, ForwardableCall } from '../base/api.js';
 import type { BigMap } from '../base/big-map.js';

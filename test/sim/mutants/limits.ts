@@ -56,7 +56,7 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'limits-of-genesis-after-a-start',
     area: 'storage',
-    file: 'src/replica/replica.ts',
+    file: 'src/replica/create-context.ts',
     text: 'createState(loaded.summary, genesis.history,',
     replacement: 'createState({ ...loaded.summary, limits: genesis.limits }, genesis.history,',
     rule: 'A restarted node loads the current limits from its state table.',
