@@ -8,7 +8,7 @@ import { performSnapshotSave, performStage, sweepSome, type EncodedSnapshot } fr
 
 type Job =
   | { readonly type: 'log'; readonly write: MergedWrite }
-  | { readonly type: 'saveSnapshot'; readonly save: EncodedSnapshot }
+  | { readonly type: 'saveSnapshot'; readonly encoded: EncodedSnapshot }
   | { readonly type: 'stage'; readonly chunk: SnapshotChunk }
   | { readonly type: 'sweep'; readonly prefix: number };
 
@@ -38,8 +38,8 @@ export class WriteQueue {
   }
 
   /** Queues a snapshot of the local state. */
-  save(save: EncodedSnapshot): void {
-    this.#push({ type: 'saveSnapshot', save });
+  save(encoded: EncodedSnapshot): void {
+    this.#push({ type: 'saveSnapshot', encoded });
   }
 
   /** Queues a chunk of an incoming snapshot. */
@@ -93,9 +93,9 @@ export class WriteQueue {
         return;
       }
       case 'saveSnapshot':
-        await performSnapshotSave(disk, job.save);
+        await performSnapshotSave(disk, job.encoded);
         this.#report((listener) => {
-          listener.snapshotWritten(job.save.snapshot.index);
+          listener.snapshotWritten(job.encoded.snapshot.index);
         });
         return;
       case 'stage': {

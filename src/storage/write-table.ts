@@ -37,8 +37,8 @@ export function encodeSnapshot({ meta, changes, keepFrom }: SnapshotWrite): Enco
  * Saves a snapshot and compacts the log in one batch, so a crash cannot leave the log compacted beyond the table. The
  * queue preserves submission order, so a snapshot of the old state never overwrites a table that was installed later.
  */
-export async function performSnapshotSave(disk: DiskState, save: EncodedSnapshot): Promise<void> {
-  const { snapshot, summary } = save;
+export async function performSnapshotSave(disk: DiskState, encoded: EncodedSnapshot): Promise<void> {
+  const { snapshot, summary } = encoded;
   const { prefix, sum, snapshot: newest } = disk.table;
   assert(
     snapshot.index >= newest.index,
@@ -51,15 +51,15 @@ export async function performSnapshotSave(disk: DiskState, save: EncodedSnapshot
   );
   const operations: Operation[] = [];
   const keyOf = tableKeys(prefix);
-  for (const key of save.remove) {
+  for (const key of encoded.remove) {
     sum.remove(key);
     operations.push({ type: 'del', key: keyOf(key) });
   }
-  for (const { key, value } of save.put) {
+  for (const { key, value } of encoded.put) {
     sum.put(key, value);
     operations.push({ type: 'put', key: keyOf(key), value });
   }
-  for (const first of disk.log.compact(Math.min(save.keepFrom, snapshot.index + 1))) {
+  for (const first of disk.log.compact(Math.min(encoded.keepFrom, snapshot.index + 1))) {
     operations.push({ type: 'del', key: blockKey(first) });
   }
   const { incarnation, history } = disk.genesis;

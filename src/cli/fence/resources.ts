@@ -10,7 +10,7 @@ import type { Input } from '../input.js';
 const KINDS: readonly ResourceKind[] = [postgres, sqlite, redis, mysql];
 
 /** The address formats, for `--help` and usage errors. */
-export const ADDRESS_FORMS = KINDS.map(({ addressFormat: form }) => form).join(', ');
+export const ADDRESS_FORMS = KINDS.map(({ addressFormat }) => addressFormat).join(', ');
 
 /** A resource from the command line that has not been opened yet. */
 export interface Resource {

@@ -96,7 +96,7 @@ export class Objects {
   }
 
   async #put(name: string, body: Uint8Array | string): Promise<void> {
-    const { current: now, uploaded } = this.#usable();
+    const { current, uploaded } = this.#usable();
     const problems: string[] = [];
     // A name that is not a string would make the manifest unreadable.
     if (typeof name !== 'string') problems.push('name must be a string');
@@ -105,7 +105,7 @@ export class Objects {
     if (problems.length > 0) throw new TypeError(`invalid object: ${problems.join('; ')}`);
     const key = this.#newKey();
     uploaded.add(key);
-    now.set(name, key);
+    current.set(name, key);
     const upload = this.#bucket.put(key, typeof body === 'string' ? new TextEncoder().encode(body) : body);
     this.#uploads.push(upload);
     // Prevent an unhandled rejection. `run` awaits the upload even if the work does not.

@@ -24,7 +24,7 @@ export function addCertificateGauges(registry: Registry, ports: readonly Certifi
     labelNames: ['port'],
     registers: [registry],
     collect() {
-      for (const { port, reloadFailing: refused } of ports) this.set({ port }, Number(refused));
+      for (const { port, reloadFailing } of ports) this.set({ port }, Number(reloadFailing));
     },
   });
 }

@@ -87,8 +87,8 @@ export function startInheritedTimers(clock: ExpiryClock, limit: number): void {
 
 /** Returns the timer of a live lease. Creates it if the lease is inherited and has none yet. */
 export function timerOf(clock: ExpiryClock, lease: Lease): LeaseTimer {
-  const { timers: timer, inherited } = clock;
-  const known = timer.get(lease.domain);
+  const { timers, inherited } = clock;
+  const known = timers.get(lease.domain);
   if (known === undefined) {
     assert(inherited !== undefined, () => `the live lease of ${lease.domain} has no timer`);
     return startTimer(clock, lease, inherited.from, inheritedTtl(lease));
@@ -98,8 +98,8 @@ export function timerOf(clock: ExpiryClock, lease: Lease): LeaseTimer {
 }
 
 /** Returns the time at which a live lease expires unless it is renewed, or undefined if the leader is not ready. */
-export function deadlineOf({ timers: timer, inherited }: ExpiryClock, lease: Lease): number | undefined {
-  const known = timer.get(lease.domain);
+export function deadlineOf({ timers, inherited }: ExpiryClock, lease: Lease): number | undefined {
+  const known = timers.get(lease.domain);
   if (known?.token === lease.token) return known.deadline;
   return inherited === undefined ? undefined : inherited.from + inheritedTtl(lease);
 }
