@@ -269,8 +269,8 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
         file: 'src/replica/leadership.ts',
         text: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
 `,
-        replacement: `  for (const [domain, { token }] of leadership.clock.timed) {
-    if (leaseOf(context.lease, domain)?.token !== token) leadership.clock.timed.delete(domain);
+        replacement: `  for (const [domain, { token }] of leadership.clock.timers) {
+    if (leaseOf(context.lease, domain)?.token !== token) leadership.clock.timers.delete(domain);
   }
   inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
 `,

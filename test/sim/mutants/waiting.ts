@@ -19,9 +19,9 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     file: 'src/lease/grant-next.ts',
     text: `    grantWaiter(state, target, waiter, atUnixMs, effects);
   }`,
-    replacement: `    const skipped = queue.filter(({ requestId, queuedAt }) => skipped.has(requestId) && queuedAt < waiter.queuedAt);
+    replacement: `    const ahead = queue.filter(({ requestId, queuedAt }) => skipped.has(requestId) && queuedAt < waiter.queuedAt);
     grantWaiter(state, target, waiter, atUnixMs, effects);
-    if (skipped.length > 0) queue.push(...queue.splice(0, skipped.length));
+    if (ahead.length > 0) queue.push(...queue.splice(0, ahead.length));
   }`,
     rule: 'A skipped waiter keeps its queue position.',
     source: 'docs/internals/leases.md',
