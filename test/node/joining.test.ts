@@ -12,7 +12,7 @@ import { systemPorts } from '../../src/node/ports.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { Event } from '../../src/replica/types.js';
 import { freePort } from '../support/ports.js';
-import { until } from '../transport/harness.js';
+import { until } from '../support/until.js';
 import { configOf } from './config/kit.js';
 
 const cleanUp: (() => Promise<unknown>)[] = [];

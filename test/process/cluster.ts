@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs';
 import { cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { Answer, Call, GetStatusAnswer, Header } from '../../src/base/api.js';
 import { METHOD_OF } from '../../src/wire/public/methods.js';
 import { requestOf } from '../../src/wire/public/request-encode.js';
 import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 import { freePorts } from '../support/ports.js';
+import { until as poll } from '../support/until.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 /** The default limit for a wait. Even on a very busy machine, only a broken run reaches it. */
@@ -283,18 +283,14 @@ export function commandOf(root: string): string {
   return join(root, bin.fencepost);
 }
 
-/** Polls until `condition` holds. After `limitMs`, throws an error that contains `what` and the result of `more()`. */
+/** The `until` of `test/support` for other processes, which are slower to respond and cost more to poll. */
 export async function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
   limitMs = LIMIT_MS,
-  more: () => string = () => '',
+  more?: () => string,
 ): Promise<void> {
-  const end = Date.now() + limitMs;
-  while (!(await condition())) {
-    if (Date.now() > end) throw new Error(`timed out after ${limitMs} ms waiting for ${what}\n${more()}`);
-    await sleep(20);
-  }
+  await poll(what, condition, { limitMs, everyMs: 20, more });
 }
 
 /** A text replacement in a built file. `text` must occur in the file exactly once. */

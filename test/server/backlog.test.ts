@@ -14,6 +14,7 @@ import { PIPELINE_METHOD, RequestBatch } from '../../src/wire/public/pipeline.js
 import { WATCH_METHOD } from '../../src/wire/public/watch.js';
 import { TEST_CA, SERVER, tlsOf, writeCertificateFiles } from '../support/certificates.js';
 import { poolOf } from '../support/pools.js';
+import { until } from '../support/until.js';
 import {
   ANSWERING,
   answerTo,
@@ -31,7 +32,6 @@ import {
   type Served,
   SILENT,
   TOKEN,
-  until,
 } from './kit.js';
 import { renewOf } from './pipeline/kit.js';
 
@@ -110,8 +110,8 @@ async function expectServed({ address }: Served): Promise<void> {
   expect(await sendCall(clientOf(address), CALLS.list)).toHaveProperty('response');
 }
 
-function untilEmpty({ server: { backlog } }: Served): Promise<void> {
-  return until('an empty backlog', () => backlog.requests === 0 && backlog.responses === 0);
+async function untilEmpty({ server: { backlog } }: Served): Promise<void> {
+  await until('an empty backlog', () => backlog.requests === 0 && backlog.responses === 0);
 }
 
 describe('unread responses', () => {

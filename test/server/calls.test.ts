@@ -6,6 +6,7 @@ import type { Domain } from '../../src/base/ids.js';
 import { pathOf } from '../../src/wire/public/messages.js';
 import type { CallType } from '../../src/wire/public/types.js';
 import { domainAnswer } from '../support/answers.js';
+import { until } from '../support/until.js';
 import {
   ANSWERING,
   ANSWERS,
@@ -18,7 +19,6 @@ import {
   sendCall,
   serve,
   SILENT,
-  until,
 } from './kit.js';
 
 afterEach(endAll);

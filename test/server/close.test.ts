@@ -6,6 +6,7 @@ import { CallTable } from '../../src/server/call-table.js';
 import { type ClientServer, createClientServer } from '../../src/server/client-server.js';
 import { domainAnswer } from '../support/answers.js';
 import { poolOf } from '../support/pools.js';
+import { until } from '../support/until.js';
 import {
   ANSWERING,
   atEnd,
@@ -17,7 +18,6 @@ import {
   sendCall,
   serve,
   SILENT,
-  until,
   watchHealth,
 } from './kit.js';
 import { openReflection } from './reflection-client.js';

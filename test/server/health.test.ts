@@ -1,6 +1,7 @@
 /** `grpc.health.v1`: the node and its lease service are serving while there is a leader; the cluster service always is. */
 import { afterEach, describe, expect, it } from 'vitest';
-import { ANSWERING, checkHealth, clientOf, endAll, serve, until, watchHealth } from './kit.js';
+import { until } from '../support/until.js';
+import { ANSWERING, checkHealth, clientOf, endAll, serve, watchHealth } from './kit.js';
 
 afterEach(endAll);
 

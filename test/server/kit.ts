@@ -383,15 +383,6 @@ function healthMethod(name: string): MethodDefinition<{ readonly service: string
   return method as unknown as MethodDefinition<{ readonly service: string }, { readonly status: string }>;
 }
 
-/** Waits for a condition, a turn of the event loop at a time. */
-export async function until(what: string, condition: () => boolean): Promise<void> {
-  const end = Date.now() + 20_000;
-  while (!condition()) {
-    if (Date.now() > end) throw new Error(`not within 20 s: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
-
 /** Occupies a port on 127.0.0.1 with a listener. */
 export async function takenPort(): Promise<number> {
   const other = createServer();

@@ -6,7 +6,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { addReflection } from '../../src/server/reflection.js';
-import { ANSWERING, clientOf, endAll, serve, until } from './kit.js';
+import { until } from '../support/until.js';
+import { ANSWERING, clientOf, endAll, serve } from './kit.js';
 import { openReflection, type Reflection, type Reply } from './reflection-client.js';
 
 afterEach(endAll);

@@ -22,7 +22,8 @@ import {
   tlsOf,
   writeCertificateFiles,
 } from '../support/certificates.js';
-import { ANSWERING, atEnd, CALLS, clientOf, endAll, sendCall, serve, until } from './kit.js';
+import { until } from '../support/until.js';
+import { ANSWERING, atEnd, CALLS, clientOf, endAll, sendCall, serve } from './kit.js';
 
 afterEach(endAll);
 

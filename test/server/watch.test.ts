@@ -8,6 +8,7 @@ import type { WatchCall, WatchUpdate } from '../../src/base/watch.js';
 import type { Event } from '../../src/replica/types.js';
 import { type DecodedWatchMessage, WATCH_METHOD } from '../../src/wire/public/watch.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
+import { until } from '../support/until.js';
 import {
   ANSWERING,
   atEnd,
@@ -21,7 +22,6 @@ import {
   sendCall,
   serve,
   type Served,
-  until,
 } from './kit.js';
 
 afterEach(endAll);

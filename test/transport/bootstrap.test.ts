@@ -3,7 +3,8 @@ import type { MemberAddress } from '../../src/raft/types.js';
 import type { FormRequest, FormResponse } from '../../src/replica/types.js';
 import { FormCallError } from '../../src/transport/bootstrap.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
-import { addresses, addressOf, closeAll, closeLater, cluster, member, TestNode, track, until } from './harness.js';
+import { until } from '../support/until.js';
+import { addresses, addressOf, closeAll, closeLater, cluster, member, TestNode, track } from './harness.js';
 
 afterEach(closeAll);
 

@@ -1,7 +1,8 @@
 import { connect } from 'node:net';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { poolOf } from '../support/pools.js';
-import { addresses, addressOf, closeAll, TestNode, track, until } from './harness.js';
+import { until } from '../support/until.js';
+import { addresses, addressOf, closeAll, TestNode, track } from './harness.js';
 
 afterEach(closeAll);
 

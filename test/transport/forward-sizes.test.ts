@@ -3,7 +3,8 @@ import { afterEach, expect, test } from 'vitest';
 import type { Answer, DomainView } from '../../src/base/api.js';
 import type { Domain, NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import { closeAll, cluster, type TestNode, until } from './harness.js';
+import { until } from '../support/until.js';
+import { closeAll, cluster, type TestNode } from './harness.js';
 
 afterEach(closeAll);
 

@@ -6,7 +6,8 @@ import { MAX_PARKED_CALLS } from '../../src/base/limits.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { CallResult } from '../../src/replica/types.js';
 import { notGranted } from '../support/answers.js';
-import { closeAll, cluster, TestNode, until } from './harness.js';
+import { until } from '../support/until.js';
+import { closeAll, cluster, TestNode } from './harness.js';
 
 afterEach(closeAll);
 

@@ -8,6 +8,7 @@ import type { PeerTls } from '../../src/transport/peer-tls.js';
 import { createTransport, type Transport } from '../../src/transport/transport.js';
 import { poolOf } from '../support/pools.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 
 export const INCARNATION = 'a'.repeat(32) as Incarnation;
 
@@ -19,17 +20,6 @@ export const member = (name: string, directory = 1): Member => ({
   node: name as NodeId,
   directory: hex(directory) as DirectoryId,
 });
-
-/** Waits until `condition` returns a value other than undefined or false. Fails after 20 s, naming `what`. */
-export async function until<T>(what: string, condition: () => T | undefined | false): Promise<T> {
-  const end = performance.now() + 20_000;
-  for (;;) {
-    const value = condition();
-    if (value !== undefined && value !== false) return value;
-    if (performance.now() > end) throw new Error(`timed out waiting until ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 

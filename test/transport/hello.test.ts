@@ -5,6 +5,7 @@ import type { Hello } from '../../src/replica/types.js';
 import { partFrame } from '../../src/wire/peer/frames.js';
 import { encodeMessage } from '../../src/wire/peer/message-encode.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
+import { until } from '../support/until.js';
 import {
   addresses,
   addressOf,
@@ -16,7 +17,6 @@ import {
   redirect,
   TestNode,
   track,
-  until,
 } from './harness.js';
 import { openRaw } from './raw.js';
 

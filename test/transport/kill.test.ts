@@ -5,7 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import { build } from 'vite';
 import type { MemberAddress } from '../../src/raft/types.js';
-import { addresses, addressOf, closeAll, closeLater, member, TestNode, track, until } from './harness.js';
+import { until } from '../support/until.js';
+import { addresses, addressOf, closeAll, closeLater, member, TestNode, track } from './harness.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
 // The bundle must be three directories below the root, because the code locates the proto files by a relative path.

@@ -1,17 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { TcpProxy } from '../support/tcp-proxy.js';
-import {
-  addresses,
-  addressOf,
-  closeAll,
-  closeLater,
-  cluster,
-  member,
-  redirect,
-  TestNode,
-  track,
-  until,
-} from './harness.js';
+import { until } from '../support/until.js';
+import { addresses, addressOf, closeAll, closeLater, cluster, member, redirect, TestNode, track } from './harness.js';
 import { openRaw } from './raw.js';
 
 afterEach(closeAll);

@@ -4,18 +4,8 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { CLIENT_OPTIONS, PATHS, SERVER_OPTIONS } from '../../src/transport/channel.js';
 import { backoffMs, type LinkPhase, type LinkSignal, transition } from '../../src/transport/peer-link.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
-import {
-  addresses,
-  addressOf,
-  closeAll,
-  closeLater,
-  cluster,
-  member,
-  redirect,
-  TestNode,
-  track,
-  until,
-} from './harness.js';
+import { until } from '../support/until.js';
+import { addresses, addressOf, closeAll, closeLater, cluster, member, redirect, TestNode, track } from './harness.js';
 
 afterEach(closeAll);
 

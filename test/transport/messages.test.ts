@@ -6,18 +6,8 @@ import type { Event } from '../../src/replica/types.js';
 import { partFrame } from '../../src/wire/peer/frames.js';
 import { encodeMessage } from '../../src/wire/peer/message-encode.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
-import {
-  addresses,
-  addressOf,
-  closeAll,
-  closeLater,
-  cluster,
-  member,
-  redirect,
-  TestNode,
-  track,
-  until,
-} from './harness.js';
+import { until } from '../support/until.js';
+import { addresses, addressOf, closeAll, closeLater, cluster, member, redirect, TestNode, track } from './harness.js';
 import { openRaw } from './raw.js';
 
 afterEach(closeAll);

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import type { Message } from '../../src/raft/types.js';
 import type { FormResponse } from '../../src/replica/types.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
+import { until } from '../support/until.js';
 import {
   addresses,
   addressOf,
@@ -14,7 +15,6 @@ import {
   redirect,
   TestNode,
   track,
-  until,
 } from './harness.js';
 
 afterEach(closeAll);

@@ -9,6 +9,7 @@ import type { SnapshotChunk } from '../../src/replica/types.js';
 import { PACED_CHUNK_BYTES } from '../../src/transport/snapshot-pace.js';
 import { asMember, TEST_CA, tlsOf, writeCertificateFiles } from '../support/certificates.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
+import { until } from '../support/until.js';
 import {
   addresses,
   addressOf,
@@ -20,7 +21,6 @@ import {
   redirect,
   TestNode,
   track,
-  until,
 } from './harness.js';
 
 afterEach(closeAll);

@@ -14,7 +14,8 @@ import {
   tlsOf,
   writeCertificateFiles,
 } from '../support/certificates.js';
-import { closeAll, cluster, type TestNode, until } from './harness.js';
+import { until } from '../support/until.js';
+import { closeAll, cluster, type TestNode } from './harness.js';
 
 afterEach(closeAll);
 

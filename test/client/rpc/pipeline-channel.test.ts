@@ -1,5 +1,4 @@
 /** What is peculiar to the pipelined channel: what shares a message, a stream that ends, a node without pipelines. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import { failure } from '../../../src/base/errors.js';
@@ -7,6 +6,7 @@ import type { Domain } from '../../../src/base/ids.js';
 import { connect } from '../../../src/client/index.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
+import { until } from '../../support/until.js';
 import {
   ACQUIRE,
   cleanUp,
@@ -26,15 +26,6 @@ afterEach(endAll);
 const LIMIT_MS = 3_000;
 
 const open = (address: string): Channel => openWith(address, openPipelineChannel);
-
-/** Waits for a condition. */
-async function until(what: string, condition: () => boolean): Promise<void> {
-  const end = Date.now() + 20_000;
-  while (!condition()) {
-    await sleep(5);
-    if (Date.now() > end) throw new Error(`not within 20 s: ${what}`);
-  }
-}
 
 function acquireOf(domain: string): Call {
   return { ...ACQUIRE, domain: domain as Domain };

@@ -19,6 +19,7 @@ import {
   type WatchMessage,
 } from '../../../src/wire/public/watch.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
+import { until } from '../../support/until.js';
 import { header } from '../world.js';
 import { queueChanged } from './world.js';
 
@@ -70,14 +71,6 @@ function watch(endpoint: string, startRevision = 7): Heard {
     heard.watch.close();
   });
   return heard;
-}
-
-async function until(what: string, condition: () => boolean): Promise<void> {
-  const end = Date.now() + 20_000;
-  while (!condition()) {
-    if (Date.now() > end) throw new Error(`not within 20 s: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
 }
 
 const at = (revision: number): Header => header({ revision: revision as Revision });

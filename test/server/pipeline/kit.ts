@@ -5,7 +5,8 @@ import type { Revision } from '../../../src/base/revision.js';
 import { type PipelineResult, readResults } from '../../../src/wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
 import { PIPELINE_METHOD, RequestBatch } from '../../../src/wire/public/pipeline.js';
-import { atEnd, clientOf, until } from '../kit.js';
+import { until } from '../../support/until.js';
+import { atEnd, clientOf } from '../kit.js';
 
 /** A pipeline stream of a stock gRPC client that records the results it receives. */
 export class StockStream {

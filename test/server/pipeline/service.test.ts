@@ -5,7 +5,8 @@ import type { Call } from '../../../src/base/api.js';
 import type { Event } from '../../../src/replica/types.js';
 import { MAX_STREAM_RUNNING, MAX_STREAM_WAITING } from '../../../src/server/pipeline/stream.js';
 import { RequestBatch } from '../../../src/wire/public/pipeline.js';
-import { ANSWERING, answerTo, type CallEvent, endAll, HEADER, serve, type Served, SILENT, until } from '../kit.js';
+import { until } from '../../support/until.js';
+import { ANSWERING, answerTo, type CallEvent, endAll, HEADER, serve, type Served, SILENT } from '../kit.js';
 import { acquireOf, releaseOf, renewOf, StockStream, withdrawOf } from './kit.js';
 
 afterEach(endAll);
