@@ -1,25 +1,19 @@
 /** Node processes for the benchmarks, and raw unary calls to them. */
-import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { METHOD_OF } from '../../dist/wire/public/methods.js';
 import { requestOf } from '../../dist/wire/public/request-encode.js';
-import { root } from '../prepare.js';
+import { configureNodes, spawnNode } from '../nodes.js';
 
-/**
- * @typedef {object} BenchNode
- * @property {string} name
- * @property {string} clientAddress
- * @property {string} peerAddress
- * @property {string} file the path of the configuration file
- * @property {import('node:child_process').ChildProcess | undefined} child
- */
+/** @typedef {import('node:child_process').ChildProcess} ChildProcess */
+/** @typedef {import('../nodes.js').ConfiguredNode & { child?: ChildProcess | undefined }} BenchNode */
+
+const SETTINGS = { cluster: 'bench', logLevel: 'error' };
 
 /** A raw gRPC client that retries nothing. */
 export class RawClient {
@@ -94,16 +88,8 @@ export class BenchCluster {
    */
   static async start(size = 3, nodeOptions = []) {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-bench-'));
-    const ports = await freePorts(2 * size);
-    const members = Array.from({ length: size }, (_, at) => ({
-      nodeId: `n${at + 1}`,
-      peerAddress: `127.0.0.1:${ports[size + at]}`,
-    }));
-    const nodes = [];
-    for (const [at, { nodeId, peerAddress }] of members.entries()) {
-      const clientAddress = `127.0.0.1:${ports[at]}`;
-      nodes.push(await configure(home, { nodeId, clientAddress, peerAddress, members, form: true }));
-    }
+    const names = Array.from({ length: size }, (_, at) => `n${at + 1}`);
+    const nodes = await configureNodes(home, names, { ...SETTINGS, form: true });
     const cluster = new BenchCluster(home, nodes, nodeOptions);
     for (const node of nodes) cluster.startNode(node);
     await cluster.untilLeader();
@@ -115,11 +101,8 @@ export class BenchCluster {
    * @param {string} nodeId
    */
   async startNonMember(nodeId) {
-    const [client, peer] = await freePorts(2);
-    const peerAddress = `127.0.0.1:${peer}`;
-    const clientAddress = `127.0.0.1:${client}`;
-    const members = [{ nodeId, peerAddress }];
-    const node = await configure(this.home, { nodeId, clientAddress, peerAddress, members, form: false });
+    const nodes = await configureNodes(this.home, [nodeId], { ...SETTINGS, form: false });
+    const node = /** @type {BenchNode} */ (nodes[0]);
     this.startNode(node);
     while ((await statusOf(node)) === undefined) await sleep(20);
     return node;
@@ -127,8 +110,7 @@ export class BenchCluster {
 
   /** @param {BenchNode} node */
   startNode(node) {
-    const args = [...this.nodeOptions, join(root, 'dist/cli/main.js'), 'start', '--config', node.file];
-    const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
+    const child = spawnNode(node.file, ['ignore', 'ignore', 'ignore', 'ipc'], this.nodeOptions);
     node.child = child;
     child.once('exit', () => {
       if (node.child === child) node.child = undefined;
@@ -179,20 +161,6 @@ export class BenchCluster {
 }
 
 /**
- * Writes a node's configuration file.
- * @param {string} home
- * @param {{ nodeId: string, clientAddress: string, peerAddress: string, members: object[], form: boolean }} settings
- * @returns {Promise<BenchNode>}
- */
-async function configure(home, settings) {
-  const { nodeId: name, clientAddress, peerAddress } = settings;
-  const file = join(home, `${name}.json`);
-  const config = { cluster: 'bench', dataDir: join(home, name), httpAddress: 'none', logLevel: 'error', ...settings };
-  await writeFile(file, JSON.stringify(config));
-  return { name, clientAddress, peerAddress, file, child: undefined };
-}
-
-/**
  * @param {BenchNode} node
  * @returns {Promise<import('../../dist/base/api.js').GetStatusAnswer | undefined>}
  */
@@ -223,21 +191,4 @@ export function residentMiB(pid) {
 export function quantile(values, share) {
   const sorted = [...values].sort((left, right) => left - right);
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0;
-}
-
-/** @param {number} count */
-async function freePorts(count) {
-  const servers = await Promise.all(
-    Array.from({ length: count }, () => {
-      const server = createServer();
-      return new Promise((done) =>
-        server.listen(0, '127.0.0.1', () => {
-          done(server);
-        }),
-      );
-    }),
-  );
-  const ports = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => new Promise((done) => server.close(done))));
-  return ports;
 }

@@ -1,10 +1,9 @@
 /** The demo's cluster: three real nodes on loopback with their data in a temporary directory. */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from 'fencepost';
-import { freePorts, startNode } from './processes.js';
+import { configureNodes } from '../nodes.js';
+import { startNode } from './processes.js';
 
 const NODES = ['n1', 'n2', 'n3'];
 const LEADER_MS = 60_000;
@@ -14,25 +13,9 @@ const LEADER_MS = 60_000;
  * @param {string} directory
  */
 export async function startCluster(directory) {
-  const ports = await freePorts(2 * NODES.length);
-  const members = NODES.map((nodeId, at) => ({ nodeId, peerAddress: `127.0.0.1:${ports[2 * at + 1]}` }));
-  const endpoints = NODES.map((_, at) => `127.0.0.1:${ports[2 * at]}`);
-  const files = NODES.map((nodeId, at) => {
-    const file = join(directory, `${nodeId}.json`);
-    const { peerAddress } = /** @type {{ peerAddress: string }} */ (members[at]);
-    const config = {
-      cluster: 'demo',
-      nodeId,
-      dataDir: join(directory, nodeId),
-      clientAddress: endpoints[at],
-      peerAddress,
-      httpAddress: 'none',
-    };
-    mkdirSync(config.dataDir, { recursive: true });
-    writeFileSync(file, JSON.stringify({ ...config, members, form: true }));
-    return file;
-  });
-  const nodes = new Map(NODES.map((node, at) => [node, startNode(/** @type {string} */ (files[at]))]));
+  const configured = await configureNodes(directory, NODES, { cluster: 'demo', form: true });
+  const endpoints = configured.map(({ clientAddress }) => clientAddress);
+  const nodes = new Map(configured.map(({ name, file }) => [name, startNode(file)]));
   const client = connect({ endpoints, holder: 'demo' });
 
   /** Waits for a leader and returns its name. */
@@ -65,7 +48,7 @@ export async function startCluster(directory) {
      * @param {string} name
      */
     restart(name) {
-      nodes.set(name, startNode(/** @type {string} */ (files[NODES.indexOf(name)])));
+      for (const node of configured) if (node.name === name) nodes.set(name, startNode(node.file));
     },
   };
 }

@@ -1,8 +1,8 @@
 /** Starts the demo's child processes, and kills them when the demo exits. */
-import { fork, spawn } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
+import { spawnNode } from '../nodes.js';
 
 /** @type {Set<import('node:child_process').ChildProcess>} */
 const running = new Set();
@@ -71,42 +71,14 @@ export function startProgram(file, args) {
  * @param {string} configFile
  */
 export function startNode(configFile) {
-  const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
-  const child = spawn(process.execPath, [main, 'start', '--config', configFile], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawnNode(configFile, ['ignore', 'pipe', 'pipe']);
   let log = '';
   for (const stream of [child.stdout, child.stderr])
-    stream.on('data', (/** @type {Buffer} */ bytes) => {
+    stream?.on('data', (/** @type {Buffer} */ bytes) => {
       log = (log + bytes.toString()).slice(-4_000);
     });
   child.once('exit', (code) => {
     if (code !== null) console.error(`A node exited unexpectedly with code ${code}. The end of its log:\n${log}`);
   });
   return watched(child);
-}
-
-/**
- * Returns free loopback ports.
- * @param {number} count
- * @returns {Promise<number[]>}
- */
-export async function freePorts(count) {
-  const servers = await Promise.all(
-    Array.from({ length: count }, async () => {
-      const server = createServer();
-      await new Promise((resolve) => {
-        server.listen(0, '127.0.0.1', () => resolve(undefined));
-      });
-      return server;
-    }),
-  );
-  return Promise.all(
-    servers.map(async (server) => {
-      const address = server.address();
-      await new Promise((resolve) => {
-        server.close(resolve);
-      });
-      if (address === null || typeof address === 'string') throw new Error('no port was assigned');
-      return address.port;
-    }),
-  );
 }
