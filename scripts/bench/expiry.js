@@ -27,9 +27,9 @@ const QUIET_MS = 4_000;
 
 /**
  * @param {number} count the number of leases that expire together
- * @param {number} storms
+ * @param {number} storms at least three, so that the median can differ from the worst
  */
-export async function benchExpiry(count = 50_000, storms = 2) {
+export async function benchExpiry(count = 50_000, storms = 3) {
   const cluster = await BenchCluster.start();
   const channel = openPipelineChannel((await cluster.untilLeader()).clientAddress);
   const quiet = new FixedRateLoad(channel, 'quiet');
