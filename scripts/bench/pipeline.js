@@ -19,19 +19,20 @@ const BATCHES = 8;
 export async function benchPipeline(counts = IN_FLIGHT) {
   const cluster = await BenchCluster.start();
   const { clientAddress } = await cluster.untilLeader();
-  const ways = { pipelined: openPipelineChannel(clientAddress), unary: openGrpcChannel(clientAddress) };
+  const transports = { pipelined: openPipelineChannel(clientAddress), unary: openGrpcChannel(clientAddress) };
   try {
     // Warm up the JIT in the nodes and the client.
-    for (const channel of Object.values(ways)) await cycles(channel, 'warm', 256);
+    for (const channel of Object.values(transports)) await cycles(channel, 'warm', 256);
     const rows = [];
     for (const count of counts) {
-      for (const [way, channel] of Object.entries(ways))
-        rows.push({ behaviour: way, ...(await cycles(channel, way, count)) });
+      for (const [transport, channel] of Object.entries(transports))
+        rows.push({ behaviour: transport, ...(await cycles(channel, transport, count)) });
     }
-    for (const [way, channel] of Object.entries(ways)) rows.push({ behaviour: way, ...(await renewals(channel, way)) });
+    for (const [transport, channel] of Object.entries(transports))
+      rows.push({ behaviour: transport, ...(await renewals(channel, transport)) });
     return rows;
   } finally {
-    for (const channel of Object.values(ways)) channel.close();
+    for (const channel of Object.values(transports)) channel.close();
     await cluster.stop();
   }
 }
@@ -41,7 +42,7 @@ export async function benchPipeline(counts = IN_FLIGHT) {
  * @param {string} way
  * @param {number} count the number of cycles in flight
  */
-async function cycles(channel, way, count) {
+async function cycles(channel, transport, count) {
   /** @type {number[]} */
   const latencies = [];
   const from = performance.now() + WARM_UP_MS;
@@ -50,7 +51,7 @@ async function cycles(channel, way, count) {
   await Promise.all(
     Array.from({ length: count }, async (_, at) => {
       for (let begin = performance.now(); begin < end; begin = performance.now()) {
-        const lease = await granted(channel, `bench/${way}/${count}/${at}`);
+        const lease = await granted(channel, `bench/${transport}/${count}/${at}`);
         const took = performance.now() - begin;
         await call(channel, { type: 'release', lease });
         if (begin < from) continue;
@@ -71,8 +72,8 @@ async function cycles(channel, way, count) {
  * @param {Channel} channel
  * @param {string} way
  */
-async function renewals(channel, way) {
-  const names = Array.from({ length: BATCHES * BATCH }, (_, at) => `keep/${way}/${at}`);
+async function renewals(channel, transport) {
+  const names = Array.from({ length: BATCHES * BATCH }, (_, at) => `keep/${transport}/${at}`);
   const leases = await Promise.all(names.map((name) => granted(channel, name)));
   const from = performance.now() + WARM_UP_MS;
   const end = from + MEASURE_MS;

@@ -1,7 +1,7 @@
 /** `JSON.stringify` throws on a `bigint`, and every token is one. These functions write tokens as decimal strings. */
 
 /** A shallow copy of `value` in which each `bigint` is a string. */
-export function withStringTokens(value: object): Record<string, unknown> {
+export function stringifyBigints(value: object): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(value).map(([key, part]: [string, unknown]) => [
       key,
@@ -14,7 +14,7 @@ const TO_JSON: PropertyDescriptor = {
   configurable: true,
   writable: true,
   value(this: object): unknown {
-    return withStringTokens(this);
+    return stringifyBigints(this);
   },
 };
 

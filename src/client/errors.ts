@@ -2,7 +2,7 @@
 import type { NotGrantedReason } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import { ERRORS, type Failure, type Outcome, type Reason } from '../base/errors.js';
-import { withStringTokens } from '../base/json.js';
+import { stringifyBigints } from '../base/json.js';
 import { CLIENT_ERRORS, type ErrorCode } from './error-codes.js';
 import type { EndInfo, LeaseInfo } from './views.js';
 
@@ -43,7 +43,7 @@ export abstract class FencepostError extends Error {
 
   /** Returns the message and all fields for `JSON.stringify`, with tokens and revisions as decimal strings. */
   toJSON(): Record<string, unknown> {
-    return { ...withStringTokens(this), message: this.message };
+    return { ...stringifyBigints(this), message: this.message };
   }
 }
 

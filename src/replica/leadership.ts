@@ -59,7 +59,7 @@ export function syncLeadership(context: Context): void {
     context.leadership = {
       term,
       ready: undefined,
-      request: new Map(),
+      requests: new Map(),
       pending: new Map(),
       rounds: [],
       clock: createClock(),

@@ -115,7 +115,7 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       dropForwarded(context, originKey({ type: 'peer', node: event.from, id: event.id }));
       return;
     case 'forwarderLost':
-      for (const [key, { origin }] of context.leadership?.request ?? []) {
+      for (const [key, { origin }] of context.leadership?.requests ?? []) {
         if (origin.type === 'peer' && origin.node === event.node) dropForwarded(context, key);
       }
       return;
@@ -310,7 +310,7 @@ function handleForwarded(context: Context, event: Extract<Event, { type: 'forwar
 }
 
 function dropForwarded(context: Context, key: string): void {
-  const request = context.leadership?.request.get(key);
+  const request = context.leadership?.requests.get(key);
   if (request !== undefined) abandon(context, request);
 }
 

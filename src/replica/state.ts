@@ -49,7 +49,7 @@ export interface ClientRequest extends Scheduled {
   attempted: boolean;
   at:
     | {
-        readonly type: 'held';
+        readonly type: 'parked';
         readonly since: number;
         /** The earliest time at which it may be forwarded again. */
         readonly notBefore: number;
@@ -103,7 +103,7 @@ export interface Leadership {
   /** Set when the leader's no-op is applied. No request starts before that. */
   ready: { readonly since: number } | undefined;
   /** The open requests, by {@link originKey}. */
-  readonly request: Map<string, LeaderRequest>;
+  readonly requests: Map<string, LeaderRequest>;
   /** By index. */
   readonly pending: Map<number, PendingEntry>;
   /** In the order of their rounds. */

@@ -60,6 +60,7 @@ export function createClientServer(
     'grpc.max_concurrent_streams': MAX_STREAMS_A_CONNECTION,
     'grpc.keepalive_time_ms': KEEPALIVE_MS,
     'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
+    // Without channelz, `forceShutdown` closes no connection, so the listener closes them itself.
     'grpc.enable_channelz': 0,
   });
   const backlog = new Backlog(limits);

@@ -138,7 +138,7 @@ describe('a state made of records', () => {
     ['a negative limit', /its limit queue is -1/, { queue: -1 }],
     ['half a lease', /its limit leasesPerPrincipal is 0.5/, { leasesPerPrincipal: 0.5 }],
     ['no number', /its limit waitersPerPrincipal is NaN/, { waitersPerPrincipal: Number.NaN }],
-    ['no end', /its limit countingNames is Infinity/, { semaphores: Number.POSITIVE_INFINITY }],
+    ['no end', /its limit semaphores is Infinity/, { semaphores: Number.POSITIVE_INFINITY }],
     ['two quotas of one prefix', /two quotas have the same prefix/, { prefixes: [prefix, { ...prefix, leases: 2 }] }],
     ['a wrong quota of a prefix', /its limit of leases for prefix a is -1/, { prefixes: [{ ...prefix, leases: -1 }] }],
     ['a quota of slots', /the quota prefix gpu# must be segments of/, { prefixes: [{ ...prefix, prefix: 'gpu#' }] }],

@@ -42,7 +42,7 @@ describe('a cut', () => {
     const { put, remove } = takeChanges(state);
     expect(put.map(keyText).sort()).toEqual(
       [
-        ...['coolDown b', 'coolDown gpu#0', 'counting gpu', 'domain a', 'domain gpu#1', `finished ${rev(5)}`],
+        ...['coolDown b', 'coolDown gpu#0', 'semaphore gpu', 'domain a', 'domain gpu#1', `finished ${rev(5)}`],
         ...[6, 7, 8].map((at) => `waiter ${rev(at)}`),
       ].sort(),
     );
@@ -121,7 +121,7 @@ describe('a cut', () => {
     saveSnapshot(table, state);
     for (let i = 0; i < 9; i++) next(state, release(granted(state, 'other', 100 + i)));
     saveSnapshot(table, state);
-    expect([...table.records.keys()].filter((key) => !key.startsWith('finished'))).toEqual(['counting gpu']);
+    expect([...table.records.keys()].filter((key) => !key.startsWith('finished'))).toEqual(['semaphore gpu']);
     expect(slotsOf(load(table), domain('gpu'))).toBe(2);
   });
 });

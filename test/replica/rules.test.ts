@@ -61,12 +61,12 @@ describe('a node that passed calls on and is gone', () => {
       call: acquireOf('d'),
     };
     step(1, forwarded);
-    expect(cluster.replica(leader).context.leadership?.request.size).toBe(1);
+    expect(cluster.replica(leader).context.leadership?.requests.size).toBe(1);
     step(2, { type: 'forwarderLost', node });
-    expect(cluster.replica(leader).context.leadership?.request.size).toBe(0);
+    expect(cluster.replica(leader).context.leadership?.requests.size).toBe(0);
     step(3, forwarded);
     step(4, { type: 'forwardCancelled', from: node, id: 7 });
-    expect(cluster.replica(leader).context.leadership?.request.size).toBe(0);
+    expect(cluster.replica(leader).context.leadership?.requests.size).toBe(0);
   });
 });
 

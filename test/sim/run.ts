@@ -248,7 +248,7 @@ class Run {
       if (context === undefined) return !this.#isActiveMember(member);
       const { calls, parked: held, completed, transfers, leadership, incoming } = context;
       const open =
-        leadership === undefined ? 0 : leadership.request.size + leadership.rounds.length + leadership.waiting.length;
+        leadership === undefined ? 0 : leadership.requests.size + leadership.rounds.length + leadership.waiting.length;
       return (
         calls.size === 0 &&
         held === 0 &&

@@ -22,7 +22,7 @@ describe('the states of a link', () => {
     ) as Record<LinkSignal, LinkPhase | 'same'>;
   const nothing = {
     start: 'same',
-    rest: 'same',
+    suspend: 'same',
     accepted: 'same',
     ended: 'same',
     stuck: 'same',
@@ -30,7 +30,7 @@ describe('the states of a link', () => {
     wake: 'same',
   } as const;
   const close = { type: 'closed' } as const;
-  const rest = { type: 'idle' } as const;
+  const suspend = { type: 'idle' } as const;
 
   test('every signal in every state', () => {
     expect(after({ type: 'idle' })).toEqual({ ...nothing, start: { type: 'connecting', failures: 0 }, close });
@@ -39,12 +39,18 @@ describe('the states of a link', () => {
       accepted: { type: 'open' },
       ended: { type: 'backoff', failures: 3 },
       stuck: { type: 'connecting', failures: 3 },
-      rest,
+      suspend,
       close,
     });
-    expect(after({ type: 'open' })).toEqual({ ...nothing, ended: { type: 'backoff', failures: 1 }, rest, close });
+    expect(after({ type: 'open' })).toEqual({ ...nothing, ended: { type: 'backoff', failures: 1 }, suspend, close });
     const redial = { type: 'connecting', failures: 3 } as const;
-    expect(after({ type: 'backoff', failures: 3 })).toEqual({ ...nothing, retry: redial, wake: redial, rest, close });
+    expect(after({ type: 'backoff', failures: 3 })).toEqual({
+      ...nothing,
+      retry: redial,
+      wake: redial,
+      suspend,
+      close,
+    });
     expect(after({ type: 'closed' })).toEqual({ ...nothing, close: 'same' });
   });
 

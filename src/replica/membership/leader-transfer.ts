@@ -99,6 +99,6 @@ function finishTransfer(
   assert(request.call.type === 'transferLeadership', () => `expected a leadership transfer, got ${request.call.type}`);
   if (request.done) return;
   request.done = true;
-  context.leadership?.request.delete(originKey(request.origin));
+  context.leadership?.requests.delete(originKey(request.origin));
   context.completed.push({ request, result });
 }

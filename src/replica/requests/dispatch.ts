@@ -30,7 +30,7 @@ import { belongsToOther, leaseState, renewedState } from './views.js';
 
 /** Accepts a request. It gets exactly one result through `context.completed`, unless it is cancelled. */
 export function serve(context: Context, leadership: Leadership, request: LeaderRequest): void {
-  leadership.request.set(originKey(request.origin), request);
+  leadership.requests.set(originKey(request.origin), request);
   if (leadership.ready === undefined) leadership.waiting.push(request);
   else start(context, leadership, request);
 }
@@ -42,7 +42,7 @@ export function serveWaiting(context: Context, leadership: Leadership): void {
 
 /** Ends every open request with `notLeader`, so that it can be routed again. Called at step-down. */
 export function returnRequests(context: Context, leadership: Leadership): void {
-  for (const request of leadership.request.values()) {
+  for (const request of leadership.requests.values()) {
     // A transfer request outlives the leadership and gets the outcome of the transfer.
     if (request.call.type === 'transferLeadership') continue;
     request.done = true;
@@ -51,7 +51,7 @@ export function returnRequests(context: Context, leadership: Leadership): void {
       result: { type: 'notLeader', outcome: request.proposed ? 'unknown' : 'not-done' },
     });
   }
-  leadership.request.clear();
+  leadership.requests.clear();
 }
 
 /** Starts a call now, or in a later step if too many have arrived at once. */

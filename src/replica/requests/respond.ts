@@ -25,7 +25,7 @@ export function abandon(context: Context, request: LeaderRequest): void {
   request.done = true;
   const { leadership } = context;
   if (leadership === undefined) return;
-  leadership.request.delete(originKey(request.origin));
+  leadership.requests.delete(originKey(request.origin));
   removeLongPoll(context, leadership, request);
 }
 

@@ -72,7 +72,7 @@ export function acceptCall(context: Context, event: Extract<Event, { type: 'call
     holdUntil: holdUntil(call, nowMs, respondBy),
     footprint,
     attempted: false,
-    at: { type: 'held', since: nowMs, notBefore: nowMs },
+    at: { type: 'parked', since: nowMs, notBefore: nowMs },
     dueAt: Infinity,
   };
   context.calls.set(id, clientRequest);
@@ -105,14 +105,14 @@ export function route(context: Context, clientRequest: ClientRequest): void {
 
 /** Returns the time of the call's next timeout or retry. */
 function nextDueAt({ at, respondBy, giveUpAt }: ClientRequest, now: number): number {
-  if (at.type !== 'held') return giveUpAt;
+  if (at.type !== 'parked') return giveUpAt;
   const until = Math.min(respondBy, at.since + MAX_PARKED_MS);
   return at.notBefore > now ? Math.min(at.notBefore, until) : until;
 }
 
 function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
   const { at } = clientRequest;
-  assert(at.type === 'held', () => `call ${clientRequest.id} is routed while ${at.type}`);
+  assert(at.type === 'parked', () => `call ${clientRequest.id} is routed while ${at.type}`);
   const { nowMs } = context.time;
   const { leadership } = context;
   if (leadership !== undefined) {
@@ -184,11 +184,11 @@ export function routeAll(context: Context): void {
   const leads = context.leadership !== undefined;
   for (const clientRequest of context.calls.values()) {
     // A transfer request gets its response from the old leader, once the new one is elected.
-    if (clientRequest.call.type === 'transferLeadership' && clientRequest.at.type !== 'held') continue;
+    if (clientRequest.call.type === 'transferLeadership' && clientRequest.at.type !== 'parked') continue;
     if (clientRequest.at.type === 'forwarded' && (leads || (leader !== undefined && clientRequest.at.to !== leader))) {
       context.out.push({ type: 'forwardCancel', to: clientRequest.at.to, id: clientRequest.id });
       reroute(context, clientRequest, 'unknown', context.time.nowMs);
-    } else if (clientRequest.at.type === 'held') route(context, clientRequest);
+    } else if (clientRequest.at.type === 'parked') route(context, clientRequest);
   }
 }
 
@@ -214,7 +214,7 @@ export function forwardLost(context: Context, node: NodeId): void {
  * deadline, so it still takes effect at most once. An operator's call is not retried; it fails with an unknown outcome.
  */
 function reroute(context: Context, clientRequest: ClientRequest, outcome: Failure['outcome'], notBefore: number): void {
-  assert(clientRequest.at.type !== 'held', () => `call ${clientRequest.id} is rerouted while it is parked`);
+  assert(clientRequest.at.type !== 'parked', () => `call ${clientRequest.id} is rerouted while it is parked`);
   if (outcome === 'unknown') clientRequest.attempted = true;
   if (OPERATOR_CALLS.has(clientRequest.call.type)) {
     finish(context, clientRequest.id);
@@ -227,7 +227,7 @@ function reroute(context: Context, clientRequest: ClientRequest, outcome: Failur
     );
     return;
   }
-  clientRequest.at = { type: 'held', since: context.time.nowMs, notBefore };
+  clientRequest.at = { type: 'parked', since: context.time.nowMs, notBefore };
   context.parked++;
   route(context, clientRequest);
 }
@@ -247,12 +247,12 @@ export function scanCalls(context: Context): void {
   const { nowMs } = context.time;
   for (const clientRequest of takeDue(context.callsDue, nowMs, Infinity)) {
     const { at } = clientRequest;
-    const heldTooLong = at.type === 'held' && nowMs - at.since >= MAX_PARKED_MS;
-    if (nowMs >= (at.type === 'held' ? clientRequest.respondBy : clientRequest.giveUpAt) || heldTooLong) {
+    const parkedTooLong = at.type === 'parked' && nowMs - at.since >= MAX_PARKED_MS;
+    if (nowMs >= (at.type === 'parked' ? clientRequest.respondBy : clientRequest.giveUpAt) || parkedTooLong) {
       const mayBeInLog = at.type === 'forwarded' || (at.type === 'served' && at.request.proposed);
       const outcome = clientRequest.attempted || mayBeInLog ? 'unknown' : 'not-done';
       cancelCall(context, clientRequest.id);
-      const waited = heldTooLong ? `for ${MAX_PARKED_MS} ms` : 'until shortly before its deadline';
+      const waited = parkedTooLong ? `for ${MAX_PARKED_MS} ms` : 'until shortly before its deadline';
       fail(
         context,
         clientRequest.id,
@@ -260,7 +260,7 @@ export function scanCalls(context: Context): void {
         `node ${context.options.self.node} waited ${waited} and no leader responded to the call`,
         outcome,
       );
-    } else if (at.type === 'held') route(context, clientRequest);
+    } else if (at.type === 'parked') route(context, clientRequest);
   }
 }
 
@@ -298,7 +298,7 @@ function conclude(context: Context, clientRequest: ClientRequest, result: CallRe
 function finish(context: Context, id: CallId): void {
   const clientRequest = context.calls.get(id);
   if (clientRequest === undefined) return;
-  if (clientRequest.at.type === 'held') context.parked--;
+  if (clientRequest.at.type === 'parked') context.parked--;
   context.calls.delete(id);
   countCall(context, clientRequest, -1);
   dropDue(context.callsDue, clientRequest);

@@ -81,7 +81,7 @@ describe('a list of structured-field strings', () => {
     expect(fields.domain).toEqual({ name: 'Fencing-Domain', values: ['a', 'b'], fault: undefined });
     expect(fields.token).toMatchObject({
       values: undefined,
-      fault: expect.stringContaining('double quotes') as string,
+      problem: expect.stringContaining('double quotes') as string,
     });
     expect(fields.cluster).toEqual({ name: 'Fencing-Cluster', values: undefined, fault: undefined });
   });

@@ -139,7 +139,7 @@ describe('a withdrawal', () => {
     cluster.call(leader, { type: 'withdraw', domain, requestId });
     await cluster.run(100);
     const { leadership } = cluster.replica(leader).context;
-    expect(leadership?.waits.tracked.get(requestId)?.ending).toMatchObject({ over: true });
+    expect(leadership?.waits.tracked.get(requestId)?.ending).toMatchObject({ timedOut: true });
     cluster.heal();
     expect(await outcomeOf(cluster, waiting.call)).toMatchObject({ type: 'ended', ended: { reason: 'withdrawn' } });
   });

@@ -16,7 +16,7 @@ class Leader {
   readonly #coolDowns = new Map<string, object>();
   leadership = {
     ready: {},
-    served: new Map<number, object>(),
+    requests: new Map<number, object>(),
     pending: new Map<number, object>(),
     rounds: [],
     waiting: [],
@@ -62,12 +62,12 @@ class Leader {
 
   /** A call for it is held, which came at 0. */
   hold(n: number): this {
-    this.leadership.served.set(n, { call: acquireOf(n), arrivedAt: 0 });
+    this.leadership.requests.set(n, { call: acquireOf(n), arrivedAt: 0 });
     return this;
   }
 
   letGo(n: number): this {
-    this.leadership.served.delete(n);
+    this.leadership.requests.delete(n);
     return this;
   }
 

@@ -75,7 +75,7 @@ export class LeaderTimingChecker implements Observer {
     const { leadership, lease } = context;
     if (leadership === undefined) return;
     if (leadership.ready === undefined) {
-      const held = [...leadership.request.values()];
+      const held = [...leadership.requests.values()];
       this.#early.set(
         leadership,
         held.flatMap(({ call }) => (call.type === 'acquire' ? [call.requestId] : [])),
@@ -102,7 +102,7 @@ export class LeaderTimingChecker implements Observer {
 }
 
 /**
- * One tick scans `timedPerTick` cool-downs and at least one whole queue. More is not guaranteed, because a queue may
+ * One tick scans `timersPerTick` cool-downs and at least one whole queue. More is not guaranteed, because a queue may
  * grow before its turn. Later queues and cool-downs are timed at once and are scanned after the inherited ones.
  */
 function begin({ context: { lease, options } }: Step, leadership: Leadership, early: TermState['early']): TermState {
@@ -132,7 +132,7 @@ function trackWaits(step: Step, { leadership, early, waits }: TermState, inherit
     wait.open = false;
     wait.silentMs = Math.max(wait.silentMs, nowMs - wait.heldAt);
   }
-  for (const { call } of leadership.request.values()) {
+  for (const { call } of leadership.requests.values()) {
     const wait = call.type === 'acquire' ? waits.get(call.requestId) : undefined;
     if (wait === undefined) continue;
     wait.open = true;
@@ -180,7 +180,7 @@ function checkOverdue({ time, context }: Step, { leadership, waits }: TermState,
     if (nowMs > (called?.at ?? from) + context.options.waiterGraceMs)
       fail('WAIT', `${waiter.requestId} is still queued although it made no call within the grace period`);
   }
-  for (const { call, arrivedAt } of leadership.request.values()) {
+  for (const { call, arrivedAt } of leadership.requests.values()) {
     if (call.type === 'acquire' && nowMs > arrivedAt + call.ttlMs / 2)
       fail('WAIT', `a call for ${call.requestId} is held beyond half its TTL`);
   }

@@ -90,7 +90,7 @@ export function recordsOf(model: LeaseModel): Set<string> {
   return new Set([
     ...[...model.live.keys()].map((domain) => `domain ${domain}`),
     ...[...model.closed.keys()].map((domain) => `coolDown ${domain}`),
-    ...[...model.semaphores.keys()].map((name) => `counting ${name}`),
+    ...[...model.semaphores.keys()].map((name) => `semaphore ${name}`),
     ...model.waiting.map(({ queuedAt }) => `waiter ${queuedAt}`),
   ]);
 }

@@ -4,10 +4,10 @@ import { forgottenCall, isIdle } from './forgotten.js';
 
 /** It holds one call of this type. */
 function leader(type: string, work: object = {}, role: object = { type: 'leader' }): Context {
-  const served = new Map([[1, { at: { type: 'served' }, call: { type } }]]);
+  const requests = new Map([[1, { at: { type: 'served' }, call: { type } }]]);
   const paced = { holderCalls: { waiting: [] }, largeRenewals: { waiting: [] }, otherCalls: { waiting: [] } };
-  const leadership = { served, pending: new Map(), rounds: [], waiting: [], ...paced, ...work };
-  return { calls: served, leadership, raft: { role } } as unknown as Context;
+  const leadership = { requests, pending: new Map(), rounds: [], waiting: [], ...paced, ...work };
+  return { calls: requests, leadership, raft: { role } } as unknown as Context;
 }
 
 /** It has one call of this type, which is `at` this place. */

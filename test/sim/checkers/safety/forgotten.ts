@@ -24,7 +24,7 @@ export function forgottenCall(context: Readonly<Context>): string | undefined {
         return `a ${call.type} call waits for a leader term that has ended`;
     }
   } else if (isIdle(context)) {
-    for (const { call } of leadership.request.values())
+    for (const { call } of leadership.requests.values())
       if (call.type === 'renew') return 'a renewal waits at an idle leader';
   }
   return undefined;

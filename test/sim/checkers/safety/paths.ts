@@ -224,7 +224,7 @@ export class PathCounter implements Observer {
       leading,
       rounds: leadership?.rounds.length ?? 0,
       pending: leadership?.pending.size ?? 0,
-      served: leadership?.request.size ?? 0,
+      served: leadership?.requests.size ?? 0,
       term,
       candidate,
       stalled: watchdog.stalled,
