@@ -71,7 +71,7 @@ module.exports = {
       comment: 'Only `fencepost fence` uses the admin code, which loads drivers and reads files.',
       severity: 'error',
       from: { path: '^src/guard/', pathNot: '/admin[/.]' },
-      to: { path: '^src/guard/(.*/)?admin[/.]', reachable: true },
+      to: { path: '^src/guard.*/admin[/.]', reachable: true },
     },
     only(
       'testing',

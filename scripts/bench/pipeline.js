@@ -39,7 +39,7 @@ export async function benchPipeline(counts = IN_FLIGHT) {
 
 /**
  * @param {Channel} channel
- * @param {string} way
+ * @param {string} transport
  * @param {number} count the number of cycles in flight
  */
 async function cycles(channel, transport, count) {
@@ -70,7 +70,7 @@ async function cycles(channel, transport, count) {
 
 /**
  * @param {Channel} channel
- * @param {string} way
+ * @param {string} transport
  */
 async function renewals(channel, transport) {
   const names = Array.from({ length: BATCHES * BATCH }, (_, at) => `keep/${transport}/${at}`);
