@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { AuditQueue, MAX_AUDIT_DETAILS, MAX_AUDIT_LINES } from '../../src/node/audit-queue.js';
 
-/** A queue whose writes end when the test says so. */
+/** A queue whose writes complete only when the test completes them. */
 function setUp() {
   const written: string[] = [];
   const soon: (() => void)[] = [];
@@ -39,7 +39,7 @@ function setUp() {
 
 type Setup = ReturnType<typeof setUp>;
 
-/** Ends every write until there is none. */
+/** Completes writes until none is in flight. */
 function drain({ isWriting, end, runSoon }: Setup): void {
   runSoon();
   while (isWriting()) end();
@@ -55,7 +55,7 @@ describe('audit lines', () => {
     expect(written).toEqual(['a\nb\n']);
   });
 
-  it('go out in order, whole lines up to 4096 bytes at a time, one write after the other', () => {
+  it('are written in order, as whole lines of up to 4096 bytes per write, one write at a time', () => {
     const setup = setUp();
     const lines = Array.from({ length: 1_000 }, (_, at) => `${String(at).padStart(6, '0')} ${'é'.repeat(at % 90)}`);
     for (const line of lines) setup.queue.add(line, false);
@@ -68,14 +68,14 @@ describe('audit lines', () => {
     expect(setup.written.length).toBeLessThan(60);
   });
 
-  it('longer than that go out alone', () => {
+  it('of more than 4096 bytes are written alone', () => {
     const setup = setUp();
     for (const line of ['a', 'x'.repeat(5_000), 'b']) setup.queue.add(line, false);
     drain(setup);
     expect(setup.written).toEqual(['a\n', `${'x'.repeat(5_000)}\n`, 'b\n']);
   });
 
-  it('are taken while others are being written', () => {
+  it('are accepted while a write is in flight', () => {
     const setup = setUp();
     setup.queue.add('a', false);
     setup.runSoon();
@@ -89,7 +89,7 @@ describe('audit lines', () => {
     expect(setup.written).toEqual(['a\n', 'b\n', 'c\n']);
   });
 
-  it('do not grow without bound when nobody reads; how many were dropped is said, and losses come before details', () => {
+  it('are bounded without a reader: details are dropped before losses, and the drop count is logged', () => {
     const setup = setUp();
     for (let at = 0; at < 2 * MAX_AUDIT_DETAILS; at++) setup.queue.add(`detail ${at}`, true);
     for (let at = 0; at < MAX_AUDIT_LINES; at++) setup.queue.add(`loss ${at}`, false);
@@ -101,7 +101,7 @@ describe('audit lines', () => {
     expect(lines).toHaveLength(MAX_AUDIT_LINES + 1);
   });
 
-  it('that could not be written are counted, and nothing is tried again and again for it', () => {
+  it('whose write failed are counted as dropped and not retried', () => {
     const setup = setUp();
     setup.queue.add('a', false);
     setup.queue.add('b', false);
@@ -113,7 +113,7 @@ describe('audit lines', () => {
     expect(setup.written).toEqual(['a\nb\n', 'dropped 2\nc\n']);
   });
 
-  it('idle resolves when all are written', async () => {
+  it('keep idle() pending until all are written', async () => {
     const setup = setUp();
     await setup.queue.idle();
     setup.queue.add('a', false);
@@ -126,7 +126,7 @@ describe('audit lines', () => {
     await waiting;
   });
 
-  it('rest gives what is not being written, once', () => {
+  it('that are not in flight are returned once by takeRemaining()', () => {
     const setup = setUp();
     setup.queue.add('a', false);
     setup.runSoon();

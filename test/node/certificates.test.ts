@@ -1,4 +1,4 @@
-/** Certificate files: which are refused, and what a running node makes of every way in which they change. */
+/** Tests which certificate files are rejected, and how a running node handles changes to them. */
 import { X509Certificate } from 'node:crypto';
 import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -23,7 +23,7 @@ const GOOD = await issue(TEST_CA, asMember('n1'));
 const NEXT = await issue(TEST_CA, asMember('n1'));
 const EARLY = await issuedIn(1, asMember('n1'));
 const CA = TEST_CA.cert;
-/** Parses, but its key is of an algorithm that nobody knows. */
+/** This certificate parses, but its key has an unknown algorithm. */
 const ODD = new X509Certificate(
   Buffer.from(new X509Certificate(CA).raw.toString('hex').replace('2a8648ce3d0201', '2a8648ce3d027f'), 'hex'),
 ).toString();
@@ -35,21 +35,21 @@ describe.each([
   ['half a key', { ...GOOD, key: GOOD.key.slice(0, 100) }, CA, /peerKeyFile .* contains no private key/],
   ['the key of another certificate', { ...GOOD, key: NEXT.key }, CA, /peerKeyFile .* is not the key/],
   ['half a bundle', GOOD, CA + UNTRUSTED_CA.cert.slice(0, 200), /peerCaFile .* is truncated/],
-  ['an authority whose key cannot be read', GOOD, ODD, /contains no self-signed root/],
+  ['a CA whose key cannot be read', GOOD, ODD, /contains no self-signed root/],
   ['an empty bundle', GOOD, '', /peerCaFile .* contains no certificate/],
   ['a bundle without a root', GOOD, NEXT.cert, /contains no self-signed root/],
-  ['a bundle without the own authority', GOOD, UNTRUSTED_CA.cert, /is not signed by a CA in peerCaFile/],
+  ["a bundle without the node's CA", GOOD, UNTRUSTED_CA.cert, /is not signed by a CA in peerCaFile/],
   ['an expired certificate', await issuedIn(-400, asMember('n1')), CA, /expired on/],
-  ['a certificate of tomorrow', EARLY, CA, /is not valid before/],
+  ['a certificate that is not valid yet', EARLY, CA, /is not valid before/],
   ['the certificate of another node', await issue(TEST_CA, asMember('n10')), CA, /URI:fencepost:\/\/node\/n1$/],
   [
-    'a certificate that cannot dial',
+    'a certificate without the usage clientAuth',
     await issue(TEST_CA, { ...asMember('n1'), usages: ['serverAuth'] }),
     CA,
     /usage clientAuth/,
   ],
 ])('%s', (_, pair, ca, fault) => {
-  it('is refused at the start; later it is logged once, and the old files stay in force', async () => {
+  it('is rejected at startup; on reload it is logged once, and the old files stay in use', async () => {
     expect(() => tlsOf('peer', writeCertificateFiles(pair, ca))).toThrow(fault);
     const files = writeCertificateFiles(GOOD);
     const { certificates, lines, reload } = tlsOf('peer', files);
@@ -69,7 +69,7 @@ describe('certificate files', () => {
     );
   });
 
-  it('that are deleted and come back are told of both times, and not while nothing changes', async () => {
+  it('that are deleted and restored are logged once for each change', async () => {
     const files = writeCertificateFiles(GOOD);
     const { certificates, lines, reload } = tlsOf('peer', files);
     await reload();
@@ -83,7 +83,7 @@ describe('certificate files', () => {
     expect(lines).toMatchObject([{ level: 'error' }, { message: 'certificates reloaded' }]);
   });
 
-  it('are followed through the swap of a link, as Kubernetes updates a secret', async () => {
+  it('are reloaded after a symlink swap, which is how Kubernetes updates a secret', async () => {
     const mount = temporaryFolder();
     symlinkSync(dirname(writeCertificateFiles(GOOD).certFile), join(mount, '..data'));
     for (const name of ['cert.pem', 'key.pem', 'ca.pem']) symlinkSync(join('..data', name), join(mount, name));
@@ -94,7 +94,7 @@ describe('certificate files', () => {
     expect(certificates.material.own.toString()).toBe(NEXT.cert);
   });
 
-  it('are not taken while they are being written, though they look whole', async () => {
+  it('are not loaded while they are being written, even if they look complete', async () => {
     const files = writeCertificateFiles(await issue(TEST_CA, SERVER));
     const { certificates, lines, reload } = tlsOf('client', files);
     writeFileSync(files.caFile, UNTRUSTED_CA.cert);
@@ -104,7 +104,7 @@ describe('certificate files', () => {
     expect(lines).toMatchObject([{ authorities: 2 }]);
   });
 
-  it('show in the metrics by the first expiry of what is in force', async () => {
+  it('report the earliest expiry of the certificates in use as metrics', async () => {
     const files = writeCertificateFiles(GOOD);
     const { certificates, reload } = tlsOf('peer', files);
     const registry = new Registry();
@@ -122,7 +122,7 @@ describe('certificate files', () => {
     ]);
   });
 
-  it('that came too early are taken when their time has come', async () => {
+  it('that are not valid yet are loaded once they become valid', async () => {
     const files = writeCertificateFiles(GOOD);
     const { certificates, reload } = tlsOf('peer', files);
     writeCertificateFiles(EARLY, CA, files);
@@ -135,7 +135,7 @@ describe('certificate files', () => {
     expect(certificates.material.own.toString()).toBe(EARLY.cert);
   });
 
-  it('that drop a name by which clients may call are taken with a warning', async () => {
+  it('that drop a name which clients may use are loaded with a warning', async () => {
     const files = writeCertificateFiles(await issue(TEST_CA, SERVER));
     const { lines, reload } = tlsOf('client', files);
     writeCertificateFiles(await issue(TEST_CA, asClient('n1')), CA, files);

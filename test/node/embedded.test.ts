@@ -1,4 +1,4 @@
-/** The node of `fencepost/testing` when its store fails: nothing may go on as if nothing had happened. */
+/** The node of `fencepost/testing` must stop serving and report the error when its store fails. */
 import { createConnection } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/client/index.js';
@@ -16,8 +16,8 @@ function listens(port: number): Promise<boolean> {
   });
 }
 
-describe('a lone node', () => {
-  it('tells of a failed write once, answers nothing more, and rejects its stop', async () => {
+describe('an embedded node', () => {
+  it('reports a failed write once, stops responding, and rejects stop()', async () => {
     let store: MemoryStore | undefined;
     const failures: Error[] = [];
     const node = await startEmbeddedNode({
@@ -35,7 +35,7 @@ describe('a lone node', () => {
     await expect.poll(() => listens(node.port)).toBe(false);
   });
 
-  it('that cannot store its record does not start', async () => {
+  it('does not start if its store cannot be created', async () => {
     const start = startEmbeddedNode({
       cluster: 'test',
       createStore: () => {

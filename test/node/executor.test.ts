@@ -4,7 +4,7 @@ import type { Store, StoreListener } from '../../src/replica/ports.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { Effect } from '../../src/replica/types.js';
 
-it('an executor carries nothing out behind a write that failed at once (P13)', () => {
+it('an executor performs no effect after a write that failed synchronously', () => {
   const carried: string[] = [];
   const failures: string[] = [];
   let listener: StoreListener | undefined;

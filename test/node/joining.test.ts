@@ -1,4 +1,4 @@
-/** Whole nodes that are added to a running cluster, with disks and sockets: what forming, storage and transport do together. */
+/** Adds nodes with real disks and sockets to a running cluster, to test bootstrap, storage and transport together. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ afterEach(async () => {
   for (const each of cleanUp.splice(0).reverse()) await each();
 });
 
-/** A node that is started, stopped and asked for changes. */
+/** A node that the test starts, stops and asks for membership changes. */
 class TestNode {
   readonly config: NodeConfig;
   log = '';
@@ -59,7 +59,7 @@ class TestNode {
     return this.#stop();
   }
 
-  /** Asks for it until the members are these; learners in brackets. */
+  /** Repeats the change until the members equal `members`. Learners are in parentheses. */
   async change(change: MemberChange, members: string): Promise<void> {
     await until(`${change.type} ${change.node} is done`, () => {
       if (this.replica?.context.calls.size === 0)
@@ -74,7 +74,7 @@ class TestNode {
     });
   }
 
-  /** In force here. */
+  /** The members in this node's current configuration. */
   get members(): string {
     const configuration = this.replica?.context.reportedMembers;
     if (configuration === undefined) return '';
@@ -92,7 +92,7 @@ async function nodeCalled(name: string): Promise<TestNode> {
   return new TestNode(configOf(name as NodeId, join(directory, 'data'), peerAddress, `127.0.0.1:${await freePort()}`));
 }
 
-it('a node that names only itself is added, comes back after a restart, loses its disk and is replaced', async () => {
+it('a node that lists only itself is added, rejoins after a restart, loses its disk and is replaced', async () => {
   const one = await nodeCalled('n1');
   const two = await nodeCalled('n2');
   const { nodeId: node, peerAddress, dataDir } = two.config;
@@ -107,7 +107,7 @@ it('a node that names only itself is added, comes back after a restart, loses it
   await two.stop();
 
   await rm(dataDir, { recursive: true });
-  // As a file does that has served to form the cluster.
+  // These are the settings of a configuration file that was used for the bootstrap.
   await two.start({ form: true, members: [...two.config.members, ...one.config.members] });
   await until('it says what it waits for', () => two.log.includes('fencepost member replace n2'));
   expect(two.replica).toBeUndefined();

@@ -16,7 +16,7 @@ function record(level: LogLevel) {
 }
 
 describe('createLog', () => {
-  it('writes one JSON line an event, with the node and the fields', () => {
+  it('writes one JSON line per event, with the node and the fields', () => {
     const { log, lines } = record('info');
     log.warn('disk is slow', { ms: 250 });
     expect(lines).toEqual([
@@ -24,7 +24,7 @@ describe('createLog', () => {
     ]);
   });
 
-  it('leaves out what is below the level, and never an audit line', async () => {
+  it('omits lines below the level, but never an audit line', async () => {
     const { log, lines } = record('error');
     log.info('a');
     log.warn('b');
@@ -57,7 +57,7 @@ describe('createLog', () => {
     expect(at).toBeLessThanOrEqual(after);
   });
 
-  it('flushNow writes what waits before the process ends', () => {
+  it('writes pending audit lines synchronously on flushNow()', () => {
     const { log, lines } = record('info');
     log.audit('a');
     log.audit('b');

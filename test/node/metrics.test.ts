@@ -1,4 +1,4 @@
-/** Each metric moves with what it measures. In virtual time, so that durations can be asserted. */
+/** Each metric must follow the quantity that it measures. Virtual time lets the tests assert durations. */
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
 import { addGauges } from '../../src/node/metrics/gauges.js';
@@ -23,7 +23,7 @@ async function metered(settings: ClusterSettings = {}) {
   for (const [name, registry] of registries) addGauges(registry, made.cluster.replica(name).context, () => 0);
   await made.cluster.run(100);
   const scrape = async (name = made.leader) => samplesOf((await registries.get(name)?.metrics()) ?? '');
-  /** By how much each sample of the leader grows over `work`. */
+  /** Returns the growth of each of the leader's samples during `work`. */
   const growth = async (work: () => Promise<unknown>) => {
     const before = await scrape();
     await work();
@@ -50,7 +50,7 @@ describe('metrics of consensus', () => {
     expect(Object.keys(await scrape()).join()).not.toContain('member_lag');
   });
 
-  it('indexes move one after the other; fsync shows the disk, commit the disk and the network', async () => {
+  it('indexes advance in order; fsync measures the disk, and commit the disk and the network', async () => {
     const { cluster, leader, growth } = await metered();
     cluster.diskMs = [20, 20];
     cluster.latency = [30, 30];
@@ -64,7 +64,7 @@ describe('metrics of consensus', () => {
     expect(committed['commit_seconds_sum']).toBeCloseTo(0.08, 3);
   });
 
-  it('lag is that of the member that is cut off, until it is back', async () => {
+  it('lag shows a partitioned member until the partition heals', async () => {
     const { cluster, leader, followers, scrape } = await metered();
     const lags = async () => {
       const samples = await scrape();
@@ -78,7 +78,7 @@ describe('metrics of consensus', () => {
     expect(await lags()).toEqual([0, 0]);
   });
 
-  it('a call under overload is counted as proposed or as refused', async () => {
+  it('a call under overload is counted as proposed or as rejected', async () => {
     const { cluster, leader, growth } = await metered({ options: { maxUncommittedBytes: 4_000 } });
     const calls = Array.from({ length: 60 }, (_, at) => cluster.call(leader, acquireOf(`d/${at}`)));
     const grown = await growth(() => cluster.run(100));
@@ -87,7 +87,7 @@ describe('metrics of consensus', () => {
     expect(grown).toMatchObject({ proposals_refused_total: refused, proposals_total: 60 - refused });
   });
 
-  it('a renewal is a confirmation round and no proposal; a heartbeat is neither', async () => {
+  it('a renewal counts as a ReadIndex round, not a proposal; a heartbeat counts as neither', async () => {
     const { cluster, leader, growth } = await metered();
     const lease = await granted(cluster, leader, acquireOf('d'));
     expect(await growth(() => cluster.run(500))).toMatchObject({ confirmation_rounds_total: 0, proposals_total: 0 });
@@ -108,7 +108,7 @@ describe('metrics of consensus', () => {
 describe('metrics of leases', () => {
   const ended = (reason: string) => `leases_ended_total{reason="${reason}"}`;
 
-  it('every member shows leases and waiters; the leader alone counts grants, those to waiters too', async () => {
+  it('every member shows leases and waiters; only the leader counts grants, including handoffs', async () => {
     const { cluster, leader, followers, scrape } = await metered();
     const series = Object.keys(await scrape());
     const lease = await granted(cluster, leader, acquireOf('d'));
@@ -120,7 +120,7 @@ describe('metrics of leases', () => {
     expect(Object.keys(await scrape()), 'no series comes with a domain or a holder').toEqual(series);
   });
 
-  it('a forced release is counted under its reason and is no expiry', async () => {
+  it('a force-release is counted under its own reason, not as an expiry', async () => {
     const { cluster, leader, scrape } = await metered();
     const lease = await granted(cluster, leader, acquireOf('d'));
     await cluster.answered(cluster.call(leader, { type: 'forceRelease', ...refOf(lease), note: 'stuck' }));
@@ -132,12 +132,12 @@ describe('metrics of leases', () => {
     });
   });
 
-  it('an expiry is as late as the next tick and its commit', async () => {
+  it('the expiry delay is the time to the next tick plus the commit', async () => {
     const { cluster, leader, growth } = await metered();
     await granted(cluster, leader, acquireOf('d'));
     cluster.latency = [100, 100];
     const grown = await growth(() => cluster.run(4_000));
-    // The checkpoint at half of its time is the other proposal.
+    // The other proposal is the checkpoint at half the TTL.
     expect(grown).toMatchObject({ [ended('expired')]: 1, expiry_delay_seconds_count: 1, proposals_total: 2 });
     expect(grown['expiry_delay_seconds_sum']).toBeGreaterThan(0.2);
     expect(grown['expiry_delay_seconds_sum']).toBeLessThan(0.215);

@@ -1,4 +1,4 @@
-/** The HTTP port on a real socket, showing a replica that runs in virtual time. */
+/** The HTTP port uses a real socket here, and reports on a replica that runs in virtual time. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { NodeId } from '../../src/base/ids.js';
 import { createHttpServer } from '../../src/node/http-server.js';
@@ -14,7 +14,7 @@ import { samplesOf } from '../support/samples.js';
 
 const freeAddress = async () => `127.0.0.1:${(await freePorts(1)).join()}`;
 
-/** Gives a node of `cluster` an HTTP port; returns what gets a page of it. */
+/** Gives a node of `cluster` an HTTP port. Returns a function that fetches a page from it. */
 async function monitored(cluster: MemoryCluster, name: string) {
   const httpAddress = await freeAddress();
   const monitor = new Monitor(httpAddress, poolOf('http'), createLog('error', {}), () => ({
@@ -33,7 +33,7 @@ async function monitored(cluster: MemoryCluster, name: string) {
 }
 
 describe('/readyz', () => {
-  it('says 503 while a follower that knows its leader is far behind, and 200 once it has caught up', async () => {
+  it('returns 503 while a follower that knows its leader is far behind, and 200 once it has caught up', async () => {
     const { cluster, leader, followers } = await scene({ options: { maxAppendBytes: 1_000 } });
     const page = await monitored(cluster, followers[0]);
     const { context } = cluster.replica(followers[0]);
@@ -54,7 +54,7 @@ describe('/readyz', () => {
     expect(samplesOf(await page('/metrics'))).toMatchObject({ apply_lag_entries: 0 });
   });
 
-  it('says 503 at a restarted follower that has had heartbeats only, which hide how far behind it is', async () => {
+  it('returns 503 on a restarted follower that has received only heartbeats, which hide its lag', async () => {
     const { cluster, leader, followers } = await scene();
     await cluster.run(100);
     cluster.kill(followers[0]);
@@ -69,7 +69,7 @@ describe('/readyz', () => {
     expect(await page('/readyz')).toBe('200 ok');
   });
 
-  it('says 503 at a new leader until it has applied an entry of its term', async () => {
+  it('returns 503 on a new leader until it has applied an entry of its term', async () => {
     const { cluster, leader, followers } = await scene();
     const page = await monitored(cluster, followers[0]);
     cluster.call(leader, { type: 'transferLeadership', to: followers[0] as NodeId });
@@ -79,7 +79,7 @@ describe('/readyz', () => {
     expect(await page('/readyz')).toBe('200 ok');
   });
 
-  it('names a disk that stalls, which /livez does not mind', async () => {
+  it('reports a stalled disk, which /livez ignores', async () => {
     const { cluster, leader } = await scene();
     const page = await monitored(cluster, leader);
     cluster.diskMs = [5_000, 5_000];
@@ -89,7 +89,7 @@ describe('/readyz', () => {
     expect(await page('/livez')).toBe('200 ok');
   });
 
-  it('says of a node that the cluster does not list that it is no member', async () => {
+  it('reports that a node is not a member if the cluster does not list it', async () => {
     const { cluster } = await scene();
     cluster.join('n4');
     const page = await monitored(cluster, 'n4');
@@ -97,7 +97,7 @@ describe('/readyz', () => {
   });
 });
 
-it('the HTTP port refuses other paths and methods, and outlives a page that fails', async () => {
+it('the HTTP port rejects other paths and methods, and survives a page that fails', async () => {
   const httpAddress = await freeAddress();
   const reported: unknown[] = [];
   const pages = new Map([

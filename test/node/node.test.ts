@@ -28,7 +28,7 @@ async function loneNode(): Promise<NodeConfig> {
   );
 }
 
-/** A node, its messages, and its end. */
+/** Creates a node, with promises that resolve when it serves and when it ends. */
 function makeNode(config: NodeConfig): { node: Node; serving: Promise<void>; ended: Promise<Ending> } {
   let serves: () => void = () => undefined;
   let ends: (ending: Ending) => void = () => undefined;
@@ -47,14 +47,14 @@ function makeNode(config: NodeConfig): { node: Node; serving: Promise<void>; end
 }
 
 describe('a node that is stopped', () => {
-  it('while it opens its directory ends as stopped, and keeps neither ports nor directory', async () => {
+  it('while it opens its directory ends as stopped, and releases its ports and directory', async () => {
     const config = await loneNode();
     const first = makeNode(config);
     await first.node.start();
     await first.serving;
     first.node.stop();
     expect(await first.ended).toEqual({ type: 'stopped' });
-    // At several moments of the way.
+    // The stop arrives at several points of the startup.
     for (let turns = 0; turns < 8; turns++) {
       const early = makeNode(config);
       const started = early.node.start();
@@ -71,8 +71,8 @@ describe('a node that is stopped', () => {
   });
 });
 
-describe('a node whose data directory is deleted under it', () => {
-  it('ends by its disk: what it writes from then on is lost with the process', async () => {
+describe('a node whose data directory is deleted while it runs', () => {
+  it('ends with a disk failure, because later writes would be lost', async () => {
     const config = await loneNode();
     const { node, serving, ended } = makeNode(config);
     await node.start();
@@ -86,10 +86,10 @@ describe('a node whose data directory is deleted under it', () => {
   });
 });
 
-describe('a node whose disk fails at its start', () => {
+describe('a node whose disk fails at startup', () => {
   const eio = Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
 
-  /** Starts it, and gives its ports back. */
+  /** Starts a node, waits for it to end, and releases its ports. */
   async function endingOf(config: NodeConfig): Promise<Ending> {
     const { node, ended } = makeNode(config);
     await node.start();
@@ -98,13 +98,13 @@ describe('a node whose disk fails at its start', () => {
     return ending;
   }
 
-  it('while it prepares its directory ends by its disk', async () => {
+  it('while it prepares its directory ends with a disk failure', async () => {
     const sync = vi.spyOn(nodeFiles, 'syncDirectory').mockRejectedValueOnce(eio);
     expect(await endingOf(await loneNode())).toEqual({ type: 'disk', error: eio });
     expect(sync).toHaveBeenCalled();
   });
 
-  it('while it makes MARK whole ends by its disk', async () => {
+  it('while it repairs MARK ends with a disk failure', async () => {
     const config = await loneNode();
     const first = makeNode(config);
     await first.node.start();

@@ -6,7 +6,7 @@ import type { ClusterCall } from '../support/cluster-node.js';
 import { MemoryCluster } from '../support/memory-cluster.js';
 import { acquireOf, expectEqualStates, newRequestId } from './helpers.js';
 
-/** One client of the chaos: acquires, renews, releases, and counts its safe time as the five rules say. */
+/** A client that acquires, renews and releases, and tracks its safe deadline. */
 interface Client {
   readonly name: string;
   call: ClusterCall | undefined;
@@ -25,7 +25,7 @@ interface Hold {
 
 const TTL_MS = 3_000;
 
-/** Faults and clients until the time is over, then a healthy end in which everything must be served again. */
+/** Runs clients under faults for 30 s. Then all faults end, and the cluster must recover. */
 async function run(seed: number): Promise<number> {
   const random = createRandom(seed);
   const cluster = new MemoryCluster({
@@ -182,7 +182,7 @@ function checkOneLeaderATerm(cluster: MemoryCluster): void {
   expect(new Set(terms).size, `leaders of terms ${terms.join(', ')}`).toBe(terms.length);
 }
 
-/** Safe times of one domain never overlap, and whoever held later has the greater token. Returns how many were looked at. */
+/** Checks that a domain's safe periods never overlap and that its tokens increase. Returns the number of periods. */
 function checkHolds(holds: Map<string, Hold[]>): number {
   let count = 0;
   for (const [domain, all] of holds) {
@@ -204,7 +204,7 @@ function checkHolds(holds: Map<string, Hold[]>): number {
 describe('chaos in virtual time', () => {
   const SEEDS = 10;
   it.each([1, 11, 21, 31])(
-    'one leader a term, no overlap of safe time, tokens grow, all end equal: ten seeds from %i',
+    'keeps one leader per term, disjoint safe periods, rising tokens and equal states: ten seeds from %i',
     async (first) => {
       let held = 0;
       for (let seed = first; seed < first + SEEDS; seed++) {
@@ -214,7 +214,7 @@ describe('chaos in virtual time', () => {
           throw new Error(`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
         }
       }
-      // They were about something: clients held leases. In a single run most disks may stand still from beginning to end.
+      // Clients must have held leases. The count spans all seeds, because most disks may stall throughout one run.
       expect(held).toBeGreaterThan(10 * SEEDS);
     },
   );

@@ -14,7 +14,7 @@ import {
 } from './helpers.js';
 
 describe('failover', () => {
-  it('elects within 300 ms after a process is gone, not only after a time-out', async () => {
+  it("elects a leader within 500 ms after the leader's process dies, before an election timeout", async () => {
     for (let seed = 1; seed <= 20; seed++) {
       const cluster = new MemoryCluster({ seed });
       const leader = await cluster.untilLeader();
@@ -26,7 +26,7 @@ describe('failover', () => {
     }
   });
 
-  it('a call at another node sees a leader kill as a delay', async () => {
+  it('only delays a call at another node when the leader is killed', async () => {
     for (let seed = 1; seed <= 10; seed++) {
       const cluster = new MemoryCluster({ seed });
       const leader = await cluster.untilLeader();
@@ -44,7 +44,7 @@ describe('failover', () => {
     }
   });
 
-  it('a call at a leader that hands over is answered by the next one', async () => {
+  it('serves a call that reaches the leader during a leadership transfer', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [to] = others(cluster, leader);
@@ -57,7 +57,7 @@ describe('failover', () => {
     expect(cluster.leader()).not.toBe(leader);
   });
 
-  it('hands leadership to the node that is named, asked at any node', async () => {
+  it('transfers leadership to the named node on a request at a follower', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [to, entry] = others(cluster, leader);
@@ -69,7 +69,7 @@ describe('failover', () => {
     expect(answer).toEqual({ type: 'transferLeadership', leader: to });
   });
 
-  it('without a majority: UNAVAILABLE before the deadline, never a grant', async () => {
+  it('without a majority fails calls with NO_LEADER before their deadline, and grants nothing', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const lease = await granted(cluster, leader, acquireOf('d'));
@@ -89,7 +89,7 @@ describe('failover', () => {
     expect((await get(cluster, leader, 'd', 'local')).lease?.token).toBe(lease.token);
   });
 
-  it('a paused leader does not answer from the past, and its calls go on elsewhere', async () => {
+  it('gives no stale response from a paused leader, and serves its calls elsewhere', async () => {
     const cluster = new MemoryCluster();
     const old = await cluster.untilLeader();
     const [entry] = others(cluster, old);
@@ -112,7 +112,7 @@ describe('failover', () => {
     await expectEqualStates(cluster);
   });
 
-  it('answers what it took and hands over when it is asked to stop', async () => {
+  it('completes accepted calls when the leader is asked to stop, and continues on the other nodes', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const call = cluster.call(leader, acquireOf('d'));
@@ -123,7 +123,7 @@ describe('failover', () => {
     await granted(cluster, entry ?? '', acquireOf('e'));
   });
 
-  it('a node that lost all others keeps holding calls and serves them when one is back', async () => {
+  it('parks calls at a node that lost all its peers, and serves them when one returns', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [one, two] = others(cluster, leader);
@@ -137,13 +137,13 @@ describe('failover', () => {
   });
 });
 
-describe('a call that was passed to a leader twice', () => {
-  it('is not said to be undone because the second time it was refused', async () => {
+describe('a call that was forwarded twice', () => {
+  it('has an unknown outcome if the second attempt is rejected', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [entry = ''] = others(cluster, leader);
     const node = cluster.node(entry);
-    // Nothing comes back from the leader by itself.
+    // The leader's own responses are blocked.
     cluster.blockedLinks.add(`${leader}>${entry}`);
     const from = cluster.node(leader).member.node;
     const refusal = { type: 'failure', failure: failure('OVERLOADED', 'too much work') } as const;

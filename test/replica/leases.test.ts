@@ -18,7 +18,7 @@ import {
 } from './helpers.js';
 
 describe('leases on a healthy cluster', () => {
-  it('grants a free domain with a token above the base, and refuses a held one', async () => {
+  it('grants a free domain with a token above the base, and rejects an acquire of a held one', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const lease = await granted(cluster, leader, acquireOf('orders/eu', { holder: 'a', metadata: [['host', 'x']] }));
@@ -29,7 +29,7 @@ describe('leases on a healthy cluster', () => {
     await expectEqualStates(cluster);
   });
 
-  it('takes calls on any node', async () => {
+  it('accepts calls on any node', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [one, two] = others(cluster, leader);
@@ -42,7 +42,7 @@ describe('leases on a healthy cluster', () => {
     expect((await get(cluster, one, 'd')).lease).toBeUndefined();
   });
 
-  it('gives a greater token with every grant of a domain', async () => {
+  it('issues a higher token with every grant of a domain', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     let last = 0;
@@ -54,7 +54,7 @@ describe('leases on a healthy cluster', () => {
     }
   });
 
-  it('answers a repeated request id with the same lease, and an ended one with how it ended', async () => {
+  it('returns the same lease for a repeated request id, or the reason why it ended', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const call = acquireOf('d');
@@ -86,7 +86,7 @@ describe('leases on a healthy cluster', () => {
     expect((await get(cluster, leader, 'e')).lease).toBeUndefined();
   });
 
-  it('says of an unknown token why it is not current', async () => {
+  it('reports why an unknown token is not current', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const lease = await granted(cluster, leader, acquireOf('d'));
@@ -136,7 +136,7 @@ describe('leases on a healthy cluster', () => {
   });
 });
 
-describe('time', () => {
+describe('lease timing', () => {
   it('expires a lease after TTL × 1.01 + 100 ms, and not before its holder must have stopped', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
@@ -150,7 +150,7 @@ describe('time', () => {
     expect(audit.map(({ message }) => message)).toEqual(['lease expired']);
   });
 
-  it('keeps a renewed lease for ever, over a change of leader too', async () => {
+  it('keeps a renewed lease alive, also across leader changes', async () => {
     const cluster = new MemoryCluster();
     let leader = await cluster.untilLeader();
     const lease = await granted(cluster, leader, acquireOf('d', { ttlMs: 3_000 }));
@@ -168,7 +168,7 @@ describe('time', () => {
     await expectEqualStates(cluster);
   });
 
-  it('checkpoints a silent lease at half its time, so that a new leader does not give it all again', async () => {
+  it('checkpoints an unrenewed lease at half its TTL, so that a new leader does not restart the TTL', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const call = cluster.call(leader, acquireOf('d', { ttlMs: 10_000 }));
@@ -184,7 +184,7 @@ describe('time', () => {
     expect(took).toBeLessThan(1.03 * 10_000 + 1_000 + 0.52 * 10_000 + 1_000 + leaderless);
   });
 
-  it('a renewal cancels the checkpoint before it is answered: the next leader gives the full time', async () => {
+  it('clears the checkpoint before it confirms a renewal, so the next leader gives the full TTL', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const lease = await granted(cluster, leader, acquireOf('d', { ttlMs: 10_000 }));
@@ -197,7 +197,7 @@ describe('time', () => {
     expect(cluster.now - sentAt).toBeGreaterThan(10_000);
   });
 
-  it('holds grants back after forming with a hold', async () => {
+  it('grants nothing during the grant freeze after a bootstrap', async () => {
     const cluster = new MemoryCluster({ holdMs: 4_000 });
     const leader = await cluster.untilLeader();
     expect(await acquire(cluster, leader, acquireOf('d'))).toMatchObject({ type: 'notGranted', reason: 'recovering' });

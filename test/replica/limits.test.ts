@@ -1,4 +1,4 @@
-/** Limits that an operator changes: by any node, on every node, told by audit lines and to whoever is configured otherwise. */
+/** A limit change is accepted by any node and applies to all. It is audited, and nodes with other settings warn. */
 import { describe, expect, it } from 'vitest';
 import { STATE_LIMITS } from '../../src/base/limits.js';
 import type { LimitsChange } from '../../src/base/shared-limits.js';
@@ -20,7 +20,7 @@ async function started(): Promise<{ cluster: MemoryCluster; leader: string; foll
 }
 
 describe('a change of limits', () => {
-  it('asked of any node is answered with the limits before and after, and holds on all', async () => {
+  it('at any node returns the limits before and after, and applies to all nodes', async () => {
     const { cluster, leader, follower } = await started();
     const after = { ...BEFORE, queueLimit: 0 };
     expect(await change(cluster, follower, { queueLimit: 0 })).toEqual({ type: 'changeLimits', before: BEFORE, after });
@@ -37,7 +37,7 @@ describe('a change of limits', () => {
     }
   });
 
-  it('is told of: who did it, by the leader; that a node is configured otherwise, by each, once', async () => {
+  it('is audited by the leader, and each node with different settings warns once', async () => {
     const { cluster, leader, follower } = await started();
     await change(cluster, follower, { waitersPerPrincipal: 7, prefixQuotas: [{ prefix: 'a', leases: 1, waiters: 2 }] });
     await change(cluster, follower, { waitersPerPrincipal: 7 });
@@ -62,7 +62,7 @@ describe('a change of limits', () => {
       expect(message).toContain('waitersPerPrincipal 100000, not 7; prefixQuotas none');
   });
 
-  it('is not repeated by a node when the leader changes: it ends as unknown', async () => {
+  it('is not retried after a leader change, and its outcome is unknown', async () => {
     const { cluster, leader, follower } = await started();
     await granted(cluster, follower, acquireOf('d'));
     cluster.pause(leader);
@@ -71,7 +71,7 @@ describe('a change of limits', () => {
   });
 });
 
-it('the names of operators and of the state stand for the same limits', () => {
+it("the operator's names for the limits map to the state's names and back", () => {
   const prefixQuotas = [{ prefix: 'a', leases: 1, waiters: 2 }];
   const limits = { queueLimit: 1, leasesPerPrincipal: 2, waitersPerPrincipal: 3, prefixQuotas };
   const state = { queue: 1, leasesPerPrincipal: 2, waitersPerPrincipal: 3, prefixes: prefixQuotas };

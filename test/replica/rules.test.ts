@@ -1,4 +1,4 @@
-/** Rules that hold in one step of one member: what the test hands it is all that happens. */
+/** Tests rules that hold within one step of one member. The member receives events only from the test. */
 import { describe, expect, it } from 'vitest';
 import { ZERO_REVISION } from '../../src/base/revision.js';
 import { lastIndex } from '../../src/raft/view.js';
@@ -9,11 +9,11 @@ import { acquireOf, granted, others, refOf } from './helpers.js';
 interface Alone {
   readonly cluster: MemoryCluster;
   readonly leader: string;
-  /** Steps the leader by hand, `ms` after everything else; what it does reaches nobody. */
+  /** Steps the leader at `ms` after the setup ended. The effects are returned, not performed. */
   readonly step: (ms: number, ...events: Event[]) => Effect[];
 }
 
-/** A leader whose executor has stopped: from here the test alone says what happens to it. */
+/** Returns a leader whose executor is halted, so that only the test drives it. */
 async function leaderByHand(before: (cluster: MemoryCluster, leader: string) => Promise<void>): Promise<Alone> {
   const cluster = new MemoryCluster();
   const leader = await cluster.untilLeader();
@@ -30,7 +30,7 @@ async function leaderByHand(before: (cluster: MemoryCluster, leader: string) => 
 const PRINCIPAL = { name: 'addr:test', authenticated: false };
 
 describe('a renewal that waited in the inbox during a stall', () => {
-  it('is seen before anything expires, in whatever order the two come', async () => {
+  it('is processed before the expiry, even if the tick arrived first', async () => {
     const { cluster, leader, step } = await leaderByHand(async (early, node) => {
       await granted(early, node, acquireOf('d', { ttlMs: 3_000 }));
       await early.run(3_000 * 1.01 + 100 - 50);
@@ -45,8 +45,8 @@ describe('a renewal that waited in the inbox during a stall', () => {
   });
 });
 
-describe('a node that passed calls on and is gone', () => {
-  it('gets no answers, and its calls are forgotten', async () => {
+describe('a node that forwarded calls and disconnected', () => {
+  it('has its calls dropped by the leader', async () => {
     const { cluster, leader, step } = await leaderByHand(() => Promise.resolve());
     const [from] = others(cluster, leader);
     const { node } = cluster.node(from ?? '').member;
@@ -70,8 +70,8 @@ describe('a node that passed calls on and is gone', () => {
   });
 });
 
-describe('a call that was passed on', () => {
-  it('to an earlier leadership of this node goes back, and leaves nothing in the log', async () => {
+describe('a forwarded call', () => {
+  it('for an earlier term of this leader is rejected and appends nothing', async () => {
     const { cluster, leader, step } = await leaderByHand(() => Promise.resolve());
     const [from] = others(cluster, leader);
     const { node } = cluster.node(from ?? '').member;
@@ -100,7 +100,7 @@ describe('a call that was passed on', () => {
 });
 
 describe('chunks of a snapshot', () => {
-  it('of an older term are refused', async () => {
+  it('from an older term are rejected', async () => {
     const { cluster, leader, step } = await leaderByHand(() => Promise.resolve());
     const [other] = others(cluster, leader);
     const from = cluster.node(other ?? '').member;
@@ -118,7 +118,7 @@ describe('chunks of a snapshot', () => {
     expect(step(1, { type: 'chunk', from, chunk }).map(({ type }) => type)).toEqual(['rejectChunks']);
   });
 
-  it('out of order, or more or fewer records than were said, end the transfer', async () => {
+  it('that are out of order or miss the announced record count end the transfer', async () => {
     const { cluster, leader, step } = await leaderByHand(() => Promise.resolve());
     const [other] = others(cluster, leader);
     const from = cluster.node(other ?? '').member;

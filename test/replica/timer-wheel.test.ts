@@ -1,4 +1,4 @@
-/** The list of what is due, against a list that is searched as a whole. */
+/** Compares the timer wheel with a reference model that scans all items. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createTimerWheel, dropDue, type Scheduled, setDue, takeDue } from '../../src/replica/timer-wheel.js';
@@ -11,8 +11,8 @@ function items(count: number): Item[] {
   return Array.from({ length: count }, (_, name) => ({ name, dueAt: Infinity }));
 }
 
-describe('a list of what is due', () => {
-  it('gives each item once, not before its time and not more than a step after it, however they were moved', () => {
+describe('a timer wheel', () => {
+  it('returns each item once, never early and at most one bucket late, however it was rescheduled', () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant('set' as const), item: fc.nat(9), at: fc.integer({ min: -50, max: 2_000 }) }),
       fc.record({ type: fc.constant('drop' as const), item: fc.nat(9) }),
@@ -54,7 +54,7 @@ describe('a list of what is due', () => {
     );
   });
 
-  it('gives oldest first, over steps that lie hours apart', () => {
+  it('returns the oldest item first, across buckets that are hours apart', () => {
     const list = createTimerWheel<Item>();
     const [late, early, middle] = items(3) as [Item, Item, Item];
     setDue(list, late, 7_200_000);
@@ -67,7 +67,7 @@ describe('a list of what is due', () => {
     expect(takeDue(list, 8_000_000)).toEqual([early]);
   });
 
-  it('takes one out that is due never', () => {
+  it('removes an item whose due time is set to Infinity', () => {
     const list = createTimerWheel<Item>();
     const [item] = items(1) as [Item];
     setDue(list, item, 10);

@@ -1,4 +1,4 @@
-/** Configurations made wrong in any way are a configuration within all limits, or a list of faults: nothing else. */
+/** Any corrupted configuration must load within all limits, or fail with a list of problems. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
@@ -33,7 +33,7 @@ const GOOD: Readonly<Record<string, unknown>> = {
   prefixQuotas: [{ prefix: 'orders/', leases: 10, waiters: 0 }],
 };
 
-/** Numbers and texts at the edges of what a setting may be. */
+/** Boundary values for settings. */
 const edge = fc.constantFrom<unknown>(
   ...[10, 50, 1_000, 15_000, 0, -1, 1, 1.5, 60_000, 60_001, 86_400_001, 2 ** 31, 2 ** 53 - 1, 2 ** 53, 1e308, -0],
   ...[
@@ -81,7 +81,7 @@ function file(content: string | Uint8Array): string {
   return path;
 }
 
-/** The file as JSON has it: with `__proto__` as a key like any other. */
+/** Writes the JSON by hand, so that `__proto__` is an ordinary key. */
 function json(pairs: readonly (readonly [string, unknown])[]): string {
   return `{${pairs.map(([key, content]) => `${JSON.stringify(key)}: ${JSON.stringify(content)}`).join(', ')}}`;
 }
@@ -101,7 +101,7 @@ function judge(sources: ConfigSources): 'faults' | 'good' {
   return 'good';
 }
 
-/** The limits of `config.ts`, said once more. */
+/** Checks the configuration against an independent copy of the limits. */
 function judgeGood(config: NodeConfig): void {
   expect(Object.keys(config).sort()).toEqual([...FIELD_NAMES].sort());
   expect(config.cluster).toMatch(/^[A-Za-z0-9._-]{1,63}$/);
@@ -141,24 +141,24 @@ function counted(count: Record<'faults' | 'good', number>): void {
 }
 
 describe('a configuration', () => {
-  it('is good before anything is made wrong', () => {
+  it('loads before it is corrupted', () => {
     expect(judge({ file: file(json(Object.entries(GOOD))), environment: {}, flags: {} })).toBe('good');
   });
 
-  it('with other values in its file', () => {
+  it('with arbitrary values in its file is valid or rejected cleanly', () => {
     const count = { faults: 0, good: 0 };
     fc.assert(
       fc.property(fc.array(fc.tuple(name, value), { minLength: 1, maxLength: 2 }), (changes) => {
         const path = file(json([...Object.entries(GOOD), ...changes]));
         count[judge({ file: path, environment: {}, flags: {} })]++;
       }),
-      // One in forty is good: with fewer runs, chance alone would fail the count now and then.
+      // One input in forty is valid. With fewer runs, the count would sometimes fail by chance.
       { numRuns: 1_600 },
     );
     counted(count);
   });
 
-  it('with damaged bytes in its file', () => {
+  it('with damaged bytes in its file is valid or rejected cleanly', () => {
     const bytes = Buffer.from(json(Object.entries(GOOD)));
     const count = { faults: 0, good: 0 };
     fc.assert(
@@ -171,7 +171,7 @@ describe('a configuration', () => {
     counted(count);
   });
 
-  it('with any texts in the environment and in flags', () => {
+  it('with arbitrary strings in the environment and in flags is valid or rejected cleanly', () => {
     const path = file(json(Object.entries(GOOD)));
     const variables = fc.dictionary(fc.constantFrom(...FIELD_NAMES.map(environmentName), '__proto__'), text, {
       maxKeys: 2,
@@ -189,7 +189,7 @@ describe('a configuration', () => {
     counted(count);
   });
 
-  it('that is any JSON, or nested deeply', () => {
+  it('that is arbitrary or deeply nested JSON is rejected cleanly', () => {
     const nested = '['.repeat(100_000) + ']'.repeat(100_000);
     const texts = [nested, `{"members": ${nested}}`, '{"a":'.repeat(100_000) + '1' + '}'.repeat(100_000)];
     for (const content of texts) {

@@ -41,7 +41,7 @@ function faultsOf(sources: Partial<ConfigSources>): readonly string[] {
   return [];
 }
 
-describe('a good configuration', () => {
+describe('a valid configuration', () => {
   it('has every default', () => {
     expect(load({ file: file(GOOD) })).toEqual({
       ...GOOD,
@@ -77,14 +77,14 @@ describe('a good configuration', () => {
     });
   });
 
-  it('is frozen to the bottom', () => {
+  it('is deeply frozen', () => {
     const config = load({ file: file(GOOD) });
     expect(Object.isFrozen(config)).toBe(true);
     expect(Object.isFrozen(config.members)).toBe(true);
     expect(config.members.every((member) => Object.isFrozen(member))).toBe(true);
   });
 
-  it('takes flags before the environment before the file', () => {
+  it('prefers flags to the environment, and the environment to the file', () => {
     const path = file({ ...GOOD, holdMs: 1, diskFloorBytes: 1, heartbeatMs: 50 });
     const config = load({
       file: path,
@@ -116,11 +116,11 @@ describe('a good configuration', () => {
     });
   });
 
-  it('leaves variables alone that are no settings, such as those that Kubernetes makes up', () => {
+  it('ignores variables that are not settings, such as those that Kubernetes adds', () => {
     expect(faultsOf({ file: file(GOOD), environment: { FENCEPOST_PORT: 'tcp://10.0.0.1:7101' } })).toEqual([]);
   });
 
-  it('takes quotas as text, whose prefixes may have the same signs', () => {
+  it('accepts quotas as a string, even if a prefix contains the separators', () => {
     const text = 'orders/=1000/50, a=b/c=2/0,gpu=8/0';
     const prefixQuotas = [
       { prefix: 'orders/', leases: 1_000, waiters: 50 },
@@ -132,13 +132,13 @@ describe('a good configuration', () => {
     expect(load({ file: file({ ...GOOD, prefixQuotas }) }).prefixQuotas).toEqual(prefixQuotas);
   });
 
-  it('takes --form as a flag alone', () => {
+  it('accepts --form without a value', () => {
     expect(load({ file: file(GOOD), flags: { form: true } }).form).toBe(true);
   });
 });
 
-describe('faults', () => {
-  it('of quotas name each of them', () => {
+describe('configuration problems', () => {
+  it('in quotas are each reported', () => {
     const path = file({
       ...GOOD,
       queueLimit: -1,
@@ -226,14 +226,14 @@ describe('faults', () => {
   it.each([
     ['not JSON', '{', 'is not JSON'],
     ['a list', [], 'must contain one JSON object'],
-  ])('are not drowned in missing settings when the file is %s', (_, content, text) => {
+  ])('do not include missing settings when the file is %s', (_, content, text) => {
     const faults = faultsOf({ file: file(content), flags: { holdMs: 'x' } });
     expect(faults).toHaveLength(2);
     expect(faults[0]).toContain(text);
     expect(faults[1]).toContain('--hold-ms');
   });
 
-  it('name a file that is not there', () => {
+  it('name a file that does not exist', () => {
     expect(faultsOf({ file: join(directory, 'none.json') })).toEqual([
       expect.stringContaining('none.json cannot be read'),
     ]);
@@ -266,12 +266,12 @@ describe('faults', () => {
       [],
     ],
     ['an empty path', { clientCertFile: '', clientKeyFile: 'k' }, ['clientCertFile must not be empty']],
-  ])('compare settings: %s', (_, change, texts) => {
+  ])('are found by comparing settings: %s', (_, change, texts) => {
     const faults = faultsOf({ file: file({ ...GOOD, ...change }) });
     expect(faults).toEqual(texts.map((text) => expect.stringContaining(text) as string));
   });
 
-  it('name a member or an address that is there twice', () => {
+  it('name a duplicate member or address', () => {
     const [n1] = GOOD.members;
     expect(faultsOf({ file: file({ ...GOOD, members: [n1, n1] }) })).toEqual([
       'members names n1 twice',
@@ -279,7 +279,7 @@ describe('faults', () => {
     ]);
   });
 
-  it('do not include a listener that others can reach when that is said to be meant', () => {
+  it('do not include a reachable listener when insecure is set', () => {
     expect(faultsOf({ file: file({ ...GOOD, clientAddress: '0.0.0.0:7101', insecure: true }) })).toEqual([]);
   });
 });

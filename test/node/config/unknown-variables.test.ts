@@ -14,7 +14,7 @@ it.each([
   ]);
 });
 
-it("settings, other programs' variables and those of a Kubernetes service get none", () => {
+it("settings, other programs' variables and those of a Kubernetes service get no warning", () => {
   const environment = {
     PATH: '/bin',
     FENCEPOST_DATA_DIR: '/data',
@@ -28,6 +28,6 @@ it("settings, other programs' variables and those of a Kubernetes service get no
   expect(unknownVariables({ FENCEPOST_PORT: '7101' }, PLAIN)).toHaveLength(1);
 });
 
-it("the command line's CA file gets none beside the node's own", () => {
+it("the command line's CA file gets no warning if the node has its own", () => {
   expect(unknownVariables({ FENCEPOST_CA_FILE: 'ca.pem' }, { ...PLAIN, clientCaFile: 'ca.pem' })).toEqual([]);
 });

@@ -6,11 +6,11 @@ import { acquireOf, responseOf, granted, others, refOf } from '../helpers.js';
 import { callAgain, grantOf, heldScene, TTL_MS, wait } from '../waiters/kit.js';
 
 describe('a renewal of many leases', () => {
-  it('is answered after the last of its Voids, also when one of the leases ends meanwhile', async () => {
-    // One entry in an append, one append under way: entries commit one by one.
+  it('gets its response after its last ClearCheckpoint, even if one of the leases ends meanwhile', async () => {
+    // With one entry per append and one append in flight, entries commit one by one.
     const cluster = new MemoryCluster({ options: { maxAppendBytes: 1, maxInflightAppends: 1 } });
     const leader = await cluster.untilLeader();
-    // As many as fit one Void, and one more, whose Void is an entry of its own.
+    // The leases fill one ClearCheckpoint, and one more lease needs a second entry.
     const perVoid = Math.floor(MAX_INTERNAL_COMMAND_BYTES / (255 + 40));
     const leases: LeaseView[] = [];
     for (let at = 0; at <= perVoid; at++)
@@ -23,7 +23,7 @@ describe('a renewal of many leases', () => {
         ({ checkpointLeftMs }) => checkpointLeftMs !== undefined,
       ).length;
     expect(flagged()).toBe(leases.length);
-    // While leadership is being handed over, to a member that cannot take it, no Void is appended.
+    // No ClearCheckpoint is appended during a leadership transfer, and this target cannot complete the transfer.
     const target = cluster.node(others(cluster, leader)[0] ?? '');
     target.running?.store.stall();
     const release = cluster.call(leader, { type: 'release', lease: refOf(first) });
@@ -37,9 +37,9 @@ describe('a renewal of many leases', () => {
   });
 });
 
-describe('a call that comes late for a lease which was handed over', () => {
-  it('is told of the grant only after a Void, when the lease has been checkpointed meanwhile', async () => {
-    // Followers are patient, so that the leader can be cut off for longer than half the TTL.
+describe('a late call for a lease that was granted by a handoff', () => {
+  it('learns of the grant only after a ClearCheckpoint if the lease was checkpointed meanwhile', async () => {
+    // A long election timeout lets the leader be partitioned for more than half the TTL.
     const patient = { electionMinMs: 8_000, electionMaxMs: 16_000 };
     const { cluster, leader, followers, lease } = await heldScene({ options: patient });
     const waiting = await wait(cluster, leader, 'w', { ttlMs: 4_000 });
@@ -49,7 +49,8 @@ describe('a call that comes late for a lease which was handed over', () => {
     await cluster.run(10);
     const late = callAgain(cluster, leader, waiting);
     const { token } = await grantOf(cluster, early);
-    // Its round is confirmed by nobody; and so is the Checkpoint, by which the lease is flagged from its proposal on.
+    // The partition blocks the call's ReadIndex round and the Checkpoint.
+    // The lease counts as checkpointed as soon as the Checkpoint is proposed.
     cluster.partition(leader, ...followers);
     const { leadership } = cluster.replica(leader).context;
     const proposed = (type: string): boolean =>
@@ -62,7 +63,7 @@ describe('a call that comes late for a lease which was handed over', () => {
     expect((await grantOf(cluster, late)).token).toBe(token);
     const now = cluster.replica(leader).context.lease.leases.get(lease.domain);
     expect(now).toMatchObject({ token, version: 2, checkpointLeftMs: undefined });
-    // Its time begins with its own call.
+    // The TTL counts from the late call.
     await cluster.until('its expiry', () => cluster.replica(leader).context.lease.leases.size === 0);
     expect(cluster.now - late.sentAt).toBeGreaterThanOrEqual(4_000 * 1.01 + 100);
     expect(lease.ttlMs).toBe(TTL_MS);

@@ -1,4 +1,4 @@
-/** The leader's clock by itself: what it takes from its queue at a time, and a lease whose time is ended from outside. */
+/** Tests the leader's clock alone: how much of its queue it processes at a time, and forced expiry. */
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
@@ -39,7 +39,7 @@ function leaseOf(at: number, rest: Partial<Lease> = {}): Lease {
   return { domain: `d${at}`, token: at + 1, ttlMs: 10_000, checkpointLeftMs: undefined, ...rest } as unknown as Lease;
 }
 
-describe('the leases that a leader finds', () => {
+describe('the leases that a leader inherits', () => {
   const LEFT_MS = leaderTtl(10_000);
 
   function found(count: number) {
@@ -49,7 +49,7 @@ describe('the leases that a leader finds', () => {
     return { leases, clock };
   }
 
-  it('are timed a few at a time, from when the leader began', () => {
+  it('get timers a few at a time, counted from the start of the leadership', () => {
     const { clock } = found(10);
     expect(clock.timers.size).toBe(0);
     for (const timed of [4, 8, 10, 10]) {
@@ -60,7 +60,7 @@ describe('the leases that a leader finds', () => {
     expect([...clock.timers.values()].map(({ deadline }) => deadline)).toEqual(Array(10).fill(1_000 + LEFT_MS));
   });
 
-  it('are timed at once when they are asked for, by what their checkpoint left too, and keep what became of that', () => {
+  it('get a timer at once on lookup, which respects a checkpoint and is not reset later', () => {
     const { clock, leases } = found(3);
     const flagged = leaseOf(1, { checkpointLeftMs: 70 });
     leases.set(1, flagged);
@@ -77,7 +77,7 @@ describe('the leases that a leader finds', () => {
     expect(takeDue(clock, 1_070, 10, () => false).expire.map(({ domain }) => domain)).toEqual(['d1']);
   });
 
-  it('are not timed when they have ended before, and one that took the place of another keeps its own time', () => {
+  it('get no timer if they have already ended, and a successor lease keeps its own deadline', () => {
     const { clock, leases } = found(3);
     leases.delete(0);
     stopTimer(clock, 'd0' as Domain, 1 as Revision);
@@ -93,14 +93,14 @@ describe('the leases that a leader finds', () => {
     ]);
   });
 
-  it('have no time before the leader has begun', () => {
+  it('have no deadline before the leader has started', () => {
     expect(deadlineOf(createClock(), leaseOf(0))).toBeUndefined();
     expect(() => timerOf(createClock(), leaseOf(0))).toThrow('has no timer');
   });
 });
 
 describe('takeDue', () => {
-  it('puts only so many renewed leases back at a time, and goes on with the rest', () => {
+  it('requeues a bounded number of renewed leases per call, and continues in the next call', () => {
     const { clock, all } = clockOf(100);
     for (const timed of all) renewTimer(timed, 4_000);
     const left = (): number => clock.queue.filter(({ queuedAt }) => queuedAt <= 5_100).length;
@@ -112,15 +112,15 @@ describe('takeDue', () => {
   });
 });
 
-describe('endTime', () => {
-  it.each([0, 1, 17, 98, 99])('makes lease %i due, once, and leaves the others their time', (which) => {
+describe('expireNow', () => {
+  it.each([0, 1, 17, 98, 99])('makes lease %i due once, and keeps the other deadlines', (which) => {
     const { clock, all } = clockOf(100);
     const ended = nth(all, which);
     expireNow(clock, ended, 50);
     expireNow(clock, ended, 60);
     expect(takeDue(clock, 60, 1_000, FLAGGED).expire).toEqual([ended]);
     ended.expiring = [];
-    // What is open already stays as it is.
+    // An expiry that is already in flight is not repeated.
     expireNow(clock, ended, 70);
     expect(takeDue(clock, 9_999, 1_000, FLAGGED).expire).toEqual([]);
     const later: LeaseTimer[] = [];
@@ -129,7 +129,7 @@ describe('endTime', () => {
     expect(clock.queue).toEqual([]);
   });
 
-  it('of one that ended meanwhile does no harm', () => {
+  it('ignores a lease that has already ended', () => {
     const { clock, all } = clockOf(3);
     const first = nth(all, 0);
     stopTimer(clock, 'd0' as Domain, 1 as Revision);

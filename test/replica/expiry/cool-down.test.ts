@@ -1,11 +1,11 @@
-/** Cool-downs: timed by leaders, in full again after a leader change; the end of one hands over. */
+/** The leader times cool-downs, and a new leader restarts them in full. The end of a cool-down causes a handoff. */
 import { describe, expect, it } from 'vitest';
 import { acquire, acquireOf, expectEqualStates, get, granted, release } from '../helpers.js';
 import { callAgain, grantOf, holderOf, scene, type Scene, wait, waiters } from '../waiters/kit.js';
 
 const COOL_MS = 4_000;
 
-/** `d` has just expired and is closed. */
+/** Returns a scene in which `d` has just expired and is in its cool-down. */
 async function closed(): Promise<Scene & { readonly token: number; readonly at: number }> {
   const made = await scene();
   const { cluster, leader } = made;
@@ -15,7 +15,7 @@ async function closed(): Promise<Scene & { readonly token: number; readonly at: 
 }
 
 describe('a domain whose lease expired with a cool-down', () => {
-  it('stays closed for that long, as everybody is told, then is free', async () => {
+  it('stays closed for the cool-down, reports the remaining time, then is free', async () => {
     const { cluster, leader, followers, token, at } = await closed();
     await cluster.run(1_000);
     const refused = await acquire(cluster, followers[0], acquireOf('d'));
@@ -32,7 +32,7 @@ describe('a domain whose lease expired with a cool-down', () => {
     await expectEqualStates(cluster);
   });
 
-  it('is handed over in the entry that ends it, past those who are gone', async () => {
+  it('is handed off in the entry that ends the cool-down, skipping disconnected waiters', async () => {
     const { cluster, leader, followers, at } = await closed();
     const gone = await wait(cluster, leader, 'gone');
     const first = await wait(cluster, followers[0], 'w');
@@ -46,7 +46,7 @@ describe('a domain whose lease expired with a cool-down', () => {
     expect(waiters(cluster)).toEqual(['gone']);
   });
 
-  it('stays free when nobody is there, and goes to the next call', async () => {
+  it('stays free if no waiter is connected, and goes to the next call', async () => {
     const { cluster, leader } = await closed();
     const waiting = await wait(cluster, leader, 'w');
     await cluster.run(COOL_MS - 100);
@@ -57,7 +57,7 @@ describe('a domain whose lease expired with a cool-down', () => {
     await grantOf(cluster, callAgain(cluster, leader, waiting));
   });
 
-  it('is closed in full again by a new leader', async () => {
+  it('restarts its full cool-down under a new leader', async () => {
     const { cluster, leader, followers } = await closed();
     const waiting = await wait(cluster, followers[0], 'w');
     await cluster.run(3_000);
@@ -69,7 +69,7 @@ describe('a domain whose lease expired with a cool-down', () => {
     expect(cluster.now - readyAt).toBeLessThan(COOL_MS + 50);
   });
 
-  it('is not opened twice while the end is under way, and not by a leader that is deposed meanwhile', async () => {
+  it('is not opened twice while its EndCoolDown is in flight', async () => {
     const { cluster, leader, followers, at } = await closed();
     await cluster.run(at + COOL_MS - 20 - cluster.now);
     cluster.partition(leader, ...followers);
@@ -86,8 +86,8 @@ describe('a domain whose lease expired with a cool-down', () => {
   });
 });
 
-describe('a name all of whose slots are closed', () => {
-  it('says so, and when the first of them opens', async () => {
+describe('a semaphore whose slots are all in a cool-down', () => {
+  it('reports the cool-down and when the first slot opens', async () => {
     const { cluster, leader, followers } = await scene();
     const slots = { slots: 2, ttlMs: 3_000, coolDownMs: COOL_MS };
     await granted(cluster, leader, acquireOf('d', slots));
@@ -95,7 +95,7 @@ describe('a name all of whose slots are closed', () => {
     await granted(cluster, leader, acquireOf('d', slots));
     const cooling = (): number => cluster.replica(leader).context.leadership?.coolDownTimers.size ?? 0;
     await cluster.until('one slot to be closed', () => cooling() === 1);
-    // While somebody holds the other one, that is what is in the way.
+    // While the other slot is held, the reason is `held`.
     const held = await acquire(cluster, followers[0], acquireOf('d', { slots: 2 }));
     expect(held).toMatchObject({ reason: 'held', current: { domain: 'd#1' } });
     await cluster.until('both to be closed', () => cooling() === 2);
@@ -111,7 +111,7 @@ describe('a name all of whose slots are closed', () => {
   });
 });
 
-it('a release closes nothing', async () => {
+it('a release starts no cool-down', async () => {
   const { cluster, leader } = await scene();
   const lease = await granted(cluster, leader, acquireOf('d', { coolDownMs: COOL_MS }));
   await release(cluster, leader, lease);

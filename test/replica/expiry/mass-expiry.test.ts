@@ -11,7 +11,7 @@ import { outcome } from '../waiters/kit.js';
 const LEASES = 50_000;
 const TTL_MS = 20_000;
 
-it('are gone within two seconds, in entries of at most 64 KiB, while acquires are granted all the time', async () => {
+it('50,000 due leases expire within two seconds, in entries of at most 64 KiB, while acquires succeed', async () => {
   const cluster = new MemoryCluster({ nodes: 1 });
   const leader = await cluster.untilLeader();
   const { context } = cluster.replica(leader);
@@ -20,7 +20,7 @@ it('are gone within two seconds, in entries of at most 64 KiB, while acquires ar
     if (at % 5_000 === 4_999) await cluster.run(20);
   }
   expect(context.lease.leases.size).toBe(LEASES);
-  // None is renewed: as if all holders had been in one zone. The process stands still when they are due, so that all are.
+  // No lease is renewed, as if all holders were in one failed zone. A pause of the leader makes all due at once.
   const begunAt = cluster.now;
   await cluster.run(TTL_MS * 1.01 - 100);
   expect(context.lease.leases.size).toBe(LEASES);
@@ -41,7 +41,7 @@ it('are gone within two seconds, in entries of at most 64 KiB, while acquires ar
   expect(live()).toBe(0);
   expect(cluster.now).toBeLessThan(endBy);
   expect(begunAt).toBeLessThan(cluster.now);
-  // They were many entries, none too large, and not all in one tick.
+  // No Expire entry exceeds the size limit.
   expect(Math.max(...expiries.values())).toBeLessThanOrEqual(MAX_INTERNAL_COMMAND_BYTES);
   await cluster.run(20);
   expect(acquires.length).toBeGreaterThan(20);
@@ -51,7 +51,7 @@ it('are gone within two seconds, in entries of at most 64 KiB, while acquires ar
   }
 }, 120_000);
 
-it('are proposed no faster than they are applied', async () => {
+it('expiries and checkpoints are proposed no faster than they are applied', async () => {
   const cluster = new MemoryCluster({ nodes: 3 });
   const leader = await cluster.untilLeader();
   const { context } = cluster.replica(leader);
@@ -68,9 +68,9 @@ it('are proposed no faster than they are applied', async () => {
     ['expire', TTL_MS * 1.01 + 100],
   ] as const) {
     await cluster.until(`an open ${type}`, () => onTheWay(type) > 0, dueMs);
-    // Room is left for those that are brought on their way while these are applied.
+    // Half of the budget remains for the leases that are proposed while these are applied.
     expect(onTheWay(type)).toBe(MAX_DUE_PER_TICK / 2);
-    // Nothing is committed for a while: shorter than the leader needs to step down.
+    // The partition blocks commits, but ends before the leader would step down.
     cluster.partition(leader, ...[...cluster.nodes.keys()].filter((node) => node !== leader));
     await cluster.run(200);
     expect(context.leadership).toBeDefined();

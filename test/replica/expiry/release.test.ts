@@ -1,9 +1,9 @@
-/** How soon a domain is free again, by each way in which its holder or a waiter goes. */
+/** Tests how soon a domain is free again after its holder or a waiter leaves. */
 import { describe, expect, it } from 'vitest';
 import { acquireOf, responseOf, granted, refOf } from '../helpers.js';
 import { grantOf, heldScene, holderOf, outcomeOf, scene, type Scene, TTL_MS, wait, waiters } from '../waiters/kit.js';
 
-/** Counts what the leader sends back for calls that were passed on, and what each node tells its clients of acquires. */
+/** Counts the leader's responses to `calls`, which were forwarded to it. */
 function countAnswers({ cluster }: Scene, calls: readonly { readonly id: number }[]): () => number {
   let results = 0;
   const ids = new Set(calls.map(({ id }) => id));
@@ -16,7 +16,7 @@ function countAnswers({ cluster }: Scene, calls: readonly { readonly id: number 
 }
 
 describe('five hundred waiters on one domain', () => {
-  it('cause one answer for each release, and one entry, however many releases there are', async () => {
+  it('cause one response and one entry per release', async () => {
     const made = await heldScene();
     const { cluster, leader, followers, lease } = made;
     const calls = Array.from({ length: 500 }, (_, at) =>
@@ -32,7 +32,7 @@ describe('five hundred waiters on one domain', () => {
       await cluster.answered(cluster.call(leader, { type: 'release', lease: held }));
       const call = calls[Number(queue[at]?.slice(1))];
       if (call === undefined) throw new Error('no such call');
-      // The release's own entry is what grants.
+      // The entry of the release also makes the grant.
       held = refOf(await grantOf(cluster, call));
       expect(answers()).toBe(at + 1);
       expect(cluster.replica(leader).context.applied).toBe(applied + at + 1);
@@ -42,12 +42,12 @@ describe('five hundred waiters on one domain', () => {
 });
 
 describe('a caller that gives up', () => {
-  it('with a Withdraw leaves the domain free in less than a second, whatever had become of its acquire', async () => {
+  it('with a Withdraw loses its lease or queue position in less than a second', async () => {
     for (const held of [false, true]) {
       const { cluster, leader, followers } = held ? await heldScene() : await scene();
       const acquire = acquireOf('d', { ttlMs: TTL_MS, waitMs: 60_000, holder: 'unsure' });
       const call = cluster.call(followers[0], acquire, 60_000);
-      // Not one millisecond later: nobody knows yet what the acquire came to.
+      // The call is cancelled at once, before the outcome of the acquire is known.
       cluster.cancel(call);
       const next = cluster.call(followers[1], acquireOf('e', { holder: 'other' }));
       await cluster.answered(next);
@@ -62,7 +62,7 @@ describe('a caller that gives up', () => {
     }
   });
 
-  it('while it waits is passed over from then on, and the next is granted with the release', async () => {
+  it('while it waits leaves the queue, and the release grants the next waiter', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const first = await wait(cluster, followers[0], 'w1');
     const second = await wait(cluster, followers[1], 'w2');
@@ -78,7 +78,7 @@ describe('a caller that gives up', () => {
 });
 
 describe('a caller that vanishes', () => {
-  it('with its node leaves the queue within the grace; a domain is not kept for it', async () => {
+  it('with its node leaves the queue after the grace period, and the domain is not kept for it', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     await wait(cluster, followers[0], 'lost');
     cluster.kill(followers[0]);
@@ -94,7 +94,7 @@ describe('a caller that vanishes', () => {
 });
 
 describe('a release', () => {
-  it('wins over a renewal that is in flight: the renewal is told that the lease is released', async () => {
+  it('wins over a renewal in flight, unless the renewal gets its response first', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     cluster.latency = [20, 20];
     const renewal = cluster.call(leader, { type: 'renew', leases: [refOf(lease)] });
@@ -102,7 +102,7 @@ describe('a release', () => {
     const next = cluster.call(followers[0], acquireOf('d', { holder: 'next' }));
     expect(responseOf(await cluster.answered(released))).toMatchObject({ released: true });
     const answer = responseOf(await cluster.answered(renewal));
-    // Confirmed together with the release or before it; never live once the release is applied.
+    // The renewal is confirmed with the release or before it. It is never live once the release is applied.
     const { results } = answer.type === 'renew' ? answer : { results: [] };
     const endedFirst = (renewal.answeredAt ?? 0) >= (released.answeredAt ?? 0);
     expect(results).toMatchObject([{ type: endedFirst ? 'ended' : 'live' }]);
@@ -110,9 +110,9 @@ describe('a release', () => {
     expect(holderOf(cluster)).not.toBe('first');
   });
 
-  it('wins also over one whose Void is on its way: nothing is timed or answered as live afterwards', async () => {
+  it('wins over a renewal whose ClearCheckpoint is in flight, and leaves no timer', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
-    // Flagged: half the TTL has passed without a renewal.
+    // The lease is checkpointed after half the TTL without a renewal.
     await cluster.run(TTL_MS / 2 + 100);
     expect(cluster.replica(leader).context.lease.leases.get(lease.domain)?.checkpointLeftMs).toBeDefined();
     cluster.partition(leader, ...followers);
@@ -130,7 +130,7 @@ describe('a release', () => {
 });
 
 describe('a withdrawal', () => {
-  it('that comes before the end of a wait which is over is what the held call is told', async () => {
+  it('that precedes the EndWait of a timed-out wait is the outcome of the long poll', async () => {
     const { cluster, leader, followers } = await heldScene();
     const waiting = await wait(cluster, leader, 'w', { waitMs: 1_000 });
     const { domain, requestId } = waiting.acquire;

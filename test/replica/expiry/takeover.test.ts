@@ -1,4 +1,4 @@
-/** The takeover bound: the longest time from a holder's last renewal until its domain is free, across leader changes. */
+/** The takeover bound is the longest time from the last renewal until the domain is free, across failovers. */
 import { describe, expect, it } from 'vitest';
 import { createRandom, nextInt } from '../../../src/base/random.js';
 import { leaderTtl } from '../../../src/replica/expiry/clock.js';
@@ -7,13 +7,13 @@ import { grantOf, scene, wait } from '../waiters/kit.js';
 
 const TTL_MS = 6_000;
 
-/** At most this after the last renewal (or the grant) reached the leader, and this more for each change of leader. */
+/** The bound is `FREE_MS` after the last renewal or grant reached the leader, plus `CHANGE_MS` per leader change. */
 const FREE_MS = 1.03 * TTL_MS + 1_000;
 const CHANGE_MS = 0.52 * TTL_MS + 1_000;
 
 describe('a domain whose holder is gone', () => {
   it.each([1, 2, 3, 4, 5, 6])(
-    'is granted to the next waiter within the takeover bound, while leaders change again and again (seed %i)',
+    'is granted to the next waiter within the takeover bound, despite repeated leader changes (seed %i)',
     async (seed) => {
       const random = createRandom(seed);
       const { cluster, leader } = await scene({ seed });
@@ -29,13 +29,13 @@ describe('a domain whose holder is gone', () => {
       const entry = waiting.call.node;
       let changes = 0;
       let leaderlessMs = 0;
-      // A leader never lives long enough to see the lease through, until five have come and gone.
+      // Up to five leaders in a row lose their leadership before a full TTL has passed.
       while (changes < 5 && waiting.call.result === undefined) {
         const killed = await cluster.untilLeader();
         await cluster.run(nextInt(random, 500, 3_500));
         if (cluster.leader() !== killed) continue;
         if (killed === entry) {
-          // Its node must live: leadership is taken from it instead.
+          // The waiter's node must stay alive, so it is partitioned instead of killed.
           const others = nodes.filter((node) => node !== entry);
           cluster.partition(entry, ...others);
           const from = cluster.now;
@@ -62,11 +62,11 @@ describe('a domain whose holder is gone', () => {
   );
 });
 
-describe('a leader that finds many leases', () => {
+describe('a leader that inherits many leases', () => {
   const PER_TICK = 3;
   const COUNT = 10;
 
-  /** A leader of ten leases is killed; stops in the moment in which its successor begins to serve. */
+  /** Kills a leader with ten leases. Returns as soon as its successor starts to serve. */
   async function successor() {
     const { cluster, leader } = await scene({ options: { timersPerTick: PER_TICK } });
     const leases = [];
@@ -86,9 +86,9 @@ describe('a leader that finds many leases', () => {
   const timed = ({ context }: Awaited<ReturnType<typeof successor>>): number | undefined =>
     context.leadership?.clock.timers.size;
 
-  it('begins to serve before it times them, and times so many in a tick at most', async () => {
-    // Measured with a million: timing all of them in the turn in which it began took longer than the election time-out,
-    // so it stepped down, and so did the next leader, for ever.
+  it('serves before it starts their timers, and starts a bounded number per tick', async () => {
+    // Starting a million timers in one step took longer than the election timeout.
+    // The leader then stepped down, and so did every later leader.
     const made = await successor();
     expect(timed(made)).toBeLessThanOrEqual(PER_TICK);
     for (let before = timed(made) ?? 0; before < COUNT; before = timed(made) ?? 0) {
@@ -97,7 +97,7 @@ describe('a leader that finds many leases', () => {
     }
   });
 
-  it('renews and shows any of them at once, and ends the others in their time', async () => {
+  it('renews and shows any of them at once, and expires the others on time', async () => {
     const { cluster, next, leases, context } = await successor();
     const since = context.leadership?.ready?.since ?? 0;
     const [first, last] = [leases[0], leases[COUNT - 1]];

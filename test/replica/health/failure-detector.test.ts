@@ -4,7 +4,7 @@ import type { Event } from '../../../src/replica/types.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import { others } from '../helpers.js';
 
-/** A follower that the test alone speaks to from here; `down` tells whether it takes its leader's process for gone. */
+/** A follower that receives events only from the test. `down` returns whether it considers its leader dead. */
 async function follower(): Promise<{ step: (...events: Event[]) => string[]; down: () => boolean; events: Events }> {
   const cluster = new MemoryCluster();
   const leader = await cluster.untilLeader();
@@ -32,8 +32,8 @@ async function follower(): Promise<{ step: (...events: Event[]) => string[]; dow
 
 type Events = Record<'ended' | 'refused' | 'other' | 'message' | 'hello', Event>;
 
-describe("a leader's process is taken for gone", () => {
-  it('when its stream has ended and a connect begun after that was refused', async () => {
+describe("a leader's process is considered dead", () => {
+  it('when its stream has ended and a later connection attempt is refused', async () => {
     const { step, down, events } = await follower();
     expect(step(events.ended)).toContain('probe');
     expect(down()).toBe(false);
@@ -43,7 +43,7 @@ describe("a leader's process is taken for gone", () => {
     expect(down()).toBe(false);
   });
 
-  it('when its stream has ended and another process says hello in its name', async () => {
+  it('when its stream has ended and another process sends a hello in its name', async () => {
     const { step, down, events } = await follower();
     step(events.ended);
     step(events.hello);
@@ -51,11 +51,11 @@ describe("a leader's process is taken for gone", () => {
   });
 
   it.each<[string, (events: Events) => Event[]]>([
-    ['a connect was refused and its stream stands', ({ refused }) => [refused]],
-    ['another process says hello and its stream stands', ({ hello }) => [hello]],
-    ['its stream has ended and somebody listens', ({ ended, other }) => [ended, other]],
-    ['something arrived between end and refusal', ({ ended, message, refused }) => [ended, message, refused]],
-    ['something arrived between end and hello', ({ ended, message, hello }) => [ended, message, hello]],
+    ['a connection is refused while its stream is open', ({ refused }) => [refused]],
+    ['another process sends a hello while its stream is open', ({ hello }) => [hello]],
+    ['its stream has ended and its port still listens', ({ ended, other }) => [ended, other]],
+    ['a message arrived between end and refusal', ({ ended, message, refused }) => [ended, message, refused]],
+    ['a message arrived between end and hello', ({ ended, message, hello }) => [ended, message, hello]],
   ])('but not when %s', async (_name, order) => {
     const { step, down, events } = await follower();
     for (const event of order(events)) step(event);

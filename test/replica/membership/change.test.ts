@@ -1,4 +1,4 @@
-/** Members change by single calls, each of which may be repeated at any node: by each kind, refused, and cut short anywhere. */
+/** Tests each kind of membership change, with rejections and interruptions. Any node accepts a repeated call. */
 import { describe, expect, it, vi } from 'vitest';
 import type { ChangeMembersAnswer, MemberChange } from '../../../src/base/api.js';
 import { ERRORS } from '../../../src/base/errors.js';
@@ -11,19 +11,19 @@ import { acquireOf, responseOf, expectEqualStates, failureOf, granted, others, r
 
 const N = (name: string) => name as NodeId;
 
-/** Hands leadership to a node, unless it leads already. */
+/** Transfers leadership to a node, unless it already leads. */
 async function lead(cluster: MemoryCluster, name: string): Promise<void> {
   await cluster.answered(cluster.call(await cluster.untilLeader(), { type: 'transferLeadership', to: N(name) }));
   await cluster.until(`${name} leads`, () => cluster.leader() === name);
 }
 
-/** What a node says is wrong; '' for nothing. */
+/** Returns a node's alarms, or '' if it has none. */
 async function alarmsOf(cluster: MemoryCluster, node: string): Promise<string> {
   const answer = responseOf(await cluster.answered(cluster.call(node, { type: 'getStatus' })));
   return answer.type === 'getStatus' ? answer.alarms.join('\n') : 'no status';
 }
 
-/** One call. */
+/** Sends the change once. */
 async function change(cluster: MemoryCluster, node: string, what: MemberChange, force = false) {
   const result = await cluster.answered(cluster.call(node, { type: 'changeMembers', change: what, force }));
   return result;
@@ -45,7 +45,7 @@ function parts({ members }: ChangeMembersAnswer): string[] {
 }
 
 describe('a cluster', () => {
-  it('grows from one to three and shrinks back, its leader among those who go', async () => {
+  it('grows from one node to three and shrinks back, removing its leader too', async () => {
     const cluster = new MemoryCluster({ nodes: 1 });
     await cluster.untilLeader();
     const lease = await granted(cluster, 'n1', acquireOf('d', { ttlMs: 60_000 }));
@@ -67,7 +67,7 @@ describe('a cluster', () => {
     expect((await granted(cluster, 'n3', acquireOf('e'))).token).toBeGreaterThan(lease.token);
   });
 
-  it('paces the first snapshot of a learner: not its second, nor that of a voter, for which a majority may wait', async () => {
+  it("paces a learner's first snapshot, but not its second or a voter's, which a majority may need", async () => {
     using send = vi.spyOn(MemoryTransfers.prototype, 'send');
     const cluster = new MemoryCluster({ options: { snapshotAfterMs: 50, snapshotAfterBytes: 500, logKeepBytes: 500 } });
     await lead(cluster, 'n1');
@@ -87,7 +87,7 @@ describe('a cluster', () => {
     expect(sent.filter((line) => line.startsWith('n4'))).toEqual(['n4 paced', 'n4 at once']);
   });
 
-  it('replaces each lost disk in turn, that of the leader too', async () => {
+  it("replaces each lost disk in turn, including the leader's", async () => {
     const cluster = new MemoryCluster();
     await cluster.untilLeader();
     const leases = [await granted(cluster, 'n1', acquireOf('d0', { ttlMs: 60_000 }))];
@@ -119,8 +119,8 @@ describe('a cluster', () => {
   });
 });
 
-describe('who is no member', () => {
-  it('is told by the others when its disk is another one, and says so itself', async () => {
+describe('a node that is not a member', () => {
+  it('because its disk is new raises an alarm on itself and on the other nodes', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [lost = '', other = ''] = others(cluster, leader);
@@ -130,7 +130,7 @@ describe('who is no member', () => {
     for (const node of [leader, lost, other]) expect(await alarmsOf(cluster, node), node).toMatch(command);
   });
 
-  it('knows only the first directories, and does not ask for a member to be replaced that has been', async () => {
+  it('knows only the initial directories, and does not ask to replace an already replaced member', async () => {
     const cluster = new MemoryCluster();
     await cluster.untilLeader();
     cluster.join('n1');
@@ -142,7 +142,7 @@ describe('who is no member', () => {
     expect(alarms).not.toContain('member replace n1');
   });
 
-  it('after a removal refuses calls at once, and says that it can be stopped', async () => {
+  it('after its removal rejects calls at once, and reports that it can be stopped', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     for (const node of [leader, others(cluster, leader)[0] ?? '']) {
@@ -157,8 +157,8 @@ describe('who is no member', () => {
   });
 });
 
-describe('a change', () => {
-  it('goes on at any node when a leader dies at any moment of it', async () => {
+describe('a membership change', () => {
+  it('continues at another node when the leader dies at any point', async () => {
     for (let seed = 1; seed <= 40; seed++) {
       const cluster = new MemoryCluster({ seed });
       const leader = await cluster.untilLeader();
@@ -166,7 +166,7 @@ describe('a change', () => {
       const [lost = '', other = ''] = others(cluster, leader);
       cluster.join(lost);
       const what = { type: 'replace', node: N(lost), peerAddress: undefined } as const;
-      // The whole replacement takes some 10 ms here.
+      // The whole replacement takes about 10 ms here.
       cluster.after(seed / 3, () => {
         cluster.kill(leader);
       });
@@ -180,7 +180,7 @@ describe('a change', () => {
     }
   });
 
-  it('that has to wait is answered with how far it is', async () => {
+  it('that has to wait responds with its progress', async () => {
     const cluster = new MemoryCluster();
     await cluster.untilLeader();
     cluster.join('n4');
@@ -196,7 +196,7 @@ describe('a change', () => {
     expect((call.answeredAt ?? 0) - call.sentAt).toBeLessThan(2 * MEMBER_CHANGE_POLL_MS);
   });
 
-  it('is not promised by a leader that is cut off, nor told of', async () => {
+  it('is neither acknowledged nor audited by a partitioned leader', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [gone = '', other = ''] = others(cluster, leader);
@@ -221,7 +221,7 @@ describe('a change', () => {
     expect(members).toHaveLength(3);
   });
 
-  it('is told of by the leader, each step once: who asked for what, and who is a member then', async () => {
+  it('is audited by the leader once per step, with the caller, the change and the resulting members', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [lost = '', other = ''] = others(cluster, leader);
@@ -243,7 +243,7 @@ describe('a change', () => {
     expect(lines[1]?.fields['voters']).not.toContain(before);
   });
 
-  it('that a dead leader began is told of by the next one', async () => {
+  it('that a dead leader began is audited by the next leader', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [moved = '', other = ''] = others(cluster, leader);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import { acquireOf, responseOf, failureOf, granted, others, renew } from '../helpers.js';
 
-/** A hand-over to a member that cannot take it: proposals are refused until it is given up, an election time-out later. */
+/** Starts a leadership transfer that cannot complete. It blocks proposals for one election timeout. */
 async function stuckTransfer(
   before: (cluster: MemoryCluster, leader: string) => Promise<void>,
 ): Promise<{ cluster: MemoryCluster; leader: string; transfer: ReturnType<MemoryCluster['call']> }> {
@@ -11,7 +11,7 @@ async function stuckTransfer(
   await before(cluster, leader);
   const [to] = others(cluster, leader);
   const target = cluster.node(to ?? '');
-  // It still answers heartbeats now and then, but its log cannot catch up.
+  // The target still responds to some heartbeats, but its log cannot catch up.
   target.running?.store.stall();
   cluster.call(leader, acquireOf('behind'));
   await cluster.run(5);
@@ -20,7 +20,7 @@ async function stuckTransfer(
   return { cluster, leader, transfer };
 }
 
-describe('a hand-over that is given up', () => {
+describe('a leadership transfer that times out', () => {
   it('fails, and the calls that waited are served', async () => {
     const { cluster, leader, transfer } = await stuckTransfer(() => Promise.resolve());
     const call = cluster.call(leader, acquireOf('waits'));
@@ -31,7 +31,7 @@ describe('a hand-over that is given up', () => {
     expect(cluster.leader()).toBe(leader);
   });
 
-  it('delays an expiry that falls into it, and does not forget it', async () => {
+  it('delays an expiry that falls due meanwhile, but does not lose it', async () => {
     let expiresAt = 0;
     const { cluster, leader } = await stuckTransfer(async (early, node) => {
       await granted(early, node, acquireOf('d', { ttlMs: 3_000 }));
@@ -44,7 +44,7 @@ describe('a hand-over that is given up', () => {
     await cluster.until('expiry', () => ![...lease.leases.keys()].some((domain) => domain === 'd'), 1_000);
   });
 
-  it('delays a renewal that needs a Void, and answers it then', async () => {
+  it('delays a renewal that needs a ClearCheckpoint, then confirms it', async () => {
     const { cluster, leader } = await stuckTransfer(async (early, node) => {
       await granted(early, node, acquireOf('d', { ttlMs: 10_000 }));
       await early.run(6_000);
@@ -59,8 +59,8 @@ describe('a hand-over that is given up', () => {
   });
 });
 
-describe('a leader that is told to stop while it hands over', () => {
-  it('waits for that hand-over', async () => {
+describe('a leader that is told to stop during a leadership transfer', () => {
+  it('waits for that transfer', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [to] = others(cluster, leader);
@@ -74,7 +74,7 @@ describe('a leader that is told to stop while it hands over', () => {
       timeoutMs: 1_000,
       holdMs: 0,
     } as const;
-    // The target lacks an entry, so the hand-over takes a while.
+    // The target lacks an entry, so the transfer takes a while.
     cluster.dispatchTo(node, { ...forwarded, id: 1_001, call: acquireOf('d') });
     cluster.dispatchTo(node, { ...forwarded, id: 1_002, call: { type: 'transferLeadership', to: target } });
     cluster.dispatchTo(node, { type: 'stop' });

@@ -1,4 +1,4 @@
-/** What a leader does next for a change of the members: every answer, from what it knows. */
+/** Tests the next step that a leader chooses for a membership change, given the facts that it knows. */
 import { describe, expect, it } from 'vitest';
 import type { MemberChange } from '../../../src/base/api.js';
 import type { DirectoryId, Incarnation, NodeId } from '../../../src/base/ids.js';
@@ -18,11 +18,11 @@ function members(text: string): Member[] {
 interface Given {
   readonly voters?: string;
   readonly learners?: string;
-  /** Those that the leader hears; all by default. */
+  /** The members that respond to the leader. The default is all. */
   readonly heard?: string;
-  /** What each of them has, if not all 5 000 entries. */
+  /** The match index of each follower. The default is all 5 000 entries. */
   readonly match?: number;
-  /** Where the configuration was set. */
+  /** The log index of the configuration. */
   readonly since?: number;
 }
 
@@ -49,7 +49,7 @@ function factsOf({ voters = 'n1/a n2/a n3/a', learners = '', heard, match = 5_00
   };
 }
 
-/** Who answers at the address: a node, its directory, its cluster and history. */
+/** The identity of the process at the address: its node, directory, cluster and incarnation. */
 function runs(node: string, directory: string, more: { cluster?: string; incarnation?: string } = {}): Identity {
   const { cluster = 'test', incarnation = '' } = more;
   return {
@@ -61,7 +61,7 @@ function runs(node: string, directory: string, more: { cluster?: string; incarna
   };
 }
 
-/** The step in words: its type, then the roster it aims at, the reason, or the text. */
+/** Returns the next step as a string: the target roster, or else the type or reason with the progress message. */
 function next(change: MemberChange, given: Given = {}, found?: Identity, force = false): string {
   const step = nextStep(factsOf(given), { type: 'changeMembers', change, force }, found);
   switch (step.type) {
@@ -84,7 +84,7 @@ const NOBODY: Identity = { type: 'failed', reason: 'ECONNREFUSED' };
 describe('add', () => {
   const add = { type: 'add', node: N('n4'), peerAddress: 'n4:1' } as const;
 
-  it('asks who runs there, then lists it as a learner', () => {
+  it('identifies the process at the address, then lists it as a learner', () => {
     expect(next(add)).toBe('identify: identifying the process at n4:1');
     expect(next(add, {}, NOBODY)).toMatch(/^wait: no response from n4:1 \(ECONNREFUSED\): start n4 there/);
     expect(next(add, {}, runs('n4', 'b'))).toBe('n1/a n2/a n3/a | n4/b | n1:1 n2:1 n3:1 n4:1');
@@ -92,7 +92,7 @@ describe('add', () => {
     expect(next(add, { voters: 'n1/a n4/b' })).toBe('done: n4 is a voter');
   });
 
-  it('is refused where there are seven, who learns among them', () => {
+  it('is rejected if the cluster has seven members, counting learners', () => {
     const six = 'n1/a n2/a n3/a n5/a n6/a n7/a';
     expect(next(add, { voters: six, learners: 'n7/b' })).toBe('identify: identifying the process at n4:1');
     expect(next(add, { voters: six, learners: 'n8/a' })).toBe(
@@ -101,7 +101,7 @@ describe('add', () => {
     );
   });
 
-  it('refuses who is somebody else', () => {
+  it('rejects another node, cluster or incarnation, and an existing member', () => {
     expect(next(add, {}, runs('n5', 'b'))).toBe('MEMBER_REFUSED: the process at n4:1 is n5, not n4');
     expect(next(add, {}, runs('n4', 'b', { cluster: 'prod' }))).toMatch(
       /^MEMBER_REFUSED: .* belongs to cluster prod, not test/,
@@ -109,7 +109,7 @@ describe('add', () => {
     expect(next(add, {}, runs('n4', 'b', { incarnation: 'old' }))).toMatch(
       /^MEMBER_REFUSED: .* start it with an empty one/,
     );
-    // A repeated call, or one who was a member before.
+    // The same incarnation means a repeated call or a former member.
     expect(next(add, {}, runs('n4', 'b', { incarnation: 'i' }))).toContain('| n4/b |');
     expect(next({ ...add, node: N('n2') })).toMatch(/^MEMBER_REFUSED: n2 is already a member, at n2:1: /);
   });
@@ -119,7 +119,7 @@ describe('promote', () => {
   const promote = { type: 'promote', node: N('n4') } as const;
   const learners = 'n4/b';
 
-  it('waits until the member is heard from and has what the leader has, its own admission at least', () => {
+  it('waits until the learner responds and has nearly caught up, at least to its own admission', () => {
     expect(next(promote, { learners })).toBe('n1/a n2/a n3/a n4/b |  | n1:1 n2:1 n3:1 n4:1');
     expect(next(promote, { learners, match: 4_000 })).toContain('n4/b |  |');
     expect(next(promote, { learners, match: 3_999 })).toBe('wait: n4 is catching up: it lacks 1001 of 5000 entries');
@@ -127,7 +127,7 @@ describe('promote', () => {
     expect(next(promote, { learners, heard: 'n2/a n3/a' })).toMatch(/^wait: n4 has not responded/);
   });
 
-  it('is nothing for a voter, and refused for no member or one that is being replaced', () => {
+  it('does nothing for a voter, and is rejected for a non-member or a member that is being replaced', () => {
     expect(next({ ...promote, node: N('n2') })).toBe('done: n2 is a voter');
     expect(next(promote)).toBe('UNKNOWN_MEMBER: n4 is not a member; the members are n1, n2, n3');
     expect(next({ ...promote, node: N('n3') }, { learners: 'n3/b' })).toMatch(
@@ -139,14 +139,14 @@ describe('promote', () => {
 describe('remove', () => {
   const remove = { type: 'remove', node: N('n2') } as const;
 
-  it('takes out all directories of the node; its address stays until it has left, or the outgoing half could not be asked', () => {
+  it('removes all directories of the node, but keeps its address so that outgoing voters stay reachable', () => {
     expect(next(remove, { learners: 'n2/b n4/a' })).toBe('n1/a n3/a | n4/a | n1:1 n2:1 n3:1 n4:1');
     expect(next({ ...remove, node: N('n9') })).toBe(
       'done: n9 is not a member; the members are n1, n2, n3. If its node still runs, stop it and delete its data directory',
     );
   });
 
-  it('is refused where the leader would not hear from a majority, unless it is forced; never the last voter', () => {
+  it('needs force if the leader would not reach a majority, and never removes the last voter', () => {
     expect(next(remove, { heard: 'n2/a' })).toMatch(
       /^WOULD_LOSE_QUORUM: the new configuration would have 2 voters, .* has no response from n3: /,
     );
@@ -158,7 +158,7 @@ describe('remove', () => {
     );
   });
 
-  it('waits while a new leader does not know yet whom it hears', () => {
+  it('waits while a new leader does not yet know which members respond', () => {
     expect(next(remove, { match: 0 })).toMatch(
       /^wait: the new configuration would have 2 voters, .* has no response from n3 yet/,
     );
@@ -169,7 +169,7 @@ describe('replace', () => {
   const replace = { type: 'replace', node: N('n3'), peerAddress: undefined } as const;
   const lost = { heard: 'n2/a n3/b' };
 
-  it('lets the new directory learn, then swaps it for the old one', () => {
+  it('adds the new directory as a learner, then swaps it for the old one', () => {
     expect(next(replace, lost)).toBe('identify: identifying the process at n3:1');
     expect(next(replace, lost, runs('n3', 'b'))).toBe('n1/a n2/a n3/a | n3/b | n1:1 n2:1 n3:1');
     expect(next(replace, { ...lost, learners: 'n3/b', match: 7 }, runs('n3', 'b'))).toMatch(/^wait: n3 is catching up/);
@@ -179,20 +179,20 @@ describe('replace', () => {
     );
   });
 
-  it('goes by the disk that is there: another one again, or the old one', () => {
+  it('follows the directory that the node now has, whether it is a third one or the old one', () => {
     const given = { ...lost, learners: 'n3/b' };
     expect(next(replace, given, runs('n3', 'c'))).toBe('n1/a n2/a n3/a | n3/c | n1:1 n2:1 n3:1');
     expect(next(replace, given, runs('n3', 'a', { incarnation: 'i' }))).toBe('n1/a n2/a n3/a |  | n1:1 n2:1 n3:1');
   });
 
-  it('finds it elsewhere when told so', () => {
+  it('looks for the node at a new address if one is given', () => {
     const moved = { ...replace, peerAddress: 'new:1' };
     expect(next(moved, lost)).toBe('identify: identifying the process at new:1');
     expect(next(moved, lost, runs('n3', 'b'))).toBe('n1/a n2/a n3/a | n3/b | n1:1 n2:1 new:1');
     expect(next(moved, {}, runs('n3', 'a', { incarnation: 'i' }))).toBe('n1/a n2/a n3/a |  | n1:1 n2:1 new:1');
   });
 
-  it('works for who only learns; not for who leads', () => {
+  it('works for a learner, but not for the leader', () => {
     const learner = { ...replace, node: N('n4') };
     expect(next(learner, { learners: 'n4/a' }, runs('n4', 'b'))).toBe('n1/a n2/a n3/a | n4/b | n1:1 n2:1 n3:1 n4:1');
     expect(next(learner, { learners: 'n4/b' }, runs('n4', 'b'))).toMatch(/^done: /);
@@ -206,7 +206,7 @@ describe('replace', () => {
 describe('set-address', () => {
   const move = { type: 'setAddress', node: N('n3'), peerAddress: 'new:1' } as const;
 
-  it('wants the member to answer there, unless it is forced', () => {
+  it('requires the member to respond at the new address, unless it is forced', () => {
     const to = 'n1/a n2/a n3/a |  | n1:1 n2:1 new:1';
     expect(next(move)).toBe('identify: identifying the process at new:1');
     expect(next(move, {}, runs('n3', 'a', { incarnation: 'i' }))).toBe(to);

@@ -1,4 +1,4 @@
-/** How a lease ended: told by every call that asks, by the next leader too, and by audit lines. */
+/** Calls and audit lines report why a lease ended, and the reason survives a leader change. */
 import { describe, expect, it } from 'vitest';
 import type { EndedView, LeaseView, ReleaseCall } from '../../../src/base/api.js';
 import { digestString, digestHex } from '../../../src/base/digest.js';
@@ -15,7 +15,7 @@ async function forceRelease(cluster: MemoryCluster, node: string, lease: LeaseVi
   expect(answer).toMatchObject({ type: 'forceRelease', released: true });
 }
 
-/** Ends one lease in each way; its acquire, and what is to be told of it. */
+/** Ends one lease in each way. Returns each lease with its acquire and its expected end. */
 async function ends(cluster: MemoryCluster, leader: string) {
   const all: { lease: LeaseView; call: ReturnType<typeof acquireOf>; told: Partial<EndedView> }[] = [];
   const take = async (domain: string, reason: EndedView['reason'], more: Partial<EndedView> = {}) => {
@@ -37,15 +37,15 @@ async function ends(cluster: MemoryCluster, leader: string) {
   await cluster.answered(cluster.call(leader, { type: 'withdraw', domain, requestId }));
   const forced = await take('forced', 'force_released', { by: 'addr:test', note: 'stuck\nfor hours' });
   await forceRelease(cluster, leader, forced.lease, 'stuck\nfor hours');
-  // Somebody else has it now: superseded.
+  // Another holder now takes the expired domain.
   const next = await granted(cluster, leader, acquireOf('expired', { ttlMs: 600_000 }));
   const first = all[0];
   if (first !== undefined) first.told = { ...first.told, currentToken: next.token };
   return { all, expired };
 }
 
-describe('the reason', () => {
-  it('is in the answers of Verify, Renew, Release and a repeated Acquire, before and after a change of leader', async () => {
+describe('the end reason', () => {
+  it('is returned by Verify, Renew, Release and a repeated Acquire, before and after a leader change', async () => {
     const cluster = new MemoryCluster();
     let leader = await cluster.untilLeader();
     const { all } = await ends(cluster, leader);
@@ -66,7 +66,7 @@ describe('the reason', () => {
     }
   });
 
-  it('of a token that this cluster never granted, or granted before its history began, is told as well', async () => {
+  it('is also returned for a token that was never granted or that predates this incarnation', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const { base } = cluster.genesis.history;
@@ -99,7 +99,7 @@ describe('audit lines', () => {
     return { logs, ...ended };
   }
 
-  it('are there for losses and forced releases, at the leader alone', async () => {
+  it('are written for expiries and force-releases, by the leader only', async () => {
     const { logs, all, expired } = await lines({});
     expect(logs.map(({ message }) => message)).toEqual(['lease expired', 'lease force-released']);
     const [lost, forced] = logs;
@@ -122,7 +122,7 @@ describe('audit lines', () => {
     for (const { call } of all) expect(JSON.stringify(logs)).not.toContain(call.requestId);
   });
 
-  it('by option for releases and withdrawals', async () => {
+  it('are written for releases and withdrawals with auditReleases', async () => {
     const { logs } = await lines({ auditReleases: true });
     const told = logs.map(({ message, fields }) => `${message} ${fields['reason']}`);
     expect(told).toEqual([
@@ -133,7 +133,7 @@ describe('audit lines', () => {
     ]);
   });
 
-  it('by option for grants', async () => {
+  it('are written for grants with auditGrants', async () => {
     const { logs, all } = await lines({ auditGrants: true });
     const grants = logs.filter(({ message }) => message === 'lease granted');
     expect(grants).toHaveLength(all.length + 1);

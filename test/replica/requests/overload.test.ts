@@ -6,7 +6,7 @@ import { acquireOf, responseOf, failureOf, granted, others, refOf } from '../hel
 import { grantOf, scene } from '../waiters/kit.js';
 
 describe('a leader with too much to commit', () => {
-  it('refuses acquires while it still takes releases and withdrawals, and renews as ever', async () => {
+  it('rejects acquires, but still accepts releases, withdrawals and renewals', async () => {
     const { cluster, leader, followers } = await scene({ options: { maxUncommittedBytes: 4_000 } });
     const leases: LeaseView[] = [];
     for (let at = 0; at < 3; at++)
@@ -39,18 +39,18 @@ describe('a leader with too much to commit', () => {
     });
     for (const call of ending) expect((await cluster.answered(call)).type).toBe('answer');
     for (const call of acquires) if (!refused.includes(call)) await grantOf(cluster, call);
-    // Nothing is left behind: there is room again.
+    // The backlog has drained, so acquires are accepted again.
     await granted(cluster, leader, acquireOf('later'));
   });
 
-  it('takes one acquire at least, however small the limit is', async () => {
+  it('accepts at least one acquire, however small the limit is', async () => {
     const { cluster, leader } = await scene({ options: { maxUncommittedBytes: 1 } });
     await granted(cluster, leader, acquireOf('d'));
   });
 });
 
-describe('a node without a leader that holds many calls', () => {
-  it('refuses acquires at three quarters, the rest at its limit', async () => {
+describe('a node without a leader that parks many calls', () => {
+  it('rejects acquires at three quarters of its limit, and other calls at the limit', async () => {
     const { cluster, leader } = await scene({ options: { maxHeldCalls: 8 } });
     const lease = await granted(cluster, leader, acquireOf('held', { ttlMs: 60_000 }));
     const [node = '', third = ''] = others(cluster, leader);

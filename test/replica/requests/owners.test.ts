@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { acquireOf, responseOf, granted, refOf } from '../helpers.js';
 import { holderOf, scene } from '../waiters/kit.js';
 
-it('a renewal does nothing for the lease of another subject, and all for the own and the unbound ones beside it', async () => {
+it("a batch renewal skips another subject's lease, and renews the caller's own and unbound leases", async () => {
   const { cluster, followers } = await scene();
   const acquire = async (domain: string) =>
     refOf(await granted(cluster, followers[0], acquireOf(domain, { ttlMs: 3_000, holder: domain })));

@@ -14,11 +14,11 @@ import {
   renew,
 } from '../helpers.js';
 
-/** Cuts often, keeps almost no log: who is away for a moment needs a snapshot. */
+/** Saves snapshots often and keeps almost no log, so a member needs a snapshot after a short absence. */
 const EAGER = { snapshotAfterMs: 50, snapshotAfterBytes: 500, logKeepBytes: 500 };
 
 describe('snapshots', () => {
-  it('bring a member that was away for longer than the log is kept', async () => {
+  it('catch up a member that was down for longer than the log is kept', async () => {
     const cluster = new MemoryCluster({ options: EAGER, limits: { finishedRequests: 20 } });
     const leader = await cluster.untilLeader();
     const [away] = others(cluster, leader);
@@ -40,7 +40,7 @@ describe('snapshots', () => {
     );
     expect(cluster.node(away).logs.map(({ message }) => message)).toContain('installed a snapshot');
     await expectEqualStates(cluster);
-    // The request table came with it: a repetition gets the same lease from the member, and no second one.
+    // The snapshot includes the request table, so a retry at the member returns the same lease.
     cluster.kill(leader);
     await cluster.untilLeader();
     const again = await granted(cluster, away, before);
@@ -73,7 +73,7 @@ describe('snapshots', () => {
     }
   });
 
-  it('a late acquire whose record was evicted is refused as too old, not granted twice', async () => {
+  it('a late acquire whose record was evicted is rejected as too old, not granted twice', async () => {
     const cluster = new MemoryCluster({ limits: { finishedRequests: 3 } });
     const leader = await cluster.untilLeader();
     const seen = await granted(cluster, leader, acquireOf('seen'));
@@ -87,8 +87,8 @@ describe('snapshots', () => {
   });
 });
 
-describe('a snapshot under way', () => {
-  it('that keeps too much log is ended, and the member gets another one later', async () => {
+describe('a snapshot transfer in flight', () => {
+  it('is aborted if it retains too much log, and the member catches up later', async () => {
     const cluster = new MemoryCluster({ options: { ...EAGER, logKeepTransferBytes: 2_000 } });
     const leader = await cluster.untilLeader();
     const [away = ''] = others(cluster, leader);
@@ -97,7 +97,7 @@ describe('a snapshot under way', () => {
     await cluster.run(200);
     cluster.start(away);
     await cluster.until('a transfer', () => cluster.replica(leader).context.outgoing.size > 0);
-    // Nothing that leaves for the member arrives while the log grows.
+    // No message reaches the member while the log grows.
     cluster.partition(leader, away);
     const message = 'ended a snapshot transfer that kept too much log';
     for (let i = 40; !cluster.node(leader).logs.some((line) => line.message === message); i++) {
@@ -115,7 +115,7 @@ describe('a snapshot under way', () => {
 });
 
 describe('a snapshot that has arrived', () => {
-  it('after a long way has the log behind it kept for as long again: it takes long to install too', async () => {
+  it('after a slow transfer keeps the later log for as long again, because installing is slow too', async () => {
     const cluster = new MemoryCluster({
       options: { ...EAGER, heartbeatMs: 20, electionMinMs: 100, electionMaxMs: 200 },
     });
@@ -145,7 +145,7 @@ describe('a snapshot that has arrived', () => {
     await expectEqualStates(cluster);
   });
 
-  it('is followed by the log behind it, not by another snapshot, under load too', async () => {
+  it('is followed by the later log, not by another snapshot, even under load', async () => {
     const cluster = new MemoryCluster({ options: EAGER });
     const leader = await cluster.untilLeader();
     const [away = ''] = others(cluster, leader);
@@ -160,7 +160,7 @@ describe('a snapshot that has arrived', () => {
     };
     load();
     cluster.start(away);
-    // Between the last chunk and the first entry behind it there is time for many cuts.
+    // The latency leaves time for many new snapshots between the last chunk and the next entry.
     cluster.latency = [20, 40];
     await cluster.until('the load to end', () => made === 2_000);
     await cluster.run(200);
@@ -170,13 +170,13 @@ describe('a snapshot that has arrived', () => {
   });
 });
 
-describe('a snapshot that comes while another is being installed', () => {
-  it('is refused: staging it would empty what the switch is about to use', async () => {
+describe('a snapshot that arrives while another is being installed', () => {
+  it('is rejected, because staging it would erase the snapshot that is being installed', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [name] = others(cluster, leader);
     const node = cluster.node(name ?? '');
-    // From here the test alone says what happens to this member.
+    // From here on, only the test drives this member.
     node.running?.executor.halt();
     const replica = cluster.replica(name ?? '');
     const { raft, genesis, lease } = replica.context;
@@ -186,7 +186,7 @@ describe('a snapshot that comes while another is being installed', () => {
     const last = raft.log.entries.at(-1);
     const prev = { index: last?.index ?? 0, term: last?.term ?? 0 };
     const entry = { index: prev.index + 1, term, kind: 'noop', payload: new Uint8Array() } as const;
-    // A write is under way, and stays so.
+    // A write starts and stays in flight.
     const append = {
       type: 'append',
       from,
@@ -221,8 +221,8 @@ describe('a snapshot that comes while another is being installed', () => {
   });
 });
 
-describe('a snapshot that is refused', () => {
-  it('leaves nothing behind of what has come of it', async () => {
+describe('a snapshot that is rejected', () => {
+  it('is discarded with the chunks that have already arrived', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [name = ''] = others(cluster, leader);
@@ -244,7 +244,7 @@ describe('a snapshot that is refused', () => {
     };
     replica.step(time, [{ type: 'chunk', from, chunk }]);
     expect(replica.context.incoming).toBeDefined();
-    // Another leader takes over in the middle of it.
+    // Another leader takes over during the transfer.
     const [, second = ''] = others(cluster, leader);
     const next = cluster.node(second).member;
     const heartbeat = {
@@ -265,7 +265,7 @@ describe('a snapshot that is refused', () => {
 describe('the disk floor', () => {
   const LOW = { diskFloorBytes: 1_000 };
 
-  it('on the leader refuses new leases, keeps renewals, releases and known ids going, and clears itself', async () => {
+  it('on the leader rejects new leases until space is free, but allows renewals, releases and retries', async () => {
     const cluster = new MemoryCluster({ options: LOW });
     const leader = await cluster.untilLeader();
     const call = acquireOf('d', { ttlMs: 60_000 });
@@ -279,7 +279,7 @@ describe('the disk floor', () => {
     await granted(cluster, leader, acquireOf('e'));
   });
 
-  it('on so many followers that no majority has more refuses too; on one of three it does not', async () => {
+  it('rejects new leases when a majority is below it, but not when one follower of three is', async () => {
     const cluster = new MemoryCluster({ options: LOW });
     const leader = await cluster.untilLeader();
     const [one, two] = others(cluster, leader);
@@ -293,7 +293,7 @@ describe('the disk floor', () => {
 });
 
 describe('a disk that stalls', () => {
-  it('makes a leader step down, and it leads or follows again when the disk answers', async () => {
+  it('makes a leader step down, and the node catches up when the disk recovers', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const [entry] = others(cluster, leader);
@@ -321,7 +321,7 @@ describe('a disk that stalls', () => {
 });
 
 describe('a store that reports writes before they are synced', () => {
-  /** Kills all at once after grants were acknowledged; how many of those are gone. */
+  /** Kills all nodes at once after grants were acknowledged. Returns the number of lost grants. */
   async function lostAfterPowerLoss(sync: boolean): Promise<number> {
     let lost = 0;
     for (let seed = 1; seed <= 5; seed++) {
@@ -337,11 +337,11 @@ describe('a store that reports writes before they are synced', () => {
     return lost;
   }
 
-  it('loses acknowledged leases when the power fails, and this check notices', async () => {
+  it('loses acknowledged leases in a power failure, which this check detects', async () => {
     expect(await lostAfterPowerLoss(false)).toBeGreaterThan(0);
   });
 
-  it('with syncs nothing is lost', async () => {
+  it('loses nothing once syncs are enabled', async () => {
     expect(await lostAfterPowerLoss(true)).toBe(0);
   });
 });

@@ -17,7 +17,7 @@ import {
   type Waiting,
 } from './kit.js';
 
-/** One entry in an append, one append under way: entries commit one by one, tens of milliseconds apart. */
+/** With one entry per append and one append in flight, entries commit one by one, tens of milliseconds apart. */
 const ONE_BY_ONE: Partial<ReplicaOptions> = { maxAppendBytes: 1, maxInflightAppends: 1 };
 
 /** True while an EndWait of the request is proposed and not applied. */
@@ -27,8 +27,8 @@ function isOpen({ cluster, leader }: Scene, { acquire }: Waiting): boolean {
 }
 
 /**
- * `d` is held, `w1` waits in front of `w2`; the release is appended, then the EndWait of `w1`, neither is committed.
- * `gone`: because nobody calls for `w1`; else its wait is over and its call, sent `sentAt`, is held.
+ * `d` is held, and `w1` waits ahead of `w2`. The release and then the EndWait of `w1` are appended, but not committed.
+ * With `gone`, the EndWait is due to a disconnect. Otherwise the wait has timed out while its long poll is open.
  */
 async function releaseBeforeEndWait(
   gone: boolean,
@@ -48,14 +48,14 @@ async function releaseBeforeEndWait(
   return { ...made, first, second, releasing };
 }
 
-describe('a release that hands over while an EndWait is on its way', () => {
-  it('to a caller that is gone: its new call is told nothing before the outcome, and the grant goes on', async () => {
+describe('a release that hands off while an EndWait is in flight', () => {
+  it('to a disconnected waiter: its new call never sees the grant, which passes to the next waiter', async () => {
     const made = await releaseBeforeEndWait(true, 60_000);
     const { cluster, leader, first, second, releasing } = made;
     callAgain(cluster, leader, first);
     cluster.heal();
     await cluster.answered(releasing);
-    // Handed over: and the caller, who is here again, is not told.
+    // The handoff is applied, but the reconnected caller gets no response.
     const { lease: between } = await get(cluster, leader, 'd', 'local');
     expect(between?.holder).toBe('w1');
     expect(isOpen(made, first)).toBe(true);
@@ -72,9 +72,9 @@ describe('a release that hands over while an EndWait is on its way', () => {
   });
 
   it.each([1_100, 1_120, 1_140, 1_160, 1_180, 1_195])(
-    'to a caller whose wait is over: told so, and not "queued" when its hold ends meanwhile (healed at %i ms)',
+    'to a timed-out waiter: it gets wait_over, not "queued", if its long poll ends meanwhile (healed at %i ms)',
     async (healedAt) => {
-      // Held until 1 200 ms.
+      // The long poll lasts until 1 200 ms.
       const made = await releaseBeforeEndWait(false, 1_450);
       const { cluster, leader, first, second } = made;
       await cluster.run(first.call.sentAt + healedAt - cluster.now);
@@ -91,11 +91,11 @@ describe('a release that hands over while an EndWait is on its way', () => {
     },
   );
 
-  it('to a second Acquire of the id that was appended before it: not told, and ended like the first', async () => {
+  it('to a request with a second Acquire in the log: neither call sees the grant, and both end', async () => {
     const made = await heldScene({ options: ONE_BY_ONE });
     const { cluster, leader, lease } = made;
     cluster.latency = [30, 30];
-    // The id is unknown to both calls, because neither is applied: both become entries.
+    // Neither call is applied yet, so the id is unknown and both become entries.
     const request = acquireOf('d', { ...WAITING, holder: 'w', waitMs: 5 });
     const one = cluster.call(leader, request);
     await cluster.run(1);
@@ -113,8 +113,8 @@ describe('a release that hands over while an EndWait is on its way', () => {
   });
 });
 
-describe('EndWaits of so many requests that they are several entries', () => {
-  it('take back the one grant in between, and hand it to nobody whose wait they end', async () => {
+describe('EndWaits that span several entries', () => {
+  it('revoke the one grant made meanwhile, and do not hand it to a waiter whose wait they end', async () => {
     const made = await heldScene({ limits: { queue: 3_000 } });
     const { cluster, leader, followers, lease } = made;
     const ending = Array.from({ length: 1_400 }, (_, at) =>
@@ -128,7 +128,7 @@ describe('EndWaits of so many requests that they are several entries', () => {
     cluster.partition(leader, ...followers);
     const releasing = cluster.call(leader, { type: 'release', lease: refOf(lease) });
     await cluster.run(5);
-    // One tick finds all of them over.
+    // The pause makes all waits time out in one tick.
     const { leadership } = cluster.replica(leader).context;
     cluster.pause(leader);
     await cluster.run(520);
@@ -150,7 +150,7 @@ describe('EndWaits of so many requests that they are several entries', () => {
 });
 
 describe('a release that comes after an EndWait', () => {
-  it('passes over those who are gone behind the request that is being ended', async () => {
+  it('skips the disconnected waiters behind the request that is being ended', async () => {
     const made = await heldScene();
     const { cluster, leader, followers, lease } = made;
     const ending = await wait(cluster, leader, 'w1', { waitMs: 1_000 });

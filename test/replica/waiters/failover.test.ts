@@ -1,10 +1,10 @@
-/** Who waits when leaders change; and which answers need a majority that confirms the leader after the call came. */
+/** Tests waiters across leader changes, and which responses need a ReadIndex round after the call arrived. */
 import { describe, expect, it } from 'vitest';
 import { acquireOf, expectEqualStates, granted, refOf, release } from '../helpers.js';
 import { callAgain, grantOf, heldScene, holderOf, outcome, outcomeOf, scene, TTL_MS, wait, waiters } from './kit.js';
 
 describe('when the leader changes', () => {
-  it('a held call is passed on with what is left of its hold, and its request keeps its place', async () => {
+  it('a long poll is forwarded with its remaining time, and its request keeps its queue position', async () => {
     const { cluster, leader, followers } = await heldScene();
     const [entry] = followers;
     const first = await wait(cluster, entry, 'w1', { ttlMs: 10_000 });
@@ -20,10 +20,10 @@ describe('when the leader changes', () => {
     expect(waiters(cluster)).toEqual(['w1', 'w2']);
   });
 
-  it('a waiter of whom it has seen no call counts as attached for the grace, then leaves', async () => {
+  it('a waiter that has not called the new leader counts as connected for the grace period, then leaves', async () => {
     for (const releasedInGrace of [true, false]) {
       const { cluster, leader, followers, lease } = await heldScene();
-      // Its node is the one that dies: nobody calls for it any more.
+      // The node of `w1` is the one that dies, so `w1` makes no more calls.
       await wait(cluster, leader, 'w1');
       const second = await wait(cluster, followers[0], 'w2');
       cluster.kill(leader);
@@ -38,7 +38,7 @@ describe('when the leader changes', () => {
     }
   });
 
-  it('a waiter who has called is detached as soon as its last call ends', async () => {
+  it('a waiter that has called the new leader is disconnected as soon as its last call ends', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const first = await wait(cluster, leader, 'w1');
     const second = await wait(cluster, followers[0], 'w2');
@@ -53,7 +53,7 @@ describe('when the leader changes', () => {
     expect(waiters(cluster)).toEqual(['w1']);
   });
 
-  it('a wait is counted anew from its no-op, and not ended within the grace of one it has seen no call of', async () => {
+  it("waits restart at the new leader's no-op, and an unseen waiter stays for the grace period", async () => {
     const { cluster, leader, followers } = await heldScene();
     await wait(cluster, leader, 'unseen', { waitMs: 3_500 });
     const waiting = await wait(cluster, followers[0], 'w', { waitMs: 3_500 });
@@ -70,7 +70,7 @@ describe('when the leader changes', () => {
     expect(waiters(cluster)).toEqual([]);
   });
 
-  it('the one that was deposed answers nothing, and its own callers are served by the next', async () => {
+  it('the deposed leader does not respond, and the next leader serves its callers', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const waiting = await wait(cluster, leader, 'w');
     cluster.partition(leader, ...followers);
@@ -100,8 +100,8 @@ describe('when the leader changes', () => {
   });
 });
 
-describe('an answer that grants', () => {
-  it('leaves with the freeing entry, but after a round to a call that came when that was appended already', async () => {
+describe('a response with a grant', () => {
+  it('is sent when the freeing entry commits, but a call that arrived later needs a ReadIndex round', async () => {
     const { cluster, leader, lease } = await heldScene();
     const waiting = await wait(cluster, leader, 'w');
     const early = waiting.call;
@@ -114,7 +114,7 @@ describe('an answer that grants', () => {
     expect((late.answeredAt ?? 0) - (early.answeredAt ?? 0)).toBeGreaterThanOrEqual(40);
   });
 
-  it('does not leave to such a call at a leader that is cut off', async () => {
+  it('is not sent to a call that arrived after the freeing entry if the leader is partitioned', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const waiting = await wait(cluster, leader, 'w');
     const early = waiting.call;
@@ -128,7 +128,7 @@ describe('an answer that grants', () => {
     expect(late.result).toBeUndefined();
   });
 
-  it('again renews from the arrival of the call that asked again', async () => {
+  it('to a repeated call restarts the TTL from the arrival of that call', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const waiting = await wait(cluster, leader, 'w', { ttlMs: 10_000 });
     await release(cluster, leader, lease);
@@ -142,8 +142,8 @@ describe('an answer that grants', () => {
   });
 });
 
-describe('a leader that holds calls for a free domain', () => {
-  it('proposes them in order when the hold of the history ends', async () => {
+describe('a leader with long polls for a free domain', () => {
+  it('proposes them in order when the grant freeze ends', async () => {
     const { cluster, leader, followers } = await scene({ holdMs: 4_000 });
     const first = await wait(cluster, followers[0], 'w1');
     const gone = await wait(cluster, leader, 'gone', { domain: 'e' as never });
@@ -158,7 +158,7 @@ describe('a leader that holds calls for a free domain', () => {
     await grantOf(cluster, second.call);
   });
 
-  it('proposes them when an expiry passed over one who is there again, for one who has withdrawn', async () => {
+  it('proposes them when an expiry skipped a waiter that reconnected in favour of one that withdrew', async () => {
     const { cluster, leader, followers } = await scene();
     await granted(cluster, leader, acquireOf('d', { ttlMs: 3_000 }));
     const first = await wait(cluster, leader, 'w1');
@@ -179,7 +179,7 @@ describe('a leader that holds calls for a free domain', () => {
     expect(await outcomeOf(cluster, second.call)).toMatchObject({ type: 'ended', ended: { reason: 'withdrawn' } });
   });
 
-  it('gives each of several slots that are free to a call that it holds', async () => {
+  it('grants each of several free slots to a waiter that reconnects', async () => {
     const { cluster, leader } = await scene();
     const slots = { slots: 2, ttlMs: TTL_MS, waitMs: 60_000 };
     const take = (holder: string) => cluster.call(leader, acquireOf('d', { ...slots, holder }));
@@ -195,7 +195,7 @@ describe('a leader that holds calls for a free domain', () => {
     expect(taken).toEqual(['d#0', 'd#1']);
   });
 
-  it('gives several slots to calls that came together', async () => {
+  it('grants several slots to calls that arrived together', async () => {
     const { cluster, leader, followers } = await scene();
     const slots = { slots: 3, ttlMs: TTL_MS, waitMs: 60_000 };
     const held = [];
@@ -205,7 +205,7 @@ describe('a leader that holds calls for a free domain', () => {
     await cluster.run(5);
     cluster.partition(leader, ...followers);
     for (const lease of held) cluster.call(leader, { type: 'release', lease: refOf(lease) });
-    // Both are here again before any release is applied that passes them over.
+    // Both waiters reconnect before any of the releases that skip them is applied.
     for (const each of waiting) callAgain(cluster, leader, each);
     await cluster.run(5);
     cluster.heal();

@@ -1,4 +1,4 @@
-/** A free domain with a queue: the calls that the leader holds are proposed, and what may come between. */
+/** When a domain with a queue is free, the leader proposes its waiters' calls. Other events may intervene. */
 import { describe, expect, it } from 'vitest';
 import { acquireOf, granted, refOf, release } from '../helpers.js';
 import {
@@ -15,7 +15,7 @@ import {
   type Waiting,
 } from './kit.js';
 
-/** `d` is free, each of `holders` waits for it and nobody calls; the leader reaches nobody, so that what it appends stays open. */
+/** `d` is free, and all `holders` are disconnected waiters. The leader is partitioned, so it cannot commit. */
 async function freeAndCut(
   holders: readonly string[],
   more: { waitMs?: number } = {},
@@ -35,8 +35,8 @@ async function freeAndCut(
 
 const applied = ({ cluster, leader }: Scene): number => cluster.replica(leader).context.applied;
 
-describe('the call of a waiter for whom the domain is free', () => {
-  it('is one entry, whoever else calls meanwhile', async () => {
+describe("a waiter's call for a free domain", () => {
+  it('takes one entry, even if other waiters call meanwhile', async () => {
     const made = await freeAndCut(['w1', 'w2', 'w3']);
     const { cluster, leader, first, waiting } = made;
     const before = applied(made);
@@ -49,9 +49,9 @@ describe('the call of a waiter for whom the domain is free', () => {
     expect(waiters(cluster)).toEqual(['w2', 'w3']);
   });
 
-  it('is not told `queued` when its hold ends while its entry is on its way', async () => {
+  it('does not get `queued` if its long poll ends while its entry is in flight', async () => {
     const { cluster, leader, first } = await freeAndCut(['w']);
-    // Held for 350 ms.
+    // The long poll lasts 350 ms.
     callAgain(cluster, leader, first, 467);
     await cluster.run(380);
     cluster.heal();
@@ -68,7 +68,7 @@ describe('the call of a waiter for whom the domain is free', () => {
     expect(holderOf(cluster)).toBe('w');
   });
 
-  it('waits on when another was faster, and is granted after it', async () => {
+  it('keeps waiting if another acquire was faster, and is granted after it', async () => {
     const { cluster, leader, first } = await freeAndCut(['w']);
     const faster = cluster.call(leader, acquireOf('d', { holder: 'faster', ttlMs: 60_000 }));
     callAgain(cluster, leader, first);
@@ -81,7 +81,7 @@ describe('the call of a waiter for whom the domain is free', () => {
     await grantOf(cluster, first.call);
   });
 
-  it('that has gone before its entry is applied, behind another that was faster, leaves after the grace', async () => {
+  it('that loses a race and is cancelled in flight leaves the queue after the grace period', async () => {
     const { cluster, leader, first } = await freeAndCut(['w']);
     const faster = cluster.call(leader, acquireOf('d', { holder: 'faster', ttlMs: 60_000 }));
     callAgain(cluster, leader, first);
@@ -95,7 +95,7 @@ describe('the call of a waiter for whom the domain is free', () => {
     expect(waiters(cluster)).toEqual([]);
   });
 
-  it('begins the time of the lease with its grant', async () => {
+  it('starts the TTL at the grant', async () => {
     const { cluster, leader } = await scene({ holdMs: 4_000 });
     const { call } = await wait(cluster, leader, 'w', { ttlMs: 10_000 });
     await grantOf(cluster, call);
@@ -106,8 +106,8 @@ describe('the call of a waiter for whom the domain is free', () => {
   });
 });
 
-describe('a free domain whose waiter calls while the leader has too much work', () => {
-  it('is offered again until it is taken, and nobody is told that anything was refused', async () => {
+describe('a free domain whose waiter calls while the leader is overloaded', () => {
+  it('is offered again until it is granted, and no caller sees a rejection', async () => {
     const made = await heldScene({ options: { maxUncommittedBytes: 1 } });
     const { cluster, leader, followers, lease } = made;
     const first = await wait(cluster, leader, 'w1');
@@ -125,7 +125,7 @@ describe('a free domain whose waiter calls while the leader has too much work', 
     expect([...(waits?.unoffered ?? [])]).toEqual(['d']);
     expect([first.call.result, second.call.result]).toEqual([undefined, undefined]);
     cluster.heal();
-    // By then both are called for: it is the turn of the one in front.
+    // Both waiters are connected by then, so the first in the queue gets the grant.
     await grantOf(cluster, first.call);
     await grantOf(cluster, other);
     expect(waiters(cluster)).toEqual(['w2']);
@@ -133,8 +133,8 @@ describe('a free domain whose waiter calls while the leader has too much work', 
   });
 });
 
-describe('a call that comes back while the entry that passes it over is on its way', () => {
-  it('is granted by an end of a cool-down', async () => {
+describe('a waiter that reconnects while the entry that skips it is in flight', () => {
+  it('gets the lease if that entry ends a cool-down', async () => {
     const { cluster, leader, followers } = await scene();
     await granted(cluster, leader, acquireOf('d', { ttlMs: 3_000, coolDownMs: 2_000 }));
     await cluster.until('the expiry', () => holderOf(cluster) === undefined);
@@ -153,7 +153,7 @@ describe('a call that comes back while the entry that passes it over is on its w
     await grantOf(cluster, waiting.call);
   });
 
-  it('is not told of a grant that goes to another', async () => {
+  it('stays queued if the grant goes to another waiter', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const first = await wait(cluster, leader, 'w1');
     const second = await wait(cluster, leader, 'w2');
@@ -174,8 +174,8 @@ describe('a call that comes back while the entry that passes it over is on its w
   });
 });
 
-describe('a free domain whose waiter calls while leadership is being handed over', () => {
-  it('is offered again and again, and granted when nobody has taken over', async () => {
+describe('a free domain whose waiter calls during a leadership transfer', () => {
+  it('is offered repeatedly, and granted once the transfer has failed', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const waiting = await wait(cluster, leader, 'w');
     cluster.cancel(waiting.call);

@@ -1,4 +1,4 @@
-/** Queued acquires on a healthy cluster: bounded hold, place in the queue, hand-over, detached callers, ends of waits. */
+/** Tests queued acquires on a healthy cluster: long polls, queue positions, handoffs, disconnects and timeouts. */
 import { describe, expect, it } from 'vitest';
 import { acquire, acquireOf, expectEqualStates, failureOf, get, granted, release } from '../helpers.js';
 import { callAgain, grantOf, heldScene, holderOf, outcome, outcomeOf, scene, TTL_MS, wait, waiters } from './kit.js';
@@ -7,9 +7,9 @@ describe('a queued call', () => {
   it.each([
     ['half its TTL', { ttlMs: 6_000, timeoutMs: 100_000, heldMs: 3_000 }],
     ['20 s', { ttlMs: 60_000, timeoutMs: 100_000, heldMs: 20_000 }],
-    ['until 250 ms before its deadline', { ttlMs: 60_000, timeoutMs: 4_000, heldMs: 3_750 }],
+    ['250 ms less than its deadline', { ttlMs: 60_000, timeoutMs: 4_000, heldMs: 3_750 }],
     ['three quarters of a short deadline', { ttlMs: 60_000, timeoutMs: 600, heldMs: 450 }],
-  ])('is held for %s, then told its place', async (_, { ttlMs, timeoutMs, heldMs }) => {
+  ])('long-polls for %s, then returns its queue position', async (_, { ttlMs, timeoutMs, heldMs }) => {
     const { cluster, leader, followers, lease } = await heldScene({ options: { waiterGraceMs: 60_000 } });
     await wait(cluster, leader, 'in front');
     for (const node of [leader, followers[0]]) {
@@ -20,12 +20,12 @@ describe('a queued call', () => {
       const held = (call.answeredAt ?? 0) - call.sentAt;
       expect(held).toBeGreaterThanOrEqual(heldMs);
       expect(held).toBeLessThan(heldMs + 50);
-      // The answer may take a while more to the client.
+      // The response needs time to reach the client.
       expect(held).toBeLessThan(timeoutMs - 75);
     }
   });
 
-  it('keeps its place when it calls again, through any node', async () => {
+  it('keeps its queue position when it is repeated through any node', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const first = await wait(cluster, followers[0], 'w1', { ttlMs: 6_000 });
     const second = await wait(cluster, leader, 'w2', { ttlMs: 6_000 });
@@ -46,7 +46,7 @@ describe('a queued call', () => {
     await expectEqualStates(cluster);
   });
 
-  it('needs no entry for calling again, and is told of another domain that the id is used', async () => {
+  it('needs no entry when it is repeated, and its id cannot be reused with another TTL', async () => {
     const { cluster, leader } = await heldScene();
     const waiting = await wait(cluster, leader, 'w');
     const { applied } = cluster.replica(leader).context;
@@ -58,7 +58,7 @@ describe('a queued call', () => {
     expect(failureOf(await cluster.answered(other)).reason).toBe('REQUEST_ID_REUSED');
   });
 
-  it('is shown by Get, in order and at most a hundred; the hold of the queue ends at its limit', async () => {
+  it('is listed by Get in order, up to a hundred waiters, and a full queue rejects more', async () => {
     const { cluster, leader } = await heldScene({ limits: { queue: 102 } });
     const calls = Array.from({ length: 102 }, (_, at) =>
       cluster.call(
@@ -76,7 +76,7 @@ describe('a queued call', () => {
     expect(calls.every((call) => call.result === undefined)).toBe(true);
   });
 
-  it('of a principal that waits for too much is refused with what, whose and how much', async () => {
+  it("over a principal's waiter quota is rejected with the principal, the quota and its limit", async () => {
     const { cluster, leader } = await heldScene({ limits: { waitersPerPrincipal: 2 } });
     await wait(cluster, leader, 'w1');
     await wait(cluster, leader, 'w2');
@@ -85,7 +85,7 @@ describe('a queued call', () => {
     expect(failure.message).toBe('addr:test has reached its limit of waiters: 2');
   });
 
-  it('of a principal that holds too much is refused, and so is one below a prefix that is full', async () => {
+  it('over the lease quota of a principal or a prefix is rejected', async () => {
     const prefixes = [{ prefix: 'p/', leases: 1, waiters: 0 }];
     const { cluster, leader } = await scene({ limits: { leasesPerPrincipal: 2, prefixes } });
     const refusal = async (domain: string): Promise<string> =>
@@ -97,7 +97,7 @@ describe('a queued call', () => {
   });
 });
 
-describe('a hand-over', () => {
+describe('a handoff', () => {
   it('goes through a chain of twenty waiters, one entry each', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const nodes = [leader, ...followers];
@@ -107,14 +107,14 @@ describe('a hand-over', () => {
     for (const { call } of chain) {
       await release(cluster, leader, held);
       const next = await grantOf(cluster, call);
-      // The token is the revision of the entry that freed it: the release before, and nothing else was written.
+      // The token is the revision of the release that freed the domain. No other entry is written in between.
       expect(next.token - held.token).toBe(held === lease ? 21 : 1);
       held = next;
     }
     await expectEqualStates(cluster);
   });
 
-  it('of one release with five hundred waiters causes one answer', async () => {
+  it('after one release with five hundred waiters causes one response', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const calls = Array.from({ length: 500 }, (_, at) =>
       cluster.call(
@@ -135,7 +135,7 @@ describe('a hand-over', () => {
     expect(cluster.replica(leader).context.applied).toBe(applied + 1);
   });
 
-  it('begins the time of the lease, however long the call had waited', async () => {
+  it('starts the TTL, however long the call has waited', async () => {
     const { cluster, leader, lease } = await heldScene();
     const { call } = await wait(cluster, leader, 'w', { ttlMs: 10_000 });
     await cluster.run(4_000);
@@ -147,7 +147,7 @@ describe('a hand-over', () => {
     expect(cluster.now - grantedAt).toBeLessThan(10_000 * 1.01 + 200);
   });
 
-  it('by an expiry, a withdrawal and an operator is the same', async () => {
+  it('also follows an expiry, a withdrawal and a force-release', async () => {
     const { cluster, leader } = await scene();
     const request = acquireOf('d', { ttlMs: 3_000 });
     await granted(cluster, leader, request);
@@ -164,8 +164,8 @@ describe('a hand-over', () => {
   });
 });
 
-describe('a call that has gone', () => {
-  it('is detached at once: passed over at the release, its place kept', async () => {
+describe('a waiter whose call has ended', () => {
+  it('is disconnected at once: a release skips it, but it keeps its queue position', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     for (const node of [leader, followers[0]]) {
       const first = await wait(cluster, node, `gone at ${node}`);
@@ -182,13 +182,13 @@ describe('a call that has gone', () => {
     }
   });
 
-  it('leaves the queue when nobody calls for the grace, and not before', async () => {
+  it('leaves the queue after the grace period without a call, and not before', async () => {
     const { cluster, leader } = await heldScene({ options: { waiterGraceMs: 2_000 } });
     const waiting = await wait(cluster, leader, 'w');
     cluster.cancel(waiting.call);
     await cluster.run(1_900);
     expect(waiters(cluster)).toEqual(['w']);
-    // Called again: the grace is counted from the end of that call.
+    // The waiter calls again, and the grace period counts from the end of that call.
     callAgain(cluster, leader, waiting);
     await cluster.run(3_000);
     expect(waiters(cluster)).toEqual(['w']);
@@ -201,7 +201,7 @@ describe('a call that has gone', () => {
     expect(late).toMatchObject({ type: 'ended', ended: { reason: 'left_queue', lease: undefined } });
   });
 
-  it('of two for one id does not detach the other', async () => {
+  it('stays connected if it has a second call open', async () => {
     const { cluster, leader, followers, lease } = await heldScene({ options: { waiterGraceMs: 1_000 } });
     const waiting = await wait(cluster, followers[0], 'w');
     const old = waiting.call;
@@ -214,7 +214,7 @@ describe('a call that has gone', () => {
     await grantOf(cluster, waiting.call);
   });
 
-  it('with the node that took it is detached, and leaves after the grace', async () => {
+  it('because its node died is disconnected, and leaves after the grace period', async () => {
     const { cluster, leader, followers, lease } = await heldScene({ options: { waiterGraceMs: 1_000 } });
     await wait(cluster, followers[0], 'lost');
     const second = await wait(cluster, leader, 'stays');
@@ -227,7 +227,7 @@ describe('a call that has gone', () => {
     expect(waiters(cluster)).toEqual([]);
   });
 
-  it('with many others is ended with them in one entry, however many there are', async () => {
+  it('leaves the queue in one entry with many other such waiters', async () => {
     const { cluster, leader, followers } = await heldScene({ options: { waiterGraceMs: 1_000 } });
     const calls = Array.from({ length: 300 }, () =>
       cluster.call(followers[0], acquireOf('d', { ttlMs: TTL_MS, waitMs: 60_000 }), 60_000),
@@ -241,7 +241,7 @@ describe('a call that has gone', () => {
     expect(cluster.replica(leader).context.applied).toBe(applied + 1);
   });
 
-  it('both calls of one id are told of its grant', async () => {
+  it('both calls of one request id receive its grant', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const waiting = await wait(cluster, followers[0], 'w');
     const old = waiting.call;
@@ -253,7 +253,7 @@ describe('a call that has gone', () => {
 });
 
 describe('a domain that is free with a queue', () => {
-  it('is granted to the next call of a waiter, whoever stands in front', async () => {
+  it('is granted to the next waiter that calls, whatever its queue position', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const first = await wait(cluster, leader, 'w1');
     const second = await wait(cluster, followers[0], 'w2');
@@ -269,7 +269,7 @@ describe('a domain that is free with a queue', () => {
     await grantOf(cluster, first.call);
   });
 
-  it('goes to the call that came back while the release that passes it over was under way', async () => {
+  it('goes to a waiter that reconnected while the release that skips it was in flight', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const waiting = await wait(cluster, leader, 'w');
     cluster.cancel(waiting.call);
@@ -285,7 +285,7 @@ describe('a domain that is free with a queue', () => {
     await grantOf(cluster, waiting.call);
   });
 
-  it('goes to who is called for when the one in front withdraws on the way to its grant', async () => {
+  it('goes to the next connected waiter if the first withdraws before its grant', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const first = await wait(cluster, leader, 'w1');
     const second = await wait(cluster, leader, 'w2');
@@ -304,7 +304,7 @@ describe('a domain that is free with a queue', () => {
     expect(await outcomeOf(cluster, first.call)).toMatchObject({ type: 'ended', ended: { reason: 'withdrawn' } });
   });
 
-  it('is told to be over, to a call that came behind the Withdraw, only when a majority has confirmed the leader since', async () => {
+  it('a call that arrives after a Withdraw learns of it only after a new ReadIndex round', async () => {
     const { cluster, leader } = await heldScene();
     const waiting = await wait(cluster, leader, 'w');
     cluster.latency = [30, 30];
@@ -314,16 +314,16 @@ describe('a domain that is free with a queue', () => {
     callAgain(cluster, leader, waiting);
     await cluster.answered(withdrawing);
     expect(await outcomeOf(cluster, waiting.call)).toMatchObject({ type: 'ended', ended: { reason: 'withdrawn' } });
-    // There and back; the Withdraw itself was confirmed by what had left before the call came.
+    // The call needs its own round trip, because the Withdraw was sent to the followers before the call arrived.
     expect((waiting.call.answeredAt ?? 0) - waiting.call.sentAt).toBeGreaterThanOrEqual(60);
   });
 
-  it('goes on to the one behind when the one in front is called for by nobody any more', async () => {
+  it('goes to the second waiter if the first withdraws just before the release', async () => {
     const { cluster, leader, followers, lease } = await heldScene();
     const first = await wait(cluster, leader, 'w1');
     const second = await wait(cluster, leader, 'w2');
     cluster.partition(leader, ...followers);
-    // Decided while both are called for; when it is applied, the first has withdrawn: it is the second's turn.
+    // The release is proposed while both waiters are connected. It is applied after the first has withdrawn.
     const { domain, requestId } = first.acquire;
     cluster.call(leader, { type: 'withdraw', domain, requestId });
     cluster.call(leader, { type: 'release', lease: { domain: lease.domain, token: lease.token } });
@@ -334,7 +334,7 @@ describe('a domain that is free with a queue', () => {
 });
 
 describe('a wait', () => {
-  it('that is over is answered so, with what is in the way; a later call is told that the request is over', async () => {
+  it('that times out returns wait_over with the current lease, and a later call gets left_queue', async () => {
     const { cluster, leader, lease } = await heldScene();
     const waiting = await wait(cluster, leader, 'w', { waitMs: 3_000 });
     const behind = await wait(cluster, leader, 'behind');
@@ -354,7 +354,7 @@ describe('a wait', () => {
     expect(late).toMatchObject({ type: 'ended', ended: { reason: 'left_queue' } });
   });
 
-  it('goes on over many calls, and is not counted anew by them', async () => {
+  it('spans many calls, which do not restart it', async () => {
     const { cluster, leader } = await heldScene();
     const waiting = await wait(cluster, leader, 'w', { waitMs: 7_000, ttlMs: 4_000 });
     const sentAt = waiting.call.sentAt;
@@ -367,8 +367,8 @@ describe('a wait', () => {
   });
 });
 
-describe('a leader of many waiters', () => {
-  it('looks at those alone for whom it is time', async () => {
+describe('a leader with many waiters', () => {
+  it('visits only the waiters that are due', async () => {
     const { cluster, leader, followers, lease } = await heldScene({ options: { waiterGraceMs: 2_000 } });
     const held = await wait(cluster, leader, 'held', { ttlMs: 3_000 });
     const over = await wait(cluster, leader, 'over', { waitMs: 1_000 });

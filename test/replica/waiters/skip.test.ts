@@ -6,8 +6,8 @@ import { acquireOf, granted, refOf } from '../helpers.js';
 import { grantOf, heldScene, scene, type Scene, TTL_MS, wait, waiters, type Waiting } from './kit.js';
 
 /**
- * `d` with as many slots as `held`, all held; `gone1` `here1` `gone2` `here2` … wait, nobody calls for the gone ones.
- * `ttlMs` is that of the leases that are held.
+ * Makes `d` a semaphore whose slots are all held. The queue is `gone1`, `here1`, `gone2`, `here2` and so on.
+ * The `gone` waiters are disconnected. `ttlMs` is the TTL of the held leases.
  */
 async function mixed(
   slots: number,
@@ -31,7 +31,7 @@ async function mixed(
   return { ...made, held, gone, here };
 }
 
-/** The ids that the entries on their way pass over. */
+/** Returns the request ids that each entry in flight skips. */
 function passedOver({ cluster, leader }: Scene): RequestId[][] {
   return [...(cluster.replica(leader).context.leadership?.pending.values() ?? [])].map(({ command }) => {
     if (!('detached' in command)) throw new Error(`a ${command.type} passes over nobody`);
@@ -41,8 +41,8 @@ function passedOver({ cluster, leader }: Scene): RequestId[][] {
 
 const idsOf = (waiting: readonly Waiting[]): RequestId[] => waiting.map(({ acquire }) => acquire.requestId);
 
-describe('several slots that come free in one entry go to who is called for', () => {
-  it('by an expiry', async () => {
+describe('several slots that one entry frees go to the connected waiters', () => {
+  it('after an expiry', async () => {
     const { cluster, leader, gone, here } = await mixed(3, 3_000);
     const { applied } = cluster.replica(leader).context;
     const tokens = [];
@@ -52,29 +52,29 @@ describe('several slots that come free in one entry go to who is called for', ()
     expect(cluster.replica(leader).context.applied).toBeGreaterThan(applied);
   });
 
-  it('by the end of a cool-down', async () => {
+  it('after a cool-down', async () => {
     const { cluster, gone, here } = await mixed(3, 3_000, 1_000);
     for (const { call } of here) await grantOf(cluster, call);
     expect(waiters(cluster)).toEqual(gone.map(({ acquire }) => acquire.holder));
   });
 });
 
-describe('entries that are on their way together', () => {
-  it('pass over those behind whom the earlier ones grant', async () => {
+describe('entries that are in flight together', () => {
+  it('also skip disconnected waiters behind those that the earlier entries grant', async () => {
     const made = await mixed(3);
     const { cluster, leader, followers, held, gone, here } = made;
     cluster.partition(leader, ...followers);
     for (const lease of held) cluster.call(leader, { type: 'release', lease: refOf(lease) });
     await cluster.run(5);
     const ids = idsOf(gone);
-    // Each as many as are in front of the last waiter whom it, or one before it, may come to.
+    // Each entry lists the disconnected waiters ahead of the last waiter that it or an earlier entry may grant.
     expect(passedOver(made)).toEqual([ids.slice(0, 1), ids.slice(0, 2), ids]);
     cluster.heal();
     for (const { call } of here) await grantOf(cluster, call);
     expect(waiters(cluster)).toEqual(gone.map(({ acquire }) => acquire.holder));
   });
 
-  it('list the same again once nothing is on its way', async () => {
+  it('list a skipped waiter again after the earlier entry is applied', async () => {
     const made = await mixed(2);
     const { cluster, leader, followers, held, gone, here } = made;
     const [first, second] = held;
@@ -88,7 +88,7 @@ describe('entries that are on their way together', () => {
     expect(passedOver(made)).toEqual([idsOf(gone)]);
   });
 
-  it('pass over those behind a waiter who withdraws in front', async () => {
+  it('skip disconnected waiters behind a waiter that withdraws', async () => {
     const { cluster, leader, followers, lease } = await heldScene({ options: { waiterGraceMs: 60_000 } });
     const first = await wait(cluster, leader, 'w1');
     const gone = await wait(cluster, leader, 'w2');

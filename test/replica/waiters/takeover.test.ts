@@ -1,4 +1,4 @@
-/** What a new leader finds beside leases (`takeover.test.ts`): waiters and cool-downs, which it takes up a few at a time. */
+/** A new leader takes over inherited waiters and cool-downs a few at a time. */
 import { describe, expect, it } from 'vitest';
 import { acquireOf, acquire, granted, release } from '../helpers.js';
 import { callAgain, grantOf, holderOf, scene, type Scene, wait, waiters, type Waiting } from './kit.js';
@@ -9,7 +9,7 @@ const GRACE_MS = 3_000;
 const COOL_MS = 4_000;
 const DOMAINS = Array.from({ length: COUNT }, (_, at) => `d/${at}`);
 
-/** The leader is killed; stops in the moment in which its successor begins to serve. */
+/** Kills the leader. Returns as soon as its successor starts to serve. */
 async function successor({ cluster, leader }: Scene) {
   cluster.kill(leader);
   const ledBy = (node: string) => cluster.replica(node).context.leadership;
@@ -22,7 +22,7 @@ async function successor({ cluster, leader }: Scene) {
   return { next, leadership, since: leadership.ready.since };
 }
 
-/** Every step up to {@link COUNT} is one of a tick at most. */
+/** Checks that `known` grows to {@link COUNT} by at most {@link PER_TICK} at a time. */
 async function expectSteps(cluster: Scene['cluster'], known: () => number): Promise<void> {
   expect(known()).toBeLessThanOrEqual(PER_TICK);
   for (let before = known(); before < COUNT; before = known()) {
@@ -31,8 +31,8 @@ async function expectSteps(cluster: Scene['cluster'], known: () => number): Prom
   }
 }
 
-describe('a leader that finds many waiters', () => {
-  /** Nobody calls for any of them any more. */
+describe('a leader that inherits many waiters', () => {
+  /** Returns a scene with one disconnected waiter on each domain. */
   async function left() {
     const made = await scene({ options: { timersPerTick: PER_TICK, waiterGraceMs: GRACE_MS } });
     const { cluster, leader, followers } = made;
@@ -47,13 +47,13 @@ describe('a leader that finds many waiters', () => {
     return { ...made, leases, waiting };
   }
 
-  it('begins to serve before it knows them, and gets to know so many in a tick at most', async () => {
+  it('serves before it tracks them, and starts to track a bounded number per tick', async () => {
     const made = await left();
     const { leadership } = await successor(made);
     await expectSteps(made.cluster, () => leadership.waits.tracked.size);
   });
 
-  it('counts the grace of all from its start', async () => {
+  it('counts every grace period from the start of its leadership', async () => {
     const made = await left();
     const { since } = await successor(made);
     const waits = (): number => DOMAINS.filter((domain) => waiters(made.cluster, domain).length > 0).length;
@@ -62,7 +62,7 @@ describe('a leader that finds many waiters', () => {
     await made.cluster.until('all have left', () => waits() === 0, 80);
   });
 
-  it('holds calls for those who have not had their turn, and hands over to them', async () => {
+  it('accepts calls from waiters that it does not track yet, and hands off to them', async () => {
     const made = await left();
     const { cluster, leases, waiting } = made;
     const { next, leadership } = await successor(made);
@@ -76,14 +76,14 @@ describe('a leader that finds many waiters', () => {
     expect([known.has(called.acquire.requestId), known.has(silent.acquire.requestId)]).toEqual([false, false]);
     await release(cluster, next, first);
     expect((await grantOf(cluster, called.call)).holder).toBe(called.acquire.holder);
-    // Within the grace it counts as attached, whether it had its turn or not.
+    // Within the grace period a waiter counts as connected, even if it is not tracked yet.
     await release(cluster, next, second);
     expect(holderOf(cluster, second.domain)).toBe(silent.acquire.holder);
     expect((await grantOf(cluster, callAgain(cluster, next, silent))).holder).toBe(silent.acquire.holder);
   });
 });
 
-describe('a leader that finds many cool-downs', () => {
+describe('a leader that inherits many cool-downs', () => {
   async function closed() {
     const made = await scene({ options: { timersPerTick: PER_TICK } });
     const { cluster, leader } = made;
@@ -95,13 +95,13 @@ describe('a leader that finds many cool-downs', () => {
     return made;
   }
 
-  it('begins to serve before it times them, and times so many in a tick at most', async () => {
+  it('serves before it starts their timers, and starts a bounded number per tick', async () => {
     const made = await closed();
     const { leadership } = await successor(made);
     await expectSteps(made.cluster, () => leadership.coolDownTimers.size);
   });
 
-  it('counts each in full from its start, and says so before it has its turn', async () => {
+  it('counts each in full from the start of its leadership, and reports it before its timer starts', async () => {
     const made = await closed();
     const { cluster } = made;
     const { next, leadership, since } = await successor(made);

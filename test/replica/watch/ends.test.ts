@@ -5,8 +5,8 @@ import { scene, TTL_MS } from '../waiters/kit.js';
 
 const LONG = { ttlMs: TTL_MS } as const;
 
-describe('the end of a watch', () => {
-  it('comes when its node has known no leader for an election time-out, and a new one is refused until it has one', async () => {
+describe('a watch', () => {
+  it('ends after an election timeout without a leader, and new watches are rejected until there is one', async () => {
     const { cluster, leader, followers } = await scene();
     const [cutOff, other] = followers;
     const watch = cluster.watches.open(cutOff, '', 0);
@@ -26,7 +26,7 @@ describe('the end of a watch', () => {
     expect(again.failure).toBeUndefined();
   });
 
-  it('comes at a leader that is cut off, too; a short time without a leader ends nothing', async () => {
+  it('ends on a partitioned leader too, but survives a short time without a leader', async () => {
     const { cluster, leader, followers } = await scene();
     const cutOff = cluster.watches.open(leader, '', 0);
     const there = followers.map((node) => cluster.watches.open(node, '', 0));
@@ -37,7 +37,7 @@ describe('the end of a watch', () => {
     expect(there.map(({ failure }) => failure)).toEqual([undefined, undefined]);
   });
 
-  it('comes at once when its node stops, and says that another one can be asked', async () => {
+  it('ends at once with SHUTTING_DOWN when its node stops', async () => {
     const { cluster, leader, followers } = await scene();
     const [node] = followers;
     const watch = cluster.watches.open(node, '', 0);
@@ -50,10 +50,10 @@ describe('the end of a watch', () => {
   });
 });
 
-describe('quotas', () => {
+describe('watch quotas', () => {
   const LIMITED = { options: { watch: { ...WATCH_LIMITS, watchers: 5, watchersPerPrincipal: 3 } } };
 
-  it('are of one principal and of the node, and count until the streams are closed', async () => {
+  it('apply per principal and per node, and count a watch until its stream is closed', async () => {
     const { cluster, leader } = await scene(LIMITED);
     const mine = [1, 2, 3].map(() => cluster.watches.open(leader, '', 0, 'addr:a'));
     const fourth = cluster.watches.open(leader, '', 0, 'addr:a');
@@ -78,7 +78,7 @@ describe('quotas', () => {
     ]);
   });
 
-  it('a watch that is over counts while its stream is not closed', async () => {
+  it('count a watch that has ended while its stream is still open', async () => {
     const { cluster, leader } = await scene({
       options: { watch: { ...WATCH_LIMITS, ringBytes: 500, watchersPerPrincipal: 1 } },
     });

@@ -15,12 +15,12 @@ import { bytesOf, type Change, changeView } from '../../../src/replica/watch/eve
 import { WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { HEADER } from '../../server/kit.js';
 
-/** What a stock client takes as one message, in bytes. */
+/** The default message size limit of a gRPC client, in bytes. */
 const STOCK_MESSAGE_BYTES = 4 * 1024 * 1024;
 const LAST = (2 ** 53 - 1) as Revision;
 const DOMAIN = 'd'.repeat(MAX_DOMAIN_BYTES) as Domain;
 
-/** As many texts of `bytes` bytes each, all different, as fit into `total`. */
+/** Returns as many distinct strings of `bytes` bytes each as fit into `total`. */
 function keys(bytes: 1 | 2 | 3, total: number): string[] {
   const first = { 1: 0x20, 2: 0x80, 3: 0x800 }[bytes];
   const last = { 1: 0x7e, 2: 0x7ff, 3: 0xd7ff }[bytes];
@@ -61,8 +61,8 @@ function bytesOnTheWire(changes: readonly Change[]): number {
   return WATCH_METHOD.responseSerialize({ header: HEADER, update: { type: 'events', events } }).length;
 }
 
-describe('the bytes of a change', () => {
-  it('are at least those that it takes on the wire, whatever its texts are', () => {
+describe('the estimated size of a change', () => {
+  it('is at least its size on the wire, whatever strings it contains', () => {
     const header = bytesOnTheWire([]);
     for (const change of CHANGES) {
       const onTheWire = bytesOnTheWire([change]) - header;
@@ -70,12 +70,12 @@ describe('the bytes of a change', () => {
     }
   });
 
-  it('are those of UTF-8', () => {
+  it('counts UTF-8 bytes', () => {
     const [plain, wide] = [grantOf([], 'x'.repeat(255)), grantOf([], '語'.repeat(85))].map(bytesOf);
     expect(plain).toBe(wide);
   });
 
-  it('of one change always fit into a message, and a message into what a stock client takes', () => {
+  it("always fits into a message, and a full message fits a default gRPC client's limit", () => {
     const largest = Math.max(...CHANGES.map(bytesOf));
     expect(largest).toBeLessThan(WATCH_LIMITS.messageBytes);
     for (const change of CHANGES) {

@@ -23,13 +23,13 @@ async function untilSeen(cluster: MemoryCluster, watch: MemoryWatch, revision: n
   await cluster.until(`watch ${watch.id} to know revision ${revision}`, () => seenUpTo(watch) >= revision);
 }
 
-/** Everything that is applied now, and more that follows at once, is known. */
+/** Waits until the watch has seen every revision that its node has applied so far. */
 async function untilKnown(cluster: MemoryCluster, watch: MemoryWatch): Promise<void> {
   await untilSeen(cluster, watch, applied(cluster, watch.node));
 }
 
 describe('a watch', () => {
-  it('tells grants, ends with their cause, and the length of queues, each at its revision', async () => {
+  it('reports grants, ends with their reason, and queue lengths, each at its revision', async () => {
     const { cluster, leader } = await scene();
     const watch = cluster.watches.open(leader, '', 0);
     const metadata = [['zone', 'eu']] as const;
@@ -48,7 +48,7 @@ describe('a watch', () => {
         reason: 'released',
         by: '',
         note: '',
-        // Handed over by the very entry that ended it.
+        // The entry that ended the lease also made the handoff.
         currentToken: first.token + 2,
       },
     });
@@ -56,7 +56,7 @@ describe('a watch', () => {
     expect(left).toEqual({ revision: first.token + 2, type: 'queueChanged', domain: 'd', queueLength: 0 });
   });
 
-  it('says who ended a lease by force, and why', async () => {
+  it('reports who force-released a lease, and why', async () => {
     const { cluster, leader, followers } = await scene();
     const watch = cluster.watches.open(followers[0], '', 0);
     const { domain, token } = await granted(cluster, leader, acquireOf('d', LONG));
@@ -68,7 +68,7 @@ describe('a watch', () => {
     });
   });
 
-  it('tells expiries, withdrawals and slots', async () => {
+  it('reports expiries, withdrawals and slots', async () => {
     const { cluster, leader } = await scene();
     const watch = cluster.watches.open(leader, '', 0);
     await granted(cluster, leader, acquireOf('gone', { ttlMs: 3_000 }));
@@ -81,7 +81,7 @@ describe('a watch', () => {
     expect(words(watch).some((line) => /ended gpu#0 \d+ withdrawn/.test(line))).toBe(true);
   });
 
-  it('has only what begins with its prefix, as bytes', async () => {
+  it('reports only domains that start with the bytes of its prefix', async () => {
     const { cluster, leader } = await scene();
     const prefixes = ['', 'orders', 'orders/', 'orders/eu', 'orders/eu/1', 'x', 'ö'];
     const watches = prefixes.map((prefix) => cluster.watches.open(leader, prefix, 0));
@@ -93,7 +93,7 @@ describe('a watch', () => {
     expect(watches.map((watch) => words(watch).length)).toEqual([6, 4, 3, 2, 1, 1, 0]);
   });
 
-  it('is served by every node alike, each batch complete up to its header', async () => {
+  it('gets the same events from every node, and no event is newer than its header', async () => {
     const { cluster, leader } = await scene();
     const watches = [...cluster.nodes.keys()].map((node) => cluster.watches.open(node, '', 0));
     for (let i = 0; i < 30; i++) {
@@ -116,7 +116,7 @@ describe('a watch', () => {
 });
 
 describe('progress', () => {
-  it('is told at once, then at least every ten seconds, and moves on although nothing happens below the prefix', async () => {
+  it('is reported at once, then at least every ten seconds, and advances while the prefix is idle', async () => {
     const { cluster, leader } = await scene();
     const watch = cluster.watches.open(leader, 'quiet/', 0);
     await cluster.until('the first mark', () => watch.messages.length === 1);
@@ -133,7 +133,7 @@ describe('progress', () => {
     expect(words(watch)).toEqual([]);
   });
 
-  it('is not told of a start that the node has not reached, and such a watch ends within the ten seconds', async () => {
+  it('is not reported if the node has not reached the start, and the watch ends after ten seconds', async () => {
     const { cluster, leader, followers } = await scene();
     const [far] = followers;
     const from = applied(cluster, leader) + 50;
@@ -147,8 +147,8 @@ describe('progress', () => {
   });
 });
 
-describe('a start in the past', () => {
-  it('is read from the ring, each change once, at any node and over a leader change', async () => {
+describe('a watch with a start revision', () => {
+  it('in the past reads each change once from the ring, on any node and across a leader change', async () => {
     const { cluster, leader } = await scene();
     const start = applied(cluster, leader);
     for (let i = 0; i < 10; i++) await granted(cluster, leader, acquireOf(`d${i}`, LONG));
@@ -168,7 +168,7 @@ describe('a start in the past', () => {
     }
   });
 
-  it('that lies ahead of the node is waited for, and nothing before it is told', async () => {
+  it('ahead of the node waits for it, and gets no earlier change', async () => {
     const { cluster, leader, followers } = await scene();
     const from = applied(cluster, leader) + 4;
     const watch = cluster.watches.open(followers[0], '', from);
@@ -178,7 +178,7 @@ describe('a start in the past', () => {
     expect(words(watch)).toHaveLength(5);
   });
 
-  it('that is no longer kept is answered compacted, with the oldest revision that is; from there it works', async () => {
+  it('that is no longer kept gets compacted with the oldest kept revision, which works as a start', async () => {
     const options = { watch: { ...WATCH_LIMITS, ringBytes: 1_000 } };
     const { cluster, leader } = await scene({ options });
     const start = applied(cluster, leader) + 1;
@@ -197,11 +197,11 @@ describe('a start in the past', () => {
     expect(older.messages[0]?.update.type).toBe('compacted');
   });
 
-  it('before a restart of the node is compacted unless the node has applied it since', async () => {
+  it('before the snapshot from which its node restarted gets compacted', async () => {
     const { cluster, leader } = await scene();
     const start = applied(cluster, leader) + 1;
     for (let i = 0; i < 5; i++) await granted(cluster, leader, acquireOf(`d${i}`, LONG));
-    // A cut is made.
+    // The node saves a snapshot during this time.
     await cluster.run(3_000);
     cluster.kill(leader);
     await cluster.untilLeader();
@@ -216,7 +216,7 @@ describe('a start in the past', () => {
 describe('a snapshot that is installed', () => {
   const EAGER = { snapshotAfterMs: 50, snapshotAfterBytes: 500, logKeepBytes: 500 };
 
-  it('ends the watches of its node as compacted: nobody knows what changed in between', async () => {
+  it('ends the watches of its node as compacted, because the changes in between are unknown', async () => {
     const { cluster, leader, followers } = await scene({ options: EAGER });
     const [away, other] = followers;
     const watch = cluster.watches.open(away, '', 0);
@@ -224,7 +224,7 @@ describe('a snapshot that is installed', () => {
     const ahead = cluster.watches.open(away, '', applied(cluster, leader) + 100);
     await cluster.until('the first marks', () => watch.messages.length === 1 && deaf.messages.length === 1);
     cluster.partition(away, leader, other);
-    // Shorter than an election time-out, so that the watches stay open.
+    // The partition is shorter than an election timeout, so the watches stay open.
     for (let i = 0; i < 60; i++) void cluster.call(leader, acquireOf(`d${i}`, LONG));
     await cluster.run(200);
     expect(cluster.replica(leader).context.raft.log.compactionPoint.index).toBeGreaterThan(20);
@@ -245,7 +245,7 @@ describe('a snapshot that is installed', () => {
 });
 
 describe('a slow watcher', () => {
-  it('holds up nobody, takes no memory, and is told compacted when it reads again', async () => {
+  it('delays no other watcher, buffers nothing, and gets compacted when it reads again', async () => {
     const ringBytes = 20_000;
     const { cluster, leader } = await scene({ options: { watch: { ...WATCH_LIMITS, ringBytes } } });
     const slow = cluster.watches.open(leader, '', 0);
@@ -259,7 +259,7 @@ describe('a slow watcher', () => {
     const { ring, watchers } = cluster.replica(leader).context.watching;
     expect(ring.bytes).toBeLessThanOrEqual(ringBytes);
     expect(ring.recent.length).toBeLessThan(250);
-    // Nothing is kept for it but its place.
+    // The node keeps only the watcher's position.
     for (const value of Object.values(watchers.get(slow.id) ?? {})) expect(typeof value).not.toBe('object');
     cluster.watches.read(slow, true);
     await cluster.until('the answer', () => slow.messages.length === 2);
@@ -278,11 +278,11 @@ describe('a slow watcher', () => {
     expect(words(slow)).toEqual(historyOf(cluster, leader, 'd'));
     const sizes = slow.messages.flatMap(({ update }) => (update.type === 'events' ? [update.events.length] : []));
     expect(sizes.length).toBeGreaterThan(5);
-    // About 110 bytes each.
+    // Each event takes about 110 bytes.
     expect(Math.max(...sizes)).toBeLessThanOrEqual(20);
   });
 
-  it('with a large backlog does not hold up those that keep up', async () => {
+  it('with a large backlog does not delay watchers that keep up', async () => {
     const { cluster, leader } = await scene();
     const first = applied(cluster, leader) + 1;
     for (let i = 0; i < 5_000; i++) cluster.call(leader, acquireOf(`d${i}`, LONG));
@@ -300,8 +300,8 @@ function historyLength(cluster: MemoryCluster, node: string): number {
   return cluster.replica(node).context.watching.ring.recent.length;
 }
 
-describe('a revision with more changes than a message may have', () => {
-  it('comes in parts, of which only the last says that it is complete', async () => {
+describe('a revision with more changes than fit into a message', () => {
+  it('is sent in parts, and only the last part marks it as complete', async () => {
     const watch = { ...WATCH_LIMITS, batchBytes: 400, messageBytes: 1_000 };
     const { cluster, leader } = await scene({ options: { watch } });
     const seen = cluster.watches.open(leader, 'd', 0);
@@ -319,18 +319,18 @@ describe('a revision with more changes than a message may have', () => {
     expect(parts.length).toBeGreaterThan(2);
     expect(parts.slice(0, -1).every(({ header }) => header.revision === large[0] - 1)).toBe(true);
     expect(parts.at(-1)?.header.revision).toBeGreaterThanOrEqual(large[0]);
-    // What was sent of one revision is forgotten with it.
+    // The offset within the split revision must not carry over to the next revision.
     await granted(cluster, leader, acquireOf('d', LONG));
     await cluster.until('one more', () => words(seen).at(-1)?.endsWith('granted d to test') === true);
-    // Who starts at that revision gets all of it.
+    // A watch that starts at that revision gets all of its changes.
     const again = cluster.watches.open(leader, 'd', large[0]);
     await untilKnown(cluster, again);
     expect(words(again)).toEqual(historyOf(cluster, leader, 'd', large[0]));
   });
 });
 
-describe('limits of watches', () => {
-  it('by which what was gathered could exceed a message are refused', () => {
+describe('watch limits', () => {
+  it('are rejected if a batch could exceed a message', () => {
     const applied = 7 as Revision;
     const limits = { ...WATCH_LIMITS, batchBytes: 1_000, messageBytes: 999 };
     expect(() => createWatchState(applied, limits)).toThrow('a batch of 1000 bytes does not fit into a message of 999');
@@ -339,7 +339,7 @@ describe('limits of watches', () => {
 });
 
 describe('List, then watch', () => {
-  it('from the revision behind the list misses nothing and repeats nothing', async () => {
+  it('from the revision after the list misses nothing and repeats nothing', async () => {
     const { cluster, leader, followers } = await heldScene();
     const load = async (from: number, to: number): Promise<void> => {
       for (let i = from; i < to; i++) await granted(cluster, leader, acquireOf(`d${i}`, LONG));
