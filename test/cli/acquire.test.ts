@@ -8,7 +8,7 @@ import { ENDED, LEASE, type Replies, type Run, run } from './kit.js';
 
 type Outcome = AcquireAnswer['outcome'];
 
-/** Answers one acquire after another; an error is thrown. */
+/** Responds to each acquire with the next outcome. An error fails the call. */
 function answers(...outcomes: (Outcome | FencepostError)[]): Replies {
   return (call: Call) => {
     if (call.type !== 'acquire') return domainAnswer(LEASE.domain);
@@ -26,7 +26,7 @@ function acquires({ calls }: Run): Call[] {
 }
 
 describe('acquire --wait-ms', () => {
-  it('calls again with the very same words for as long as the cluster says `queued`', async () => {
+  it('repeats the same call while the cluster responds `queued`', async () => {
     const result = await run('acquire orders/eu --wait-ms 60000', answers(QUEUED, QUEUED, GRANTED));
     expect(result.code).toBe(0);
     expect(result.out).toContain('granted        yes');
@@ -51,12 +51,12 @@ describe('acquire --wait-ms', () => {
     expect((await run('acquire orders/eu')).calls).toHaveLength(1);
   });
 
-  it('does not wait unless it is asked to', async () => {
+  it('does not wait without the flag', async () => {
     const result = await run('acquire orders/eu', answers(notGranted('held', LEASE)));
     expect(acquires(result)).toMatchObject([{ waitMs: 0 }]);
   });
 
-  it('says how to come back to its place when the cluster cannot be asked any more', async () => {
+  it('says how to resume its queue position after a call times out', async () => {
     const lost = errorWith('TIMED_OUT', 'late');
     const result = await run('acquire orders/eu --wait-ms 60000', answers(QUEUED, lost));
     expect(result.code).toBe(3);
@@ -65,7 +65,7 @@ describe('acquire --wait-ms', () => {
     expect(result.err).toContain(`--request-id ${first.requestId} --seen-revision ${first.seenRevision}`);
   });
 
-  it('ends with 1 when the wait is over, and when the place was lost', async () => {
+  it('exits with 1 when the wait times out or the queue position is lost', async () => {
     const over = await run('acquire orders/eu --wait-ms 5', answers(QUEUED, notGranted('wait_over', LEASE)));
     expect(over.code).toBe(1);
     expect(over.out).toContain('the domain did not become free within --wait-ms');
@@ -80,7 +80,7 @@ describe('acquire --wait-ms', () => {
 });
 
 describe('acquire --slots --cool-down-ms', () => {
-  it('passes both on, and shows the slot that was granted', async () => {
+  it('sends both values and shows the granted slot', async () => {
     const slot = { ...LEASE, domain: 'pool/a#3' as Domain };
     const line = 'acquire pool/a --slots 8 --cool-down-ms 2000';
     const result = await run(line, answers({ type: 'granted', lease: slot }));
@@ -89,7 +89,7 @@ describe('acquire --slots --cool-down-ms', () => {
     expect(result.out).toContain('domain         pool/a#3');
   });
 
-  it('shows how long a domain is closed, and how many wait for it', async () => {
+  it('shows the remaining cool-down and the queue length', async () => {
     const closed = { ...notGranted('cool_down'), queueLength: 2, coolDownLeftMs: 1_500 };
     const result = await run('acquire orders/eu', answers(closed));
     expect(result.code).toBe(1);
@@ -111,7 +111,7 @@ describe('acquire --slots --cool-down-ms', () => {
     ['--slots 0', '1000'],
     ['--slots 1001', '1000'],
     ['--cool-down-ms 600001', '600000'],
-  ])('%s is wrong usage', async (flag, limit) => {
+  ])('rejects %s as a usage error', async (flag, limit) => {
     const result = await run(`acquire orders/eu ${flag}`, answers());
     expect(result).toMatchObject({ code: 2, calls: [] });
     expect(result.err).toContain(flag.split(' ')[0]);
@@ -123,13 +123,13 @@ it.each<[NotGrantedReason, string]>([
   ['queue_full', 'the queue for this domain is full'],
   ['slots_differ', 'a different number of slots, which cannot be changed'],
   ['recovering', 'the cluster is holding back grants after its bootstrap'],
-])('a refusal because of %s says why', async (reason, why) => {
+])('an acquire that is rejected with %s says why', async (reason, why) => {
   const result = await run('acquire orders/eu --wait-ms 1000 --slots 2', answers(notGranted(reason)));
   expect(result.code).toBe(1);
   expect(result.out).toContain(why);
 });
 
-it('get shows who waits, in order, and how long the domain is closed', async () => {
+it('get shows the waiters in order and the remaining cool-down', async () => {
   const at = Date.UTC(2026, 11, 1);
   const view = {
     ...domainAnswer(LEASE.domain),

@@ -1,4 +1,4 @@
-/** `fencepost cert`, and the flags that take its files. That nodes run with them: `process/tls.test.ts`. */
+/** Tests `fencepost cert` and the TLS flags. `test/process/tls.test.ts` runs nodes with such certificates. */
 import { X509Certificate } from 'node:crypto';
 import { chmodSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ async function filled() {
 }
 
 describe('fencepost cert', () => {
-  it('issues for the hosts, and for members by an authority of their own', async () => {
+  it('issues certificates for the hosts, and signs peer certificates with a separate CA', async () => {
     const { read } = await filled();
     expect(read('n1/server').subjectAltName).toBe('DNS:localhost, IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1');
     const issued = ['n1/server', 'app/client', 'n1/peer'].map(read);
@@ -30,7 +30,7 @@ describe('fencepost cert', () => {
     expect(issued.map(({ ca }) => ca)).toEqual([false, false, false]);
   });
 
-  it('run again keeps the authorities and issues anew; only their owner reads keys', async () => {
+  it('keeps the CA on a second run, reissues certificates, and makes keys readable only by their owner', async () => {
     const { folder, resend: again, read } = await filled();
     const [authority, client] = [read('ca/ca'), read('app/client')];
     chmodSync(join(folder, 'app/client-key.pem'), 0o644);
@@ -41,7 +41,7 @@ describe('fencepost cert', () => {
     expect(keys.map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual(Array(5).fill(0o600));
   });
 
-  it('does not replace an authority that has lost its key', async () => {
+  it('does not replace a CA whose key is missing', async () => {
     const { folder, resend: again, read } = await filled();
     const { serialNumber } = read('ca/ca');
     rmSync(join(folder, 'ca/ca-key.pem'));
@@ -52,7 +52,7 @@ describe('fencepost cert', () => {
     expect(read('ca/ca').serialNumber).toBe(serialNumber);
   });
 
-  it('lists every fault, and writes nothing', async () => {
+  it('lists every problem and writes nothing', async () => {
     const folder = temporaryFolder();
     const { code, err } = await run('cert --node n1 --node n2=a:7101 --client .. --client ca --client n2', NOTHING, {
       folder,
@@ -63,7 +63,7 @@ describe('fencepost cert', () => {
 });
 
 describe('the TLS flags of a command', () => {
-  it('go before their variables, and each fault names where it came from', async () => {
+  it('override their environment variables, and each error names its source', async () => {
     const { folder } = await filled();
     const environment = { FENCEPOST_CA_FILE: 'app/ca.pem', FENCEPOST_CERT_FILE: '' };
     const { code, err, connects } = await run('status --ca-file none.pem', NOTHING, { folder, environment });

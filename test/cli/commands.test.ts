@@ -6,7 +6,7 @@ import { errorWith, type FencepostError } from '../../src/client/errors.js';
 import { domainAnswer, notGranted } from '../support/answers.js';
 import { ENDED, HEADER, LEASE, type Replies, REQUEST, type Run, run, TOKEN } from './kit.js';
 
-/** The request id that was sent: what is shown, whatever an answer says. */
+/** The request id that was sent. The command prints this id, not the one in the response. */
 function askedId({ calls }: Run): string {
   const call = calls.at(-1);
   if (call?.type !== 'acquire') throw new Error('no acquire was sent');
@@ -55,7 +55,7 @@ seen revision  ${HEADER.revision}`,
     );
   });
 
-  it('prints tokens as text with --json', async () => {
+  it('prints tokens as strings with --json', async () => {
     const result = await run('acquire orders/eu --json', answer({ type: 'granted', lease: LEASE }));
     expect(JSON.parse(result.out)).toEqual({
       outcome: 'granted',
@@ -65,7 +65,7 @@ seen revision  ${HEADER.revision}`,
     });
   });
 
-  it('ends with 1 when another holds the domain', async () => {
+  it('exits with 1 when another client holds the domain', async () => {
     const result = await run('acquire orders/eu', answer(notGranted('held', LEASE)));
     expect(result.code).toBe(1);
     expect(result.out).toContain('granted     no');
@@ -73,7 +73,7 @@ seen revision  ${HEADER.revision}`,
     expect(result.out).toContain('held by     worker-a');
   });
 
-  it('ends with 1 when the request is over', async () => {
+  it('exits with 1 when the request has already ended', async () => {
     const result = await run('acquire orders/eu --json', answer({ type: 'ended', ended: ENDED }));
     expect(result.code).toBe(1);
     expect(JSON.parse(result.out)).toMatchObject({
@@ -82,7 +82,7 @@ seen revision  ${HEADER.revision}`,
     });
   });
 
-  it('says how to ask again after a failure, and then asks with the very same words', async () => {
+  it('says how to retry after a failure, and the retry has the same request id and seen revision', async () => {
     const failed = await run('acquire a', (call) =>
       call.type === 'get' ? domainAnswer(LEASE.domain) : errorWith('TIMED_OUT', 'late'),
     );
@@ -102,7 +102,7 @@ describe('a failed acquire', () => {
     return (call) => (call.type === 'get' ? domainAnswer(LEASE.domain) : error);
   };
 
-  it('that was not done gives no hint', async () => {
+  it('gives no retry hint when the outcome is not-done', async () => {
     const result = await run('acquire a', failing(errorWith('NO_LEADER', 'none')));
     expect(result).toMatchObject({ code: 3, out: '', err: 'NO_LEADER: acquire: none' });
   });
@@ -117,7 +117,7 @@ describe('a failed acquire', () => {
     });
   });
 
-  it('was not done when not even the revision could be read, and is named by its command', async () => {
+  it('is not-done when the revision could not be read, and the error names the command', async () => {
     const replies: Replies = () => errorWith('UNREACHABLE', 'no node answered (a:1: connection refused)');
     expect((await run('acquire a', replies)).err.split('\n')[0]).toBe(
       'UNREACHABLE: acquire: no node answered (a:1: connection refused)',
@@ -129,7 +129,7 @@ describe('a failed acquire', () => {
 describe('renew, verify, release, get', () => {
   const ref = { domain: LEASE.domain, token: LEASE.token };
 
-  it('renew: live and ended', async () => {
+  it('renew reports a live lease and an ended one', async () => {
     const live = await run(`renew orders/eu ${TOKEN}`, () => ({
       type: 'renew',
       results: [{ type: 'live', ttlMs: 9_000 }],
@@ -145,7 +145,7 @@ describe('renew, verify, release, get', () => {
     expect(ended.out).toContain('note      stuck');
   });
 
-  it('verify: live and ended, linearizable and local', async () => {
+  it('verify reports a live lease and an ended one, and is linearizable unless --local is given', async () => {
     const live = await run(`verify orders/eu ${TOKEN} --local --json`, () => ({
       type: 'verify',
       outcome: { type: 'live', ttlMs: 9_000 },
@@ -160,7 +160,7 @@ describe('renew, verify, release, get', () => {
     expect(ended.calls).toMatchObject([{ freshness: 'linearizable' }]);
   });
 
-  it('release: done and not live', async () => {
+  it('release exits with 0, or with 1 when the lease was not live', async () => {
     const done = await run(`release orders/eu ${TOKEN}`, () => ({ type: 'release', released: true, ended: undefined }));
     expect(done).toMatchObject({ code: 0, calls: [{ type: 'release', lease: ref }] });
     const late = await run(`release orders/eu ${TOKEN} --json`, () => ({
@@ -177,7 +177,7 @@ describe('renew, verify, release, get', () => {
     });
   });
 
-  it('get: held and free are both answers', async () => {
+  it('get exits with 0 whether the domain is held or free', async () => {
     const held = await run('get orders/eu', () => domainAnswer(LEASE.domain, LEASE, 1_234.5));
     expect(held.code).toBe(0);
     expect(held.out).toContain('time left   1235 ms without a renewal');
@@ -188,8 +188,8 @@ describe('renew, verify, release, get', () => {
   });
 });
 
-describe('operators', () => {
-  it('transfer-leadership names whom, or nobody', async () => {
+describe('operator commands', () => {
+  it('transfer-leadership takes an optional target', async () => {
     const replies: Replies = () => ({ type: 'transferLeadership', leader: 'n3' as NodeId });
     expect(await run('transfer-leadership n3', replies)).toMatchObject({
       code: 0,
@@ -199,7 +199,7 @@ describe('operators', () => {
     expect((await run('transfer-leadership', replies)).calls).toEqual([{ type: 'transferLeadership', to: undefined }]);
   });
 
-  it('force-release ends with 1 when the lease was not live', async () => {
+  it('force-release exits with 1 when the lease was not live', async () => {
     const result = await run('force-release orders/eu 5 --note stuck --json', () => ({
       type: 'forceRelease',
       released: false,
@@ -242,13 +242,13 @@ describe('status', () => {
     });
   };
 
-  it('does not advise to start a node that failed the handshake: it runs', async () => {
+  it('does not advise starting a node that failed the TLS handshake', async () => {
     const why = 'TLS handshake failed: renew it';
     const { out } = await run('status --endpoints a:1', () => errorWith('UNREACHABLE', `a:1: ${why}`));
     expect(out).toContain(`a:1 did not respond: ${why}\n`);
   });
 
-  it('asks every endpoint and believes the highest term', async () => {
+  it('queries every endpoint and trusts the highest term', async () => {
     const result = await run('status --endpoints a:1,b:2,c:3', replies);
     expect(result.code).toBe(0);
     expect(result.calls).toHaveLength(3);
@@ -270,7 +270,7 @@ c:3 did not respond: refused; start the node, check its log, or correct the addr
     );
   });
 
-  it('is one document with --json', async () => {
+  it('prints one document with --json', async () => {
     const result = await run('status --endpoints a:1,b:2,c:3 --json', replies);
     expect(JSON.parse(result.out)).toMatchObject({
       cluster: 'local',
@@ -284,7 +284,7 @@ c:3 did not respond: refused; start the node, check its log, or correct the addr
     });
   });
 
-  it('ends with 3 when nobody knows a leader', async () => {
+  it('exits with 3 when no node knows a leader', async () => {
     const result = await run('status --endpoints a:1,c:3', (_, endpoint) =>
       endpoint === 'c:3' ? errorWith('UNREACHABLE', 'refused') : status('n1', { leader: undefined, role: 'candidate' }),
     );
@@ -292,7 +292,7 @@ c:3 did not respond: refused; start the node, check its log, or correct the addr
     expect(result.out).toContain('leader       none');
   });
 
-  it('says how many members answer and how many are needed, and does not pretend to know who is reachable', async () => {
+  it('without a leader, says how many voters responded and are needed, and leaves reachability unknown', async () => {
     const replies = (members: GetStatusAnswer['members']): Replies => {
       return (_, endpoint) =>
         endpoint === 'a:1'
@@ -319,7 +319,7 @@ c:3 did not respond: refused; start the node, check its log, or correct the addr
     expect((await run('status --help')).out).toContain('even if there are alarms');
   });
 
-  it('shows the picture when nobody answers', async () => {
+  it('still prints its report when no node responds', async () => {
     const result = await run('status --endpoints a:1');
     expect(result).toMatchObject({ code: 3, err: '' });
     expect(result.out).toContain('no node responded');

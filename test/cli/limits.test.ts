@@ -39,7 +39,7 @@ describe('limits', () => {
     return endpoint === 'b:2' ? status(8, LIMITS) : errorWith('UNREACHABLE', 'c:3: refused');
   };
 
-  it('shows those of the node that has applied most', async () => {
+  it('shows the limits of the node with the highest applied revision', async () => {
     const result = await run('limits --endpoints a:1,b:2,c:3', replies);
     expect(result).toMatchObject({ code: 0, err: '', closed: 1 });
     expect(result.calls.map(({ type }) => type)).toEqual(['getStatus', 'getStatus', 'getStatus']);
@@ -53,7 +53,7 @@ prefixQuotas         orders/=3/0,=9/9`,
     expect(JSON.parse(json.out)).toEqual(LIMITS);
   });
 
-  it('says why when no node knows them', async () => {
+  it('says why when no node knows the limits', async () => {
     const result = await run('limits --endpoints c:3,d:4', (call, endpoint) =>
       endpoint === 'd:4' ? status(0, undefined) : replies(call, endpoint),
     );
@@ -68,7 +68,7 @@ describe('limits set', () => {
   const before = LIMITS;
   const after = { ...LIMITS, queueLimit: 5, prefixQuotas: [] };
 
-  it('sends what is named and shows what it was', async () => {
+  it('sends only the given limits and shows their previous values', async () => {
     const line = 'limits set --queue-limit 5 --prefix-quotas none';
     const result = await run(line, () => ({ type: 'changeLimits', before, after }));
     expect(result.code).toBe(0);
@@ -83,7 +83,7 @@ prefixQuotas         none (was orders/=3/0,=9/9)`,
     expect(JSON.parse(json.out)).toEqual({ before, after });
   });
 
-  it('takes quotas as the configuration writes them', async () => {
+  it('accepts quotas in the syntax of the configuration', async () => {
     const line = 'limits set --leases-per-principal 7 --waiters-per-principal 0 --prefix-quotas orders/=3/0,a=b=9/9';
     const result = await run(line, () => ({ type: 'changeLimits', before, after: before }));
     const prefixQuotas = [
@@ -94,7 +94,7 @@ prefixQuotas         none (was orders/=3/0,=9/9)`,
     expect(result.calls).toEqual([{ type: 'changeLimits', change }]);
   });
 
-  it('ends with 3 when the cluster refuses or its leader changes', async () => {
+  it('exits with 3 when the leader changes', async () => {
     const result = await run('limits set --queue-limit 5', () => errorWith('LEADER_CHANGED', 'see what became of it'));
     expect(result.code).toBe(3);
     expect(result.err).toContain('see what became of it');

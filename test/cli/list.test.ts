@@ -17,7 +17,7 @@ const pages: Replies = (call) => {
 };
 
 describe('list', () => {
-  it('shows holders, since when, the time left, the queue, and what is closed; page after page', async () => {
+  it('shows holder, grant time, time left, queue length and cool-down across pages', async () => {
     const result = await run('list orders/ --local', pages);
     expect(result.code).toBe(0);
     expect(result.calls).toEqual([
@@ -31,7 +31,7 @@ orders/us                    closed for 900 ms                                  
     );
   });
 
-  it('is one line for each domain with --json', async () => {
+  it('prints one line for each domain with --json', async () => {
     const result = await run('list --json', pages);
     expect(result.out.split('\n').map((line) => JSON.parse(line) as unknown)).toEqual([
       {

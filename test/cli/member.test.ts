@@ -17,7 +17,7 @@ function answer(done: boolean, progress: string): ChangeMembersAnswer {
   return { type: 'changeMembers', done, progress, members: [MEMBER] };
 }
 
-/** Gives one reply after the other. */
+/** Returns the replies in order, one for each call. */
 function inTurn(...replies: (Answer | FencepostError)[]) {
   return () => replies.shift() ?? errorWith('INTERNAL', 'one call too many');
 }
@@ -42,7 +42,7 @@ n3      c:7201        voter  yes          2  ${'b'.repeat(32)}`,
     );
   });
 
-  it('repeats the call until it is done, and says each thing that it waits for once', async () => {
+  it('repeats the call until the change is done, and prints each progress message once', async () => {
     const waits = answer(false, 'n3 is catching up');
     const result = await run(
       'member replace n3 --json',
@@ -53,7 +53,7 @@ n3      c:7201        voter  yes          2  ${'b'.repeat(32)}`,
     expect(JSON.parse(result.out)).toEqual({ progress: 'ok', members: [MEMBER] });
   });
 
-  it('forces only what was refused, and says first why it was', async () => {
+  it('forces a change only after it was rejected, and prints the reason first', async () => {
     const refused = errorWith('WOULD_LOSE_QUORUM', 'n2 is silent');
     const plain = await run('member remove n3', inTurn(refused));
     expect(plain).toMatchObject({ code: 3, out: '' });
@@ -64,7 +64,7 @@ n3      c:7201        voter  yes          2  ${'b'.repeat(32)}`,
     expect(forced.err).toContain('n2 is silent. Forced: the cluster may be unavailable');
     const needless = await run('member remove n3 --force', inTurn(answer(true, 'n3 is gone')));
     expect(needless.calls).toMatchObject([{ force: false }]);
-    // Who is somebody else stays so; only a member that moves need not answer yet.
+    // --force does not override MEMBER_REFUSED, except in set-address: a member that moves need not respond yet.
     const stranger = errorWith('MEMBER_REFUSED', 'it is n5');
     expect(await run('member add n4 d:1 --force', inTurn(stranger))).toMatchObject({ code: 3 });
     expect(await run('member set-address n4 d:1 --force', inTurn(stranger, answer(true, 'ok')))).toMatchObject({
@@ -74,7 +74,7 @@ n3      c:7201        voter  yes          2  ${'b'.repeat(32)}`,
     expect(hopeless.code).toBe(3);
   });
 
-  it('list shows them as the leader sees them', async () => {
+  it('list shows the members as the leader sees them', async () => {
     const status = { type: 'getStatus', role: 'leader', term: 1, alarms: [], members: [MEMBER] } as unknown as Answer;
     const replies = (_: Call, endpoint?: string) => (endpoint === 'a:1' ? status : errorWith('UNREACHABLE', 'refused'));
     const result = await run('member list --endpoints a:1,b:2', replies);
@@ -93,7 +93,7 @@ n3      c:7201        voter  yes          2  ${'b'.repeat(32)}`,
     ['member remove n/4', 'node "n/4" must be 1–63 characters'],
     ['member remove n4 n5', 'unexpected argument "n5"'],
     ['member list --force', '--force applies only to a membership change'],
-  ])('%s is refused', async (line, fault) => {
+  ])('rejects: %s', async (line, fault) => {
     const result = await run(line);
     expect(result).toMatchObject({ code: 2, calls: [] });
     expect(result.err).toContain(fault);

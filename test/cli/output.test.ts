@@ -19,7 +19,7 @@ function pages(count: number): Replies {
   return () => ({ type: 'list', domains, next: ++page < count ? `d/${page}` : '' });
 }
 
-/** Standard output with a reader that takes everything only when the command waits for it. */
+/** Standard output whose reader consumes the text only when the command waits for it to drain. */
 function slowReader() {
   const seen = { lines: 0, unread: 0, mostUnread: 0 };
   const io: Pick<Io, 'out' | 'drained'> = {
@@ -41,13 +41,13 @@ describe('a slow reader', () => {
   it.each([
     ['list', 10_001],
     ['list --json', 10_000],
-  ])('holds up %s', async (line, lines) => {
+  ])('applies backpressure to %s', async (line, lines) => {
     const { seen, io } = slowReader();
     await run(line, pages(10), io);
     expect(seen).toMatchObject({ lines, mostUnread: 1_000 });
   });
 
-  it('holds up watch', async () => {
+  it('applies backpressure to watch', async () => {
     const { seen, io } = slowReader();
     await run('watch --json', NOTHING, io, async function* () {
       for (let revision = 1n; revision <= 100n; revision++) yield await Promise.resolve({ revision, changes: [] });
@@ -68,13 +68,13 @@ describe('more rows than a function may have arguments', () => {
     diagnose: () => Promise.resolve({ findings: [], readable: true }),
   } as unknown as FenceStore;
 
-  it('in fence show, which a slow reader holds up', async () => {
+  it('are printed by fence show, with backpressure', async () => {
     const { seen, io } = slowReader();
     expect(await show(store, undefined, io as Io, false)).toBe(0);
     expect(seen).toMatchObject({ lines: COUNT + 1, mostUnread: 1_000 });
   });
 
-  it('in fence doctor', async () => {
+  it('are printed by fence doctor', async () => {
     let printed = 0;
     const io = { out: () => printed++ } as unknown as Io;
     expect(await doctor(store, undefined, io, false)).toBe(1);

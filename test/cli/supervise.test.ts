@@ -1,4 +1,4 @@
-/** A command under a lease: real processes, a lease whose time left and whose loss the test decides. */
+/** Tests the supervision of a command with real processes. Each test controls the lease's time left and its loss. */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Says its process id in a file and does nothing until it is ended; TERM ends it unless `trap` says otherwise. */
+/** A script that writes its process id to a file and idles. SIGTERM ends it unless a `trap` is set. */
 const WAITS = 'echo $$ > "$DIR/pid"; while :; do sleep 0.02; done';
 
 class Supervised {
@@ -67,7 +67,7 @@ function sh(script: string, more: ConstructorParameters<typeof Supervised>[1] = 
   return new Supervised(['sh', '-c', script], more);
 }
 
-/** Runs, and is not only waiting for somebody to reap it. */
+/** Whether the process exists and is not a zombie. */
 function isAlive(pid: number): boolean {
   try {
     return !execFileSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).startsWith('Z');
@@ -77,13 +77,13 @@ function isAlive(pid: number): boolean {
 }
 
 describe('a command that ends by itself', () => {
-  it.each([0, 3, 124, 255])('gives its exit code %i', async (code) => {
+  it.each([0, 3, 124, 255])('reports its exit code %i', async (code) => {
     const run = sh(`exit ${code}`);
     expect(await run.outcome).toEqual({ type: 'exited', code });
     expect(run.said).toEqual([]);
   });
 
-  it('gives the signal that ended it', async () => {
+  it('reports the signal that ended it', async () => {
     expect(await sh('kill -9 $$').outcome).toEqual({ type: 'signalled', signal: 'SIGKILL' });
   });
 
@@ -95,7 +95,7 @@ describe('a command that ends by itself', () => {
     expect(readFileSync(join(folder, 'words'), 'utf8')).toBe(`41\n${words.join('\n')}\n`);
   });
 
-  it('was lost all the same when its process stood still past the deadline and looked at no clock since', async () => {
+  it('reports a lost lease if the clock check after its exit finds that the deadline has passed', async () => {
     let looks = 0;
     const run = sh('exit 0', {
       leftMs: (self) => {
@@ -108,12 +108,12 @@ describe('a command that ends by itself', () => {
 });
 
 describe('a command that cannot be run', () => {
-  it('was not found', async () => {
+  it('reports ENOENT if it does not exist', async () => {
     const outcome = await new Supervised([join(folder, 'missing')]).outcome;
     expect(outcome).toMatchObject({ type: 'notStarted', error: { code: 'ENOENT' } });
   });
 
-  it('is not executable', async () => {
+  it('reports EACCES if it is not executable', async () => {
     const file = join(folder, 'plain');
     writeFileSync(file, 'text');
     chmodSync(file, 0o644);
@@ -122,7 +122,7 @@ describe('a command that cannot be run', () => {
 });
 
 describe('a lost lease', () => {
-  it('sends the signal that was asked for, and says why', async () => {
+  it('sends the configured signal and says why', async () => {
     const run = sh(`trap 'exit 7' USR1; ${WAITS}`, { stopSignal: 'SIGUSR1', killAfterMs: 60_000 });
     await run.pid();
     run.lose({ reason: 'force_released', by: '10.0.0.7', note: 'stuck', currentToken: 0n });
@@ -132,7 +132,7 @@ describe('a lost lease', () => {
     ]);
   });
 
-  it('kills what ignores the signal', async () => {
+  it('kills a command that ignores the signal', async () => {
     const run = sh(`trap '' TERM; ${WAITS}`, { killAfterMs: 50 });
     const pid = await run.pid();
     run.lose();
@@ -140,7 +140,7 @@ describe('a lost lease', () => {
     expect(isAlive(pid)).toBe(false);
   });
 
-  it('ends what the command has started, though the command itself has ended', async () => {
+  it("ends the command's child processes even after the command has exited", async () => {
     const inner = `trap "" TERM; echo $$ > "$DIR/inner"; while :; do sleep 0.02; done`;
     const run = sh(`sh -c '${inner}' & trap 'exit 0' TERM; ${WAITS}`, { killAfterMs: 50 });
     const pids = [await run.pid(), await run.pid('inner')];
@@ -149,7 +149,7 @@ describe('a lost lease', () => {
     expect(pids.map(isAlive)).toEqual([false, false]);
   });
 
-  it('that was lost before the command began ends it at once', async () => {
+  it('ends the command at once if the loss came before its start', async () => {
     const abort = new AbortController();
     abort.abort(new LeaseLostError('orders/eu', 41n, undefined));
     const said: string[] = [];
@@ -172,7 +172,7 @@ describe('a lost lease', () => {
 });
 
 describe('a lease that is not renewed', () => {
-  it('stops the command so early that SIGKILL comes before the deadline', async () => {
+  it('stops the command early enough for SIGKILL to come before the deadline', async () => {
     const run = sh(WAITS, { killAfterMs: 1_000 });
     await run.pid();
     run.leftMs = () => 1_000;
@@ -183,7 +183,7 @@ describe('a lease that is not renewed', () => {
     ]);
   });
 
-  it('kills the command at the deadline, whatever it was given to stop', async () => {
+  it('kills the command at the deadline, however long killAfterMs is', async () => {
     const run = sh(`trap '' TERM; ${WAITS}`, { killAfterMs: 1_000_000, leftMs: () => 2_000_000 });
     const pid = await run.pid();
     run.leftMs = () => 1_000_000;
@@ -194,8 +194,8 @@ describe('a lease that is not renewed', () => {
   });
 });
 
-describe('signals and what is left behind', () => {
-  it('reach everything that the command has started', async () => {
+describe('the process group of a command', () => {
+  it('receives a forwarded signal in every process', async () => {
     const run = sh(`sh -c 'echo $$ > "$DIR/inner"; exec sleep 1000' & ${WAITS}`);
     await run.pid();
     const inner = await run.pid('inner');
@@ -204,7 +204,7 @@ describe('signals and what is left behind', () => {
     expect(isAlive(inner)).toBe(false);
   });
 
-  it('do not end a command that handles them', async () => {
+  it('keeps running when the command handles a forwarded signal', async () => {
     const run = sh(`trap 'echo $$ > "$DIR/heard"' HUP; trap 'exit 9' INT; ${WAITS}`);
     await run.pid();
     run.send('SIGHUP');
@@ -214,7 +214,7 @@ describe('signals and what is left behind', () => {
     expect(await run.outcome).toEqual({ type: 'exited', code: 9 });
   });
 
-  it('keep the lease until the last process of the group is gone', async () => {
+  it('keeps the lease until its last process exits', async () => {
     const run = sh(`sh -c 'echo $$ > "$DIR/inner"; exec sleep 1000' & exit 5`);
     const inner = await run.pid('inner');
     while (run.said.length === 0) await pause(5);
@@ -224,10 +224,10 @@ describe('signals and what is left behind', () => {
     expect(await run.outcome).toEqual({ type: 'exited', code: 5 });
   });
 
-  it('do not wait for the dead that nobody reaps', async (context) => {
+  it('counts as ended when only zombies remain', async (context) => {
     if (process.platform !== 'linux') context.skip('only /proc tells the dead from the living');
     if (!hasPerl()) context.skip('no perl');
-    // A child of the group that has ended, and whose parent, outside the group, never asks for it.
+    // The script leaves a zombie in the group. Its parent has left the group and never reaps it.
     const script = `use POSIX;
       pipe(my $r, my $w);
       exit 6 if fork() && <$r>;

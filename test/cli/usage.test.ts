@@ -7,7 +7,7 @@ import { domainAnswer } from '../support/answers.js';
 import { NOTHING, run } from './kit.js';
 
 describe('usage', () => {
-  it('reports every fault of a line in one message, and calls nobody', async () => {
+  it('reports every problem of a command line in one message, and makes no call', async () => {
     const result = await run(
       'acquire a//b --ttl-ms 0 --meta x --bogus --holder --request-id 7 --endpoints nowhere,1.2.3.4:5',
     );
@@ -127,7 +127,7 @@ describe('usage', () => {
     expect(result.calls).toEqual([]);
   });
 
-  it('knows no other command, and no flag before one', async () => {
+  it('rejects an unknown command, an unknown flag and an empty command line', async () => {
     expect(await run('aquire x')).toMatchObject({
       code: 2,
       err: expect.stringContaining('Did you mean acquire') as string,
@@ -136,7 +136,7 @@ describe('usage', () => {
     expect(await run('')).toMatchObject({ code: 2, err: expect.stringContaining('Commands:') as string });
   });
 
-  it('names the flag that was meant', async () => {
+  it('suggests the intended flag', async () => {
     const { err } = await run('acquire a --ttl-sm 5 --endpoint a:1 --wait 5 --xyz');
     expect(err).toContain('there is no flag --ttl-sm; did you mean --ttl-ms?');
     expect(err).toContain('there is no flag --wait; did you mean --wait-ms?');
@@ -144,12 +144,12 @@ describe('usage', () => {
     expect(err).toMatch(/there is no flag --xyz$/m);
   });
 
-  it('--version is that of the package', async () => {
+  it('--version prints the version of the package', async () => {
     const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
     expect(await run('--version')).toMatchObject({ code: 0, out: version });
   });
 
-  it('the exit codes of a command do not contradict the general ones', async () => {
+  it("each command's help has a single list of exit codes", async () => {
     for (const { name } of COMMANDS) expect((await run(`${name} --help`)).out.match(/Exit codes/g)).toHaveLength(1);
     expect((await run('get --help')).out).toContain('0 success, whether the domain is held or free');
     expect((await run('start --help')).out).toContain(
@@ -157,13 +157,13 @@ describe('usage', () => {
     );
   });
 
-  it('--json behind -- belongs to the command that is run', async () => {
+  it('--json after -- belongs to the command that is run', async () => {
     const result = await run('get a -- --json');
     expect(result).toMatchObject({ code: 2, out: '' });
     expect((await run('run a --timeout-ms 100 --endpoints 127.0.0.1:1 -- x --json')).out).toBe('');
   });
 
-  it('reads what stands behind -- as an operand', async () => {
+  it('reads an argument after -- as an operand', async () => {
     const result = await run('get -- -x', () => domainAnswer('-x' as Domain));
     expect(result.calls).toEqual([{ type: 'get', domain: '-x', freshness: 'linearizable' }]);
   });
@@ -184,22 +184,22 @@ describe('usage', () => {
 
 describe('endpoints', () => {
   it.each([
-    ['the local cluster by default', '', {}, ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103']],
-    ['the variable', '', { FENCEPOST_ENDPOINTS: 'a:1, b:2,a:1' }, ['a:1', 'b:2']],
-    ['the flag before the variable', '--endpoints c:3', { FENCEPOST_ENDPOINTS: 'a:1' }, ['c:3']],
+    ['default to the local cluster', '', {}, ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103']],
+    ['come from the environment variable', '', { FENCEPOST_ENDPOINTS: 'a:1, b:2,a:1' }, ['a:1', 'b:2']],
+    ['prefer the flag to the variable', '--endpoints c:3', { FENCEPOST_ENDPOINTS: 'a:1' }, ['c:3']],
   ])('%s', async (_, flags, environment, expected) => {
     const result = await run(`get a ${flags}`, NOTHING, { environment });
     expect(result.connects).toEqual([[expected, 10_000]]);
     expect(result.closed).toBe(1);
   });
 
-  it('gives the time-out to the transport', async () => {
+  it('are opened with the timeout of --timeout-ms', async () => {
     expect((await run('get a --timeout-ms 250')).connects[0]?.[1]).toBe(250);
   });
 });
 
-describe('errors of the cluster', () => {
-  it('go to standard error with their code, exit code 3', async () => {
+describe('cluster errors', () => {
+  it('go to standard error with their code, and the exit code is 3', async () => {
     const err = 'DISK_FULL: get: 5 bytes are free';
     expect(await run('get a', () => errorWith('DISK_FULL', '5 bytes are free'))).toMatchObject({
       code: 3,
@@ -208,12 +208,12 @@ describe('errors of the cluster', () => {
     });
   });
 
-  it.each(['UNREACHABLE', 'UNEXPECTED_ANSWER'] as const)('%s: names the next step', async (code) => {
+  it.each(['UNREACHABLE', 'UNEXPECTED_ANSWER'] as const)('name the next step for %s', async (code) => {
     const { err } = await run('get a', () => errorWith(code, 'no'));
     expect(err).toMatch(/^\w+: get: no\nCheck that the nodes are running \(fencepost status\) and that --endpoints/);
   });
 
-  it('are a document with --json', async () => {
+  it('are a JSON document with --json', async () => {
     const result = await run('get a --json');
     expect(result).toMatchObject({ code: 3, err: '' });
     expect(JSON.parse(result.out)).toEqual({
@@ -221,7 +221,7 @@ describe('errors of the cluster', () => {
     });
   });
 
-  it('are faults of usage when the server says so', async () => {
+  it('count as usage errors for INVALID_REQUEST', async () => {
     expect((await run('get a', () => errorWith('INVALID_REQUEST', 'x'))).code).toBe(2);
   });
 });

@@ -63,7 +63,7 @@ ${at(3n)}  ended    orders/eu  token ${at(2n)} not renewed in time`);
     expect([result.code, result.closed]).toEqual([3, 1]);
   });
 
-  it('with --json has one document a line, and says up to where all is known', async () => {
+  it('prints one document a line with --json, including progress revisions', async () => {
     const result = await watch('watch --json --from 7', observing(OBSERVATIONS, GONE));
     expect(result.observed).toEqual([['', 7n]]);
     expect(result.err).toBe('');
@@ -108,7 +108,7 @@ ${at(3n)}  ended    orders/eu  token ${at(2n)} not renewed in time`);
     ]);
   });
 
-  it('ends with 1 when changes were missed for good', async () => {
+  it('exits with 1 when the requested changes have been compacted', async () => {
     const result = await watch(
       'watch --from 7',
       observing([], new CompactedError(7n, 70n, 'it happened too long ago')),
@@ -118,7 +118,7 @@ ${at(3n)}  ended    orders/eu  token ${at(2n)} not renewed in time`);
     expect(result.err).toContain('the oldest available revision is 70');
   });
 
-  it('lists every fault of its command line', async () => {
+  it('lists every problem of its command line', async () => {
     const result = await watch(`watch ${'p'.repeat(256)} more --from 0 --timeout-ms x`, observing([], GONE));
     expect(result.code).toBe(2);
     expect(result.err).toContain('the prefix has 256 bytes; at most 255 are allowed');

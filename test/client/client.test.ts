@@ -15,7 +15,7 @@ describe('a lease', () => {
     return { ...world, lease, losses };
   }
 
-  test('is renewed for as long as it is not released, under one token', async () => {
+  test('is renewed under one token until it is released', async () => {
     const { time, net, lease, losses } = await leaseOf();
     const { token } = lease;
     await time.run(10 * TTL);
@@ -31,7 +31,7 @@ describe('a lease', () => {
     expect(lease.signal.aborted).toBe(false);
   });
 
-  test('lost: the signal aborts with LEASE_LOST, and Release goes out in the background', async () => {
+  test('aborts its signal with LEASE_LOST when it is lost, and sends Release in the background', async () => {
     const { time, net, lease, losses } = await leaseOf();
     net.respond = () => undefined;
     await time.run(14_600);
@@ -44,7 +44,7 @@ describe('a lease', () => {
     expect(losses).toHaveLength(1);
   });
 
-  test('lost, with a cool-down: no Release goes out, which would open the domain at once', async () => {
+  test('sends no Release when it is lost with a cool-down, because that would free the domain at once', async () => {
     const { time, net, client } = setUp();
     const lease = await within(time, 100, client.acquire('d', { ttlMs: TTL, coolDownMs: 60_000 }));
     net.respond = () => undefined;
@@ -55,13 +55,13 @@ describe('a lease', () => {
     expect(net.of('release')).toEqual([]);
   });
 
-  test('leftMs: until the safe deadline of the last confirmed call; 0 when it is over', async () => {
+  test('counts leftMs down to the safe deadline of the last confirmed call; it is 0 after the end', async () => {
     const { time, net, lease } = await leaseOf();
     const safe = TTL - 0.01 * TTL - 0.02 * TTL;
     expect(lease.leftMs()).toBeLessThanOrEqual(safe);
     expect(lease.leftMs()).toBeGreaterThan(safe - 100);
     await time.run(10 * TTL);
-    // Renewed after a third of the TTL.
+    // The lease is renewed after a third of the TTL.
     expect(lease.leftMs()).toBeGreaterThan(safe - TTL / 3 - 100);
     net.respond = () => undefined;
     const before = lease.leftMs();
@@ -74,7 +74,7 @@ describe('a lease', () => {
     expect(released.leftMs()).toBe(0);
   });
 
-  test('released while no node answers: waited for as long as one call takes, tried until the lease is over', async () => {
+  test('waits one call timeout for a release without a response, and retries it in the background', async () => {
     const { time, net, client } = setUp({ callTimeoutMs: 1_000 });
     const lease = await within(time, 100, client.acquire('d', { ttlMs: TTL }));
     net.respond = () => undefined;
@@ -90,7 +90,7 @@ describe('a lease', () => {
     expect(net.of('release')).toHaveLength(after);
   });
 
-  test('ended by the cluster: lost with the reason, and no Release', async () => {
+  test('is lost with the reason when the cluster ends it, and sends no Release', async () => {
     const { time, net, lease, losses } = await leaseOf();
     const answer = net.respond;
     const ended = {
@@ -111,7 +111,7 @@ describe('a lease', () => {
     expect(net.of('release')).toEqual([]);
   });
 
-  test('a node that goes silent in the middle: renewed at another before the deadline', async () => {
+  test('is renewed at another node before the deadline when its node stops responding', async () => {
     const { time, net, lease } = await leaseOf(3_000);
     const answer = net.respond;
     const leader = net.last('acquire').endpoint;
@@ -121,7 +121,7 @@ describe('a lease', () => {
     expect(new Set(net.of('renew').map(({ endpoint }) => endpoint)).size).toBeGreaterThan(1);
   });
 
-  test('two of three endpoints refuse for ever', async () => {
+  test('stays held when two of three endpoints never respond', async () => {
     const { time, net, lease } = await leaseOf(3_000);
     const answer = net.respond;
     net.respond = (arrived) => (arrived.endpoint === 'c:1' ? answer(arrived) : SILENT);
@@ -129,14 +129,14 @@ describe('a lease', () => {
     expect(lease.isHeld()).toBe(true);
   });
 
-  test('a paused process sees its loss before it acts', async () => {
+  test('is seen as lost by a paused process as soon as it resumes', async () => {
     const { time, lease, losses } = await leaseOf(3_000);
     time.stall(20_000);
     expect(lease.isHeld()).toBe(false);
     expect(losses).toHaveLength(1);
   });
 
-  test('is never replaced: what the domain’s next lease gets, this one does not see', async () => {
+  test('stays lost when the client acquires the same domain again', async () => {
     const { time, net, client, lease } = await leaseOf(3_000);
     time.stall(20_000);
     net.respond = grantEverything();
@@ -148,7 +148,7 @@ describe('a lease', () => {
 });
 
 describe('withLease', () => {
-  test('releases after the work, and after its failure', async () => {
+  test('releases the lease whether the work succeeds or fails', async () => {
     const { time, net, client } = setUp();
     const result = await within(
       time,
@@ -166,7 +166,7 @@ describe('withLease', () => {
 });
 
 describe('close', () => {
-  test('releases what is held and leaves nothing behind', async () => {
+  test('releases held leases, closes the channels and leaves no timer', async () => {
     const { time, net, client } = setUp();
     const lease = await within(time, 100, client.acquire('d'));
     await within(time, 100, client.close());
@@ -177,7 +177,7 @@ describe('close', () => {
     await expect(client.acquire('d')).rejects.toMatchObject({ code: 'CLOSED', outcome: 'not-done' });
   });
 
-  test('ends an acquire that is under way, and withdraws it', async () => {
+  test('ends an acquire in flight and withdraws it', async () => {
     const { time, net, client } = setUp();
     await within(time, 100, client.acquire('other'));
     const answer = net.respond;
@@ -190,7 +190,7 @@ describe('close', () => {
     expect(net.last('withdraw').call.domain).toBe('d');
   });
 
-  test('does not wait longer than two seconds for a cluster that is gone', async () => {
+  test('waits at most two seconds for a cluster that does not respond', async () => {
     const { time, net, client } = setUp();
     await within(time, 100, client.acquire('d'));
     net.respond = () => undefined;
@@ -221,7 +221,7 @@ describe('plain calls', () => {
     await expect(client.verify('d', 2n ** 53n)).rejects.toMatchObject({ code: 'INVALID_OPTIONS' });
   });
 
-  test('status asks each endpoint once and shows which one is silent', async () => {
+  test('status reports each endpoint, including one that does not respond', async () => {
     const { time, net, client } = setUp();
     net.respond = ({ endpoint }) =>
       endpoint === 'b:1'
@@ -252,7 +252,7 @@ describe('plain calls', () => {
   });
 });
 
-test('a change of the members is asked for as it was given, and its progress shown', async () => {
+test('changeMembers sends the change as given and returns its progress', async () => {
   const { time, net, client } = setUp();
   const directory = 'a'.repeat(32) as DirectoryId;
   const member = { node: 'n3' as NodeId, directory, peerAddress: 'c:1', voter: true, reachable: true, lag: 0 };

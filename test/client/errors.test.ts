@@ -56,14 +56,14 @@ describe('an error', () => {
     expect(error).toBeInstanceOf(main.ClusterError);
   });
 
-  it('told again keeps class and code', () => {
+  it('keeps its class and code when it is rewrapped', () => {
     const first = errorWith('UNREACHABLE', 'one', { outcome: 'not-done' });
     const again = rewrapError(first, 'two', { outcome: 'unknown', cause: first });
     expect(again).toBeInstanceOf(main.UnreachableError);
     expect(again).toMatchObject({ code: 'UNREACHABLE', message: 'two', outcome: 'unknown', cause: first });
   });
 
-  it('of one class is of no other', () => {
+  it('belongs to exactly one class', () => {
     const classes = Object.values(CLIENT_ERRORS).map(({ name }) => main[name]);
     for (const code of Object.keys(CLIENT_ERRORS) as OwnCode[]) {
       expect(classes.filter((one) => example(code) instanceof one)).toHaveLength(1);
@@ -72,7 +72,7 @@ describe('an error', () => {
 });
 
 describe('docs/errors.md', () => {
-  it("has the table of the client's errors that the code has (UPDATE_DOCS=1 writes it)", () => {
+  it("lists the client's errors as the code defines them (UPDATE_DOCS=1 writes the table)", () => {
     const text = readFileSync(PAGE, 'utf8');
     const rows = Object.entries(CLIENT_ERRORS).map(([code, { name, retryable, outcome, meaning }]) => [
       `\`${name}\``,

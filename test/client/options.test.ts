@@ -1,4 +1,4 @@
-/** What a caller in plain JavaScript may get wrong: told before anything is sent, with every fault. */
+/** Tests invalid options from plain JavaScript. The client reports every problem before it sends anything. */
 import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/client/index.js';
 import {
@@ -15,7 +15,7 @@ const wrong = (message: string): object => ({ code: 'INVALID_OPTIONS', message }
 const NONE = [undefined, null, 7, 'text', [], () => 1] as const;
 
 describe('options', () => {
-  it.each(NONE)('that are no object: %s', (none) => {
+  it.each(NONE)('must be an object, not %s', (none) => {
     const shown = typeof none === 'string' ? `"${none}"` : String(none);
     const message = (what: string): string => `${what}: options must be an object, not ${shown}.`;
     expect(() => clientSettings(none as unknown as ConnectOptions)).toThrow(message('connect'));
@@ -24,7 +24,7 @@ describe('options', () => {
     expect(() => observeSettings('', none as unknown as ObserveOptions)).toThrow(message('observe'));
   });
 
-  it('that there are not', () => {
+  it('with unknown names are rejected', () => {
     const misspelt = { ttl: 60_000, waitMS: 5 } as AcquireOptions;
     expect(() => acquireSettings('d', misspelt)).toThrow('acquire: unknown option ttl; unknown option waitMS.');
     const client = { endpoints: ['a:1'], timeoutMs: 5 } as ConnectOptions;
@@ -32,7 +32,7 @@ describe('options', () => {
     expect(() => observeSettings('', { since: 5n } as ObserveOptions)).toThrow('observe: unknown option since.');
   });
 
-  it('of a client, every fault at once', () => {
+  it('of a client are reported with every problem at once', () => {
     const options = { endpoints: ['a', 'b:1', 'b:1', 'c:0', 5], holder: '', callTimeoutMs: 99.5, transport: 'udp' };
     expect(() => clientSettings(options as unknown as ConnectOptions)).toThrow(
       'connect: ' +
@@ -50,7 +50,7 @@ describe('options', () => {
     }
   });
 
-  it('of an acquire, every fault at once', () => {
+  it('of an acquire are reported with every problem at once', () => {
     const options = { ttlMs: 0, waitMs: -1, coolDownMs: 600_001, slots: 1_001, metadata: null, signal: {} };
     expect(() => acquireSettings('a b', options as unknown as AcquireOptions)).toThrow(
       'acquire: domain "a b" must be segments of [A-Za-z0-9._~:@+=-] separated by single slashes; ' +
@@ -60,7 +60,7 @@ describe('options', () => {
     );
   });
 
-  it('a domain that is no text, of slots too', () => {
+  it('require a string as the domain, with or without slots', () => {
     for (const slots of [1, 2]) {
       expect(() => acquireSettings(undefined as unknown as string, { slots })).toThrow(
         'acquire: domain undefined must be a string.',
@@ -68,7 +68,7 @@ describe('options', () => {
     }
   });
 
-  it('metadata: text only, and 4 096 bytes of it', () => {
+  it('limit metadata to 4 096 bytes of strings', () => {
     const limit = { k: 'x'.repeat(4_095) };
     expect(acquireSettings('d', { metadata: limit }).metadata).toEqual([['k', limit.k]]);
     const bad: readonly [unknown, string][] = [
@@ -83,7 +83,7 @@ describe('options', () => {
     }
   });
 
-  it('of an observation, every fault at once', () => {
+  it('of observe are reported with every problem at once', () => {
     const options = { from: 0n, signal: 'now' };
     expect(() => observeSettings('x'.repeat(256), options as unknown as ObserveOptions)).toThrow(
       'observe: prefix must be a well-formed string of at most 255 bytes; from must be a bigint from 1 to 2^53 - 1, not 0; ' +
@@ -103,7 +103,7 @@ describe('nothing is sent', () => {
     expect(net.of('acquire')).toEqual([]);
   });
 
-  it('when the options of an election are wrong, though they are also those of its campaigns', async () => {
+  it('when the options of elect are invalid, including those that it shares with acquire', async () => {
     const { client, net } = clientWorld();
     const call = client.elect('d', { ttlMs: -1, signal: 'now' as never }, () => 1);
     await expect(call).rejects.toMatchObject(

@@ -5,7 +5,7 @@ import { systemRuntime } from '../../src/client/runtime.js';
 import { blockEventLoop } from './stub-server.js';
 import { settle } from './world.js';
 
-test('a timer that is overdue fires behind what had arrived; one that was cancelled never', async () => {
+test('an overdue timer fires after pending I/O, and a cancelled timer never fires', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const accepted = once(server, 'connection') as Promise<[Socket]>;

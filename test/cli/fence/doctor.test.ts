@@ -1,4 +1,4 @@
-/** What `fencepost fence doctor` says of fences beside the cluster that granted them. */
+/** Tests how `fencepost fence doctor` compares fences with the cluster that granted their tokens. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { doctor, fence, FOLDER } from './support.js';
 
 const [driver] = SQLITE;
 
-describe('the floor for a cluster that is formed anew', () => {
+describe('the floor for a new bootstrap', () => {
   const LIMIT = maxFloor(Date.UTC(2026, 11, 1));
   const of = (token: bigint, issuer?: string): StoredFence => ({
     domain: 'd',
@@ -26,10 +26,10 @@ describe('the floor for a cluster that is formed anew', () => {
   });
 
   it.each<[string, readonly StoredFence[], readonly (readonly [string | undefined, bigint])[]]>([
-    ['no fence, no floor', [], []],
-    ['the greatest', [of(5n, 'fencepost:a'), of(7n, 'fencepost:a'), of(6n, 'fencepost:a')], [['fencepost:a', 7n]]],
+    ['is absent without a fence', [], []],
+    ['is the maximum', [of(5n, 'fencepost:a'), of(7n, 'fencepost:a'), of(6n, 'fencepost:a')], [['fencepost:a', 7n]]],
     [
-      'one for each issuer',
+      'is separate for each issuer',
       [of(5n, 'fencepost:a'), of(7n, 'fencepost:b')],
       [
         ['fencepost:a', 5n],
@@ -37,16 +37,16 @@ describe('the floor for a cluster that is formed anew', () => {
       ],
     ],
     [
-      'a fence without issuer counts for each',
+      'counts a fence without an issuer for every issuer',
       [of(5n, 'fencepost:a'), of(7n, 'fencepost:b'), of(6n)],
       [
         ['fencepost:a', 6n],
         ['fencepost:b', 7n],
       ],
     ],
-    ['and for itself where there is no other', [of(6n)], [[undefined, 6n]]],
-    ['other coordinators have none', [of(9n, 'etcd:a'), of(5n, 'fencepost:a')], [['fencepost:a', 5n]]],
-    ['the last that forming takes, and not the one above', [of(LIMIT), of(LIMIT + 1n)], [[undefined, LIMIT]]],
+    ['has no issuer if no fence has one', [of(6n)], [[undefined, 6n]]],
+    ['ignores other coordinators', [of(9n, 'etcd:a'), of(5n, 'fencepost:a')], [['fencepost:a', 5n]]],
+    ['ignores a token above the bootstrap limit', [of(LIMIT), of(LIMIT + 1n)], [[undefined, LIMIT]]],
   ])('%s', (_, fences, expected) => {
     expect(floorsOf(fences, LIMIT).map(({ issuer, floor }) => [issuer, floor])).toEqual(expected);
   });
@@ -83,7 +83,7 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
     await rm(folder, { recursive: true });
   });
 
-  it('asks no cluster unless it is told which', async () => {
+  it('contacts no cluster without --endpoints', async () => {
     open('orders/eu', NOW + 1n);
     const { code, calls, connects } = await run(`fence doctor --at ${at}`, listing, {
       folder: FOLDER,
@@ -92,7 +92,7 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
     expect({ code, calls, connects }).toEqual({ code: 0, calls: [], connects: [] });
   });
 
-  it('a fence at the revision of the cluster is good, one above it is not; others’ are not compared', async () => {
+  it("reports a fence above the cluster's revision, but not one at it or from another cluster", async () => {
     open('a', NOW);
     open('b', NOW + 1n);
     open('c', NOW + 2n, 'elsewhere');
@@ -110,7 +110,7 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
     expect(await doctor(at, '--endpoints a:1', listing)).toMatchObject({ code: 0, faults: [] });
   });
 
-  it('a token that no cluster can have granted is found without one, said once, and is no floor', async () => {
+  it('reports an impossible token once, even without a cluster, and leaves it out of the floor', async () => {
     open('a', NOW);
     open('b', 2n ** 62n);
     for (const more of ['', '--endpoints a:1'])
@@ -121,7 +121,7 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
       });
   });
 
-  it('shows people the same', async () => {
+  it('prints the same report as text', async () => {
     open('b', NOW + 1n);
     const { code, out } = await fence(`doctor --at ${at} --endpoints a:1`, listing);
     expect(code).toBe(1);
@@ -141,7 +141,7 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
     ]);
   });
 
-  it('ends as other commands do when the cluster does not answer', async () => {
+  it('fails like other commands when the cluster does not respond', async () => {
     open('a', NOW);
     expect(await fence(`doctor --at ${at} --endpoints a:1`)).toMatchObject({
       code: 3,
@@ -150,7 +150,7 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
     });
   });
 
-  it('with a real cluster: what it granted is good, what nobody was granted is not', async () => {
+  it('accepts a token that a real cluster granted, and reports a forged one', async () => {
     const server = await startTestServer();
     const client = connect({ endpoints: server.endpoints });
     try {

@@ -1,4 +1,4 @@
-/** Each finding of `fencepost fence doctor` on MariaDB: absent from a server that is as it should be, there when the fault is made. */
+/** Tests that `fencepost fence doctor` on MariaDB reports each problem only while it exists. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { FencedDatabase, MIGRATIONS } from '../../guard/mysql/database.js';
 import { until } from '../../process/cluster.js';
@@ -6,9 +6,9 @@ import { MARIADB, MariadbServer } from '../../servers/mariadb.js';
 import { doctor, fence } from './support.js';
 
 const PROTECT = "call fencing_protect('stock', 'orders/eu')";
-/** What triggers are called: the name of their table is hashed. */
+/** The prefix of the trigger names, which contains a hash of the table name. */
 const TRIGGER = 'fencing_908880209a64ea539ae8dc5fdb7e0a91';
-/** As the server of these tests should be. */
+/** The settings of a correctly configured server. */
 const SETTINGS = [
   'log-bin=binlog',
   'server-id=1',
@@ -17,7 +17,7 @@ const SETTINGS = [
   'innodb-flush-log-at-trx-commit=1',
 ];
 
-/** What is made, how it is mended, and what is found as long as it lasts: `code subject`. */
+/** The statements that cause a problem, those that fix it, and the findings in between as `code subject`. */
 const FAULTS: readonly (readonly [make: string[], mend: string[], found: string[]])[] = [
   [[`drop trigger ${TRIGGER}_insert`], [PROTECT], ['trigger-missing stock']],
   [[`drop trigger ${TRIGGER}_update`, `drop trigger ${TRIGGER}_delete`], [PROTECT], ['trigger-missing stock']],
@@ -107,7 +107,7 @@ const FAULTS: readonly (readonly [make: string[], mend: string[], found: string[
 ];
 
 describe.each(MARIADB)('fence doctor on $name', (kind) => {
-  describe.skipIf(kind.program === undefined)('each fault', () => {
+  describe.skipIf(kind.program === undefined)('findings', () => {
     let db: FencedDatabase;
     let at: string;
     const all = async (statements: readonly string[]): Promise<void> => {
@@ -126,7 +126,7 @@ describe.each(MARIADB)('fence doctor on $name', (kind) => {
       await db.pool.query('grant execute on procedure fencing_enter to app');
     });
 
-    it('a server that is as it should be has none: exit code 0, and what no set-up avoids is a note', async () => {
+    it('a correct server has no problems: the exit code is 0, and unavoidable risks are notes', async () => {
       const { code, faults, notes } = await doctor(at);
       expect({ code, faults }).toEqual({ code: 0, faults: [] });
       expect(notes).toContain("account-superuser 'root'@'localhost'");
@@ -137,11 +137,11 @@ describe.each(MARIADB)('fence doctor on $name', (kind) => {
       await all(make);
       expect(await doctor(at)).toMatchObject({ code: 1, faults: found });
       await all(mend);
-      // Nothing but what was made and is mended was found.
+      // The fix clears every finding, so the findings had no other cause.
       expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
     });
 
-    it('what a migration that was interrupted has not made', async () => {
+    it('reports the objects that an interrupted migration did not create', async () => {
       await all(['drop procedure fencing_leave', 'drop view fencing_fences']);
       expect(await doctor(at)).toMatchObject({
         code: 1,
@@ -152,7 +152,7 @@ describe.each(MARIADB)('fence doctor on $name', (kind) => {
       expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
     });
 
-    it('protecting tables is optional: nothing is found where it was left out, what is missing where it was not', async () => {
+    it('reports a missing table protection procedure only if table protection was installed', async () => {
       const [fences, protect] = MIGRATIONS;
       const optional = at.replace(/app$/, 'optional');
       db.server.apply(`create database optional;\nuse optional\n${fences}`);
@@ -163,7 +163,7 @@ describe.each(MARIADB)('fence doctor on $name', (kind) => {
       await all(['drop database optional']);
     });
 
-    it('another engine where nothing is protected is a note, and so is an account that is not protected from', async () => {
+    it('with no protected table, another engine is only a note, and TRIGGER and DROP grants are ignored', async () => {
       await all([
         'create table log (id int) engine = Aria',
         "call fencing_unprotect('stock')",
@@ -175,14 +175,14 @@ describe.each(MARIADB)('fence doctor on $name', (kind) => {
       expect(notes.filter((each) => !each.startsWith('account-superuser '))).toEqual(['other-engine log']);
     });
 
-    it('a replica, at both ends, with and without semi-synchronous replication, and not when it has been let go', async () => {
+    it('reports a replica at both ends until it is detached; semi-synchronous replication is only a note', async () => {
       await using replica = await MariadbServer.start(kind, [...SETTINGS, 'server-id=2', 'relay-log=relay']);
       const lower = replica.pool();
       const below = `mysql://root@127.0.0.1:${replica.connection.port}/app`;
       await lower.query(
         `change master to master_host = '127.0.0.1', master_port = ${db.server.connection.port}, master_user = 'root', master_connect_retry = 1`,
       );
-      // What every server of these tests has of its own.
+      // Every test server creates this database itself.
       await lower.query('drop database app');
       await lower.query('start slave');
       const replicas = async () =>

@@ -1,27 +1,27 @@
-/** The script of the procedures as statements that a driver can send. */
+/** Tests the splitting of the migration script into statements that a driver can send. */
 import { describe, expect, it } from 'vitest';
 import { statementsOf } from '../../../src/guard/mysql/admin/script.js';
 import { MIGRATION } from '../../guard/mysql/database.js';
 
 describe('statementsOf', () => {
   it.each<[string, string, readonly string[]]>([
-    ['nothing', ' \n-- only this\n/* and this */ ', []],
-    ['by semicolons, the last without one', 'a;b ;\n c', ['a', 'b', 'c']],
-    ['by another delimiter', 'delimiter //\na; b; //\nc //\nDELIMITER ;\nd; e;', ['a; b;', 'c', 'd', 'e']],
-    ['a delimiter in a string ends nothing', `a 'x;''\\';' ";\\"" \`;\`; b`, [`a 'x;''\\';' ";\\"" \`;\``, 'b']],
-    ['nor one in a comment', 'a -- ; it\'s\n b # ;"\n c /* ; */ d; e', ['a -- ; it\'s\n b # ;"\n c /* ; */ d', 'e']],
-    ['two minus signs without a space are no comment', 'select 1--1; b', ['select 1--1', 'b']],
-    ['comments before a statement are left out', '-- head;\n# more;\n/* and; */ a; b', ['a', 'b']],
-    ['the word delimiter within a statement is none', 'select\ndelimiter ;b', ['select\ndelimiter', 'b']],
+    ['finds no statement in comments alone', ' \n-- only this\n/* and this */ ', []],
+    ['splits at semicolons; the last one is optional', 'a;b ;\n c', ['a', 'b', 'c']],
+    ['follows DELIMITER', 'delimiter //\na; b; //\nc //\nDELIMITER ;\nd; e;', ['a; b;', 'c', 'd', 'e']],
+    ['ignores a quoted delimiter', `a 'x;''\\';' ";\\"" \`;\`; b`, [`a 'x;''\\';' ";\\"" \`;\``, 'b']],
+    ['skips ; in comments', 'a -- ; it\'s\n b # ;"\n c /* ; */ d; e', ['a -- ; it\'s\n b # ;"\n c /* ; */ d', 'e']],
+    ['does not take -- without a space for a comment', 'select 1--1; b', ['select 1--1', 'b']],
+    ['drops comments before a statement', '-- head;\n# more;\n/* and; */ a; b', ['a', 'b']],
+    ['ignores the word delimiter within a statement', 'select\ndelimiter ;b', ['select\ndelimiter', 'b']],
   ])('%s', (_, script, expected) => {
     expect(statementsOf(script)).toEqual(expected);
   });
 
-  it('refuses a string that does not end', () => {
+  it('rejects an unterminated string', () => {
     expect(() => statementsOf("a; select 'x; b")).toThrow("unterminated string or identifier in the script: 'x; b");
   });
 
-  it('finds every procedure, table and view of the files whole', () => {
+  it('returns every procedure, table and view of the migration files whole', () => {
     const sql = MIGRATION;
     const statements = statementsOf(sql);
     const starts = [...sql.matchAll(/^(?:create|drop|call|set) .*$/gm)].map(([line]) =>

@@ -13,12 +13,12 @@ const ISSUER = 'fencepost:prod';
 const INCARNATION = 'a'.repeat(32);
 
 describe('without a MariaDB server', () => {
-  it('migrate --print gives the files of the package, that of the fences first, and connects to nothing', async () => {
+  it('migrate --print prints the packaged SQL files, fences first, without connecting', async () => {
     const { code, out } = await fence('migrate --print --at mysql://ops:secret@127.0.0.1:1/orders');
     expect({ code, out }).toEqual({ code: 0, out: MIGRATIONS.join('\n').trimEnd() });
   });
 
-  it('says where nobody answers, without the password', async () => {
+  it('the error names the unreachable address without the password', async () => {
     const { code, err } = await fence('show --at mariadb://ops:secret@127.0.0.1:1/orders');
     expect(code).toBe(3);
     expect(err).toMatch(/^NO_CONNECTION: fence: mariadb:\/\/127\.0\.0\.1:1\/orders cannot be reached: .*ECONNREFUSED/);
@@ -45,7 +45,7 @@ describe.each(MARIADB)('on $name', (kind) => {
     afterAll(() => db[Symbol.asyncDispose]());
     beforeEach(() => db.clear());
 
-    it('migrate makes what a guard needs, and brings an older one up to date; a newer one stays as it is', async () => {
+    it('migrate creates the schema for a guard, upgrades an older one, and leaves a newer one unchanged', async () => {
       await db.pool.query('create database bare');
       const bare = at.replace(/app$/, 'bare');
       const first = await fence(`migrate --at ${bare}`);
@@ -73,13 +73,13 @@ describe.each(MARIADB)('on $name', (kind) => {
       await expect(bareGuard.fence(D)).rejects.toThrow(/fencing procedures in this database are missing/);
     });
 
-    it('the procedures that it makes are those that the client mariadb makes', async () => {
+    it('migrate creates the same procedures as the mariadb client', async () => {
       const made = async (database: string): Promise<unknown> => {
         const sql = `select routine_name, routine_definition, sql_mode, security_type from information_schema.routines
           where routine_schema = ? order by 1`;
         const [rows] = await db.pool.query(sql, [database]);
         expect(rows).not.toHaveLength(0);
-        // The client leaves comments out.
+        // The mariadb client strips comments.
         return JSON.parse(
           JSON.stringify(rows)
             .replaceAll(/--(?: .*?)?(?=\\n)/g, '')
@@ -91,7 +91,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       expect(await made('same')).toEqual(await made('app'));
     });
 
-    it('show lists fences by domain with all bits, date, issuer, incarnation and time', async () => {
+    it('show lists fences by domain with the exact token, date, issuer, incarnation and time', async () => {
       expect(await fence(`show --at ${at}`)).toMatchObject({ code: 0, err: 'fence show: there is no fence yet' });
       await open(TOKEN);
       await db.pool.query("insert into fencing_fence (domain, token) values ('b', 9223372036854775807), ('c', 0)");
@@ -128,7 +128,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       expect(fences.map(({ domain }) => domain)).toEqual(expected);
     });
 
-    it('a domain that nobody has advanced is no fence: exit code 1, and reset makes none', async () => {
+    it('show and reset exit with 1 for a domain without a fence, and reset creates none', async () => {
       for (const line of ['show orders/mars', 'reset orders/mars 5 --note x']) {
         const { code, out, err } = await fence(`${line} --at ${at}`);
         expect({ code, out }).toEqual({ code: 1, out: '' });
@@ -137,7 +137,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       expect(Number(await db.one('select count(*) from fencing_fence'))).toBe(0);
     });
 
-    it('reset: the note is kept, issuer and history stay unless said, and the holder of that token writes again', async () => {
+    it('reset records the note, keeps issuer and incarnation by default, and lets the holder write again', async () => {
       await open(2n ** 62n + 1n);
       expect((await guard.open(lease(TOKEN))).status).toBe('stale');
       const done = await fence(`reset ${D} ${TOKEN} --note poison'd --at ${at}`);
@@ -152,7 +152,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       expect((await guard.open(lease(TOKEN, { incarnation: 'f01' }))).status).toBe('applied');
     });
 
-    it('reset of a fence that is raised while it waits shows what really stood', async () => {
+    it('reset shows the true previous token when the fence is raised while it waits', async () => {
       await open(7n);
       const connection = await db.pool.getConnection();
       await connection.query('start transaction');
@@ -164,7 +164,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       expect(JSON.parse((await reset).out)).toMatchObject({ before: { token: '8' }, after: { token: '5' } });
     });
 
-    it('of several resets at once each shows what it found itself', async () => {
+    it('concurrent resets each show the token that they replaced', async () => {
       await open(1n);
       const resets = Array.from({ length: 12 }, (_, number) =>
         fence(`reset ${D} ${10 + number} --note x --json --at ${at}`),
@@ -181,7 +181,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       expect(await guard.fence(D)).toMatchObject({ token: BigInt(order.at(-1) ?? 0) });
     });
 
-    it('reset waits for whoever is within its fence no longer than --timeout-ms, and then has done nothing', async () => {
+    it('reset waits at most --timeout-ms for a locked fence, and then changes nothing', async () => {
       await open(7n);
       const connection = await db.pool.getConnection();
       await connection.query('start transaction');
@@ -195,7 +195,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       expect((await guard.fence(D))?.token).toBe(7n);
     });
 
-    it('a reset whose connection is lost may have been done', async () => {
+    it('reset reports an unknown outcome when its connection is lost', async () => {
       await open(7n);
       const connection = await db.pool.getConnection();
       await connection.query('start transaction');
@@ -210,7 +210,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       expect(JSON.parse((await reset).out)).toMatchObject({ error: { code: 'REFUSED', outcome: 'unknown' } });
     });
 
-    it('says how to migrate a database that has no fences, and whom to be where a right is missing', async () => {
+    it('says how to migrate a database without the schema, and which account to use if access is denied', async () => {
       await db.pool.query('create database empty');
       const empty = at.replace(/app$/, 'empty');
       for (const line of ['show', 'show orders/eu', 'reset orders/eu 5 --note x']) {

@@ -1,4 +1,4 @@
-/** Each finding of `fencepost fence doctor`: absent from a server that is as it should be, there when the fault is made. */
+/** Tests that `fencepost fence doctor` on PostgreSQL reports each problem only while it exists. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
@@ -13,10 +13,10 @@ const TIMEOUT = "alter role app set idle_in_transaction_session_timeout = '10s'"
 const SLOT = "select pg_create_physical_replication_slot('standby')";
 const NO_SLOT = "select pg_drop_replication_slot('standby')";
 const RELOAD = 'select pg_reload_conf()';
-/** What a session does in vain as long as no standby answers. */
+/** Keeps a session's commits from waiting for a synchronous standby that does not exist. */
 const NOT_WAITING = 'set synchronous_commit = local';
 
-/** What is made, how it is mended, and what is found as long as it lasts: `code subject`. */
+/** The statements that cause a problem, those that fix it, and the findings in between as `code subject`. */
 const FAULTS: readonly (readonly [make: string[], mend: string[], found: string[]])[] = [
   [
     ['alter table stock disable trigger fencing_writes'],
@@ -132,18 +132,18 @@ const FAULTS: readonly (readonly [make: string[], mend: string[], found: string[
 ];
 
 describe.each(POSTGRES)('fence doctor on $name', (kind) => {
-  describe.skipIf(kind.bin === undefined)('each fault', () => {
+  describe.skipIf(kind.bin === undefined)('findings', () => {
     let db: FencedDatabase;
     let at: string;
     const all = async (statements: readonly string[]): Promise<void> => {
       for (const sql of statements) {
         const before = sql === RELOAD ? await loadedAt() : undefined;
         await db.pool.query(sql);
-        // A connection begins with what the server has read: until then it would not see the change.
+        // A new connection sees the change only after the server has reloaded its configuration.
         while (before !== undefined && (await loadedAt()) === before) await sleep(10);
       }
     };
-    /** When the server that a new connection meets has read its configuration. */
+    /** When the server last loaded its configuration, as a new connection sees it. */
     const loadedAt = async (): Promise<string | undefined> => {
       const pool = newPool(db.server.connection);
       const { rows } = await pool.query<{ at: string }>('select pg_conf_load_time()::text as at');
@@ -167,7 +167,7 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
       await db.pool.query(PROTECT);
     });
 
-    it('a server that is as it should be has none: exit code 0, and what no set-up avoids is a note', async () => {
+    it('a correct server has no problems: the exit code is 0, and unavoidable risks are notes', async () => {
       const { code, faults, notes } = await doctor(at);
       expect({ code, faults, notes }).toEqual({ code: 0, faults: [], notes: ['role-superuser postgres'] });
     });
@@ -177,11 +177,11 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
       const with_ = await doctor(at);
       expect(with_).toMatchObject({ code: 1, faults: found });
       await all(mend);
-      // Nothing but what was made and is mended was found.
+      // The fix clears every finding, so the findings had no other cause.
       expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
     });
 
-    it('a standby that streams and that commits do not wait for; one that they wait for is as it should be', async () => {
+    it('reports an asynchronous standby, but not a synchronous one', async () => {
       await using standby = await db.server.standby();
       const streams = "select count(*)::int from pg_stat_replication where state = 'streaming'";
       while ((await db.one(streams)) !== 1) await sleep(10);
@@ -193,11 +193,11 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
       await all(["alter system set synchronous_standby_names = 'standby'", RELOAD]);
       while ((await db.one('select sync_state from pg_stat_replication')) !== 'sync') await sleep(10);
       expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
-      // With the standby the commits of this session would stand still.
+      // Commits would otherwise block once the standby has stopped.
       await all(['alter system reset synchronous_standby_names', RELOAD]);
     });
 
-    it('a database without the schema says so, and nothing else', async () => {
+    it('reports only the missing schema for a database without it', async () => {
       await db.pool.query('create database bare');
       expect(await doctor(at.replace(/postgres$/, 'bare'))).toMatchObject({
         code: 1,
@@ -206,21 +206,21 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
       });
     });
 
-    it('a role that may choose not to fire triggers is a note as long as all fire always', async () => {
+    it('a role that may set session_replication_role is only a note while all triggers always fire', async () => {
       await db.pool.query('grant set on parameter session_replication_role to app');
       const { code, notes } = await doctor(at);
       await db.pool.query('revoke set on parameter session_replication_role from app');
       expect({ code, notes }).toEqual({ code: 0, notes: ['role-replica app', 'role-superuser postgres'] });
     });
 
-    it('says what observe counted, by whom and how to go on', async () => {
+    it('reports the writes that observe mode counted, with role, code and domain', async () => {
       await all([OBSERVE, 'update stock set qty = 1', 'update stock set qty = 2']);
       const { report } = await doctor(at);
       const seen = report.findings.find(({ code }) => code === 'observed');
       expect(seen?.message).toMatch(/rejected 2 × UPDATE by postgres with FT002, domain orders\/eu, last at 20/);
     });
 
-    it('the whole transaction may be limited instead, where the server can', async () => {
+    it('accepts transaction_timeout in place of the idle timeout on PostgreSQL 17 and later', async () => {
       await db.pool.query('alter role app reset idle_in_transaction_session_timeout');
       const can = await db.one("select current_setting('server_version_num')::int >= 170000");
       if (can !== true) return;

@@ -1,4 +1,4 @@
-/** `fencepost fence migrate | show | reset` on real servers, and what it says when something is missing. */
+/** Tests `fencepost fence migrate | show | reset` on real PostgreSQL servers, and its error messages. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ const DATE = '2026-11-30T00:53:20.000Z';
 describe('without a server', () => {
   const at = 'postgres://ops:secret@127.0.0.1:1/orders';
 
-  it('migrate --print gives the files of the package, that of the fences first, and connects to nothing', async () => {
+  it('migrate --print prints the packaged SQL files, fences first, without connecting', async () => {
     const { code, out } = await fence(`migrate --print --at ${at}`);
     expect(code).toBe(0);
     const first = readFileSync('src/guard/postgres/fencing.sql', 'utf8').trimEnd();
@@ -28,20 +28,20 @@ describe('without a server', () => {
     expect(json).toEqual({ version: VERSION, sql: expect.stringContaining(out) as string });
   });
 
-  it('says where nobody answers, without the password', async () => {
+  it('the error names the unreachable address without the password', async () => {
     const { code, out, err } = await fence(`show --at ${at}`);
     expect({ code, out }).toEqual({ code: 3, out: '' });
     expect(err).toMatch(/^NO_CONNECTION: fence: postgres:\/\/127\.0\.0\.1:1\/orders cannot be reached: .*ECONNREFUSED/);
     expect(err).not.toContain('secret');
   });
 
-  it('is a document with --json', async () => {
+  it('the error is a JSON document with --json', async () => {
     const { code, out, err } = await fence(`doctor --json --at ${at}`);
     expect({ code, err }).toEqual({ code: 3, err: '' });
     expect(JSON.parse(out)).toMatchObject({ error: { code: 'NO_CONNECTION', outcome: 'not-done' } });
   });
 
-  it('names the package that is to be installed, and where', async () => {
+  it('a missing driver is reported with the package to install and the directory', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'fencepost-no-driver-'));
     const { code, err } = await run(`fence show --at ${at}`, undefined, { folder });
     await rm(folder, { recursive: true });
@@ -64,7 +64,7 @@ describe.each(POSTGRES)('on $name', (kind) => {
     afterAll(() => db[Symbol.asyncDispose]());
     beforeEach(() => db.clear());
 
-    it('migrate makes the schema, and again brings an older one up to date, from which to which version', async () => {
+    it('migrate creates the schema, upgrades an older one, rejects a newer one, and reports the versions', async () => {
       await db.pool.query('create database bare');
       const bare = at.replace(/postgres$/, 'bare');
       const first = await fence(`migrate --at ${bare}`);
@@ -91,7 +91,7 @@ describe.each(POSTGRES)('on $name', (kind) => {
       expect((await pool.query('select version from fencing.settings')).rows).toEqual([{ version: 9 }]);
     });
 
-    it('show lists fences with date, issuer, incarnation and time, and what observe counted', async () => {
+    it('show lists fences with date, issuer, incarnation and time, and the counts of observe mode', async () => {
       expect(await fence(`show --at ${at}`)).toMatchObject({
         code: 0,
         out: '',
@@ -129,7 +129,7 @@ describe.each(POSTGRES)('on $name', (kind) => {
       expect(other.observed).toEqual([]);
     });
 
-    it('a database with fences and nothing that protects tables is shown and examined', async () => {
+    it('show and doctor work on a database without table protection', async () => {
       await db.pool.query('create database unprotected');
       const bare = at.replace(/postgres$/, 'unprotected');
       await fence(`migrate --at ${bare}`);
@@ -140,7 +140,7 @@ describe.each(POSTGRES)('on $name', (kind) => {
         fences: [{ domain: 'orders/eu' }],
         observed: [],
       });
-      // The server of these tests does not sync.
+      // The test server runs with fsync off.
       expect((await doctor(bare)).faults).toEqual(['not-durable fsync']);
     });
 
@@ -154,7 +154,7 @@ describe.each(POSTGRES)('on $name', (kind) => {
       expect(domains).toEqual(Array.from({ length: 2_500 }, (_, at) => `d/${at + 1}`).sort());
     });
 
-    it('a domain that nobody has advanced is no fence: exit code 1, and reset makes none', async () => {
+    it('show and reset exit with 1 for a domain without a fence, and reset creates none', async () => {
       for (const line of ['show orders/mars', 'reset orders/mars 5 --note x']) {
         const { code, out, err } = await fence(`${line} --at ${at}`);
         expect({ code, out }).toEqual({ code: 1, out: '' });
@@ -167,7 +167,7 @@ describe.each(POSTGRES)('on $name', (kind) => {
       expect(await db.one('select count(*)::int from fencing.fence')).toBe(0);
     });
 
-    it('reset shows what was and what is, keeps the note, and lets the holder of that token write again', async () => {
+    it('reset shows the old and new token, records the note, and lets the holder write again', async () => {
       await db.tryAdvance(2n ** 61n, 'fencepost:prod', 'f00');
       expect(await db.tryAdvance(BigInt(TOKEN), 'fencepost:prod', 'f00')).toMatchObject({ status: 'stale' });
       const done = await fence(`reset orders/eu ${TOKEN} --note poisoned --at ${at}`);
@@ -186,13 +186,13 @@ note         poisoned`,
       expect((await db.pool.query(sql)).rows).toEqual([
         { token_before: '2305843009213693952', token_after: TOKEN, note: 'poisoned' },
       ]);
-      // The issuer and the history that stood still stand.
+      // The reset has kept the issuer and the incarnation.
       expect(await db.tryAdvance(BigInt(TOKEN), 'fencepost:test', 'f00')).toMatchObject({ status: 'issuer' });
       expect(await db.tryAdvance(BigInt(TOKEN), 'fencepost:prod', 'f01')).toMatchObject({ status: 'incarnation' });
       expect(await db.tryAdvance(BigInt(TOKEN), 'fencepost:prod', 'f00')).toMatchObject({ status: 'applied' });
     });
 
-    it('reset with another incarnation takes that of the lease', async () => {
+    it('reset --incarnation makes the fence accept a lease of that incarnation', async () => {
       await db.tryAdvance(2n ** 61n, 'fencepost:prod', 'f00');
       const { out } = await fence(`reset orders/eu ${TOKEN} --note poisoned --incarnation f01 --json --at ${at}`);
       expect(JSON.parse(out)).toMatchObject({
@@ -203,7 +203,7 @@ note         poisoned`,
       expect(await db.tryAdvance(BigInt(TOKEN), 'fencepost:prod', 'f01')).toMatchObject({ status: 'applied' });
     });
 
-    it('reset waits for whoever is within its fence no longer than --timeout-ms, and then has done nothing', async () => {
+    it('reset waits at most --timeout-ms for a locked fence, and then changes nothing', async () => {
       await db.advance(7);
       const client = await db.pool.connect();
       await client.query("begin; select fencing.advance('orders/eu', 7)");
@@ -215,7 +215,7 @@ note         poisoned`,
       expect(await db.one("select fencing.highest('orders/eu')::int")).toBe(7);
     });
 
-    it('a fence that is raised while it is reset is not reset', async () => {
+    it('reset changes nothing when the fence is raised while it waits', async () => {
       await db.advance(7);
       const client = await db.pool.connect();
       await client.query("begin; select fencing.advance('orders/eu', 8)");
@@ -230,7 +230,7 @@ note         poisoned`,
       expect(await db.one('select count(*)::int from fencing.history')).toBe(0);
     });
 
-    it('says how to migrate a database that has no schema, and whom to be where a right is missing', async () => {
+    it('says how to migrate a database without the schema, and which role to use if permission is denied', async () => {
       const bare = at.replace(/postgres$/, 'template1');
       for (const line of ['show', 'show orders/eu', 'reset orders/eu 5 --note x']) {
         const { code, err } = await fence(`${line} --at ${bare}`);
@@ -245,7 +245,7 @@ note         poisoned`,
       }
     });
 
-    it('says what is wrong with role and database', async () => {
+    it('reports an unknown role or database', async () => {
       expect((await fence(`show --at ${at.replace('postgres@', 'nobody@')}`)).err).toContain(
         'role "nobody" does not exist',
       );

@@ -32,7 +32,7 @@ describe('without a Redis server', () => {
     expect(JSON.parse(json.out)).toEqual({ version: null, sql: '' });
   });
 
-  it('names both packages when neither is there', async () => {
+  it('the error names both driver packages when neither is installed', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'fencepost-no-driver-'));
     const { code, err } = await fenceIn('show --at redis://127.0.0.1:1', undefined, folder);
     await rm(folder, { recursive: true });
@@ -48,7 +48,7 @@ else
     let redis: RedisConnection;
     let guard: RedisFence;
     let at: string;
-    /** A project that has this driver only. */
+    /** A project directory in which only this driver is installed. */
     let folder: string;
     const fence = (line: string) => fenceIn(line, undefined, folder);
     const doctor = (address = at) => doctorIn(address, '', undefined, folder);
@@ -83,7 +83,7 @@ else
       expect(await redis.send('DBSIZE')).toBe(0);
     });
 
-    it('show lists fences by domain, with all bits, date, issuer and incarnation; other keys are none', async () => {
+    it('show lists fences by domain with exact token, date, issuer and incarnation, and skips other keys', async () => {
       expect(await fence(`show --at ${at}`)).toMatchObject({ code: 0, err: 'fence show: there is no fence yet' });
       await open(TOKEN);
       await open(2n ** 63n - 1n, 'gpu#0');
@@ -113,7 +113,7 @@ else
       expect(fences.map(({ domain }) => domain)).toEqual(expected);
     });
 
-    it('reset: the note is kept, issuer and history stay unless said, and the holder of that token writes again', async () => {
+    it('reset records the note, keeps issuer and incarnation by default, and lets the holder write again', async () => {
       await open(2n ** 62n + 1n);
       expect((await guard.open(lease(TOKEN))).status).toBe('stale');
       const done = await fence(`reset orders/eu ${TOKEN} --note poisoned --at ${at}`);
@@ -137,7 +137,7 @@ else
       expect(JSON.parse((await fence(`show --json --at ${at}`)).out)).toMatchObject({ fences: [{}] });
     });
 
-    it('a domain without a fence: exit code 1, and reset makes none', async () => {
+    it('show and reset exit with 1 for a domain without a fence, and reset creates none', async () => {
       for (const line of ['show orders/mars', 'reset orders/mars 5 --note x']) {
         const { code, err } = await fence(`${line} --at ${at}`);
         expect(code).toBe(1);
@@ -146,7 +146,7 @@ else
       expect(await redis.send('DBSIZE')).toBe(0);
     });
 
-    it('takes the database that the address names, and no other', async () => {
+    it('uses only the database that the address names', async () => {
       await open(TOKEN);
       expect(JSON.parse((await fence(`show --json --at ${at}/0`)).out)).toMatchObject({ fences: [{}] });
       expect(JSON.parse((await fence(`show --json --at ${at}/3`)).out)).toMatchObject({ fences: [] });
@@ -155,7 +155,7 @@ else
       expect(err).toContain(`REFUSED: fence: ${at}/99 rejected the request: ERR DB index is out of range`);
     });
 
-    it('doctor: nothing at a server that keeps everything; above the revision of the cluster', async () => {
+    it("doctor accepts a durable server, and reports a fence above the cluster's revision", async () => {
       await open(BigInt(HEADER.revision));
       const compared = () => doctorIn(at, '--endpoints a:1', () => ({ type: 'list', domains: [], next: '' }), folder);
       const good = await compared();
@@ -173,7 +173,7 @@ else
       ['appendonly', 'no', 'yes', 'not-durable'],
       ['appendfsync', 'everysec', 'always', 'not-durable'],
       ['no-appendfsync-on-rewrite', 'yes', 'no', 'not-durable'],
-    ])('doctor: %s %s, and not with %s', async (setting, bad, good, code) => {
+    ])('doctor reports %s %s, but not %s', async (setting, bad, good, code) => {
       await redis.send('CONFIG', 'SET', setting, bad);
       const found = await doctor();
       await redis.send('CONFIG', 'SET', setting, good);
@@ -182,7 +182,7 @@ else
       expect(await doctor()).toMatchObject({ code: 0, faults: [] });
     });
 
-    it('doctor: a replica, at both ends, and not when it has been let go', async () => {
+    it('doctor reports a replica at both ends until it is detached', async () => {
       await using replica = await RedisServer.start(['--replicaof', `127.0.0.1 ${server.port}`]);
       await using lower = await driver.connect(replica.port);
       const below = `redis://127.0.0.1:${replica.port}`;
@@ -207,9 +207,9 @@ else
     it.each([
       ['a time to live', (key: string) => [['EXPIRE', key, '1000']]],
       ['no issuer', (key: string) => [['HDEL', key, 'issuer']]],
-      ['a token that is none', (key: string) => [['HSET', key, 'token', '1e15']]],
+      ['a malformed token', (key: string) => [['HSET', key, 'token', '1e15']]],
       ['another type', (key: string) => [['SET', key, 'x']]],
-    ])('doctor: a fence with %s; it is neither shown nor set', async (_, damage) => {
+    ])('doctor reports a fence with %s as damaged; show and reset reject it', async (_, damage) => {
       await open(TOKEN);
       for (const [command = '', ...args] of damage(fenceKey('orders/eu'))) await redis.send(command, ...args);
       expect(await doctor()).toMatchObject({ code: 1, faults: ['damaged orders/eu'], report: { fences: null } });
@@ -223,7 +223,7 @@ else
       expect(await doctor()).toMatchObject({ code: 0, faults: [], report: { fences: 1 } });
     });
 
-    it('doctor: settings that are hidden, for this user, are not taken for good ones', async () => {
+    it('doctor reports settings that the user may not read', async () => {
       await open(2n ** 62n);
       await redis.send('ACL', 'SETUSER', 'ops', 'on', '>secret', '~*', '+@all', '-config');
       const found = await doctor(at.replace('//', '//ops:secret@'));
@@ -234,7 +234,7 @@ else
       await redis.send('ACL', 'DELUSER', 'ops');
     });
 
-    it('doctor: a node of a Redis Cluster, which says where other fences are', async () => {
+    it('doctor reports a Redis Cluster node, and show reports its CLUSTERDOWN error', async () => {
       await using node = await RedisServer.start(['--cluster-enabled', 'yes']);
       await using connection = await driver.connect(node.port);
       await connection.send('CLUSTER', 'ADDSLOTSRANGE', '0', '100');
@@ -243,7 +243,7 @@ else
       expect((await fence(`show orders/eu --at ${address}`)).err).toMatch(/rejected the request: CLUSTERDOWN/);
     });
 
-    it('says what is wrong with name and address, without the password', async () => {
+    it('reports wrong credentials or an unreachable address without the password', async () => {
       for (const [address, said] of [
         [
           at.replace('//', '//nobody:secret@'),
@@ -261,7 +261,7 @@ else
       }
     });
 
-    it('waits no longer than --timeout-ms, and says that a reset may have been done', async () => {
+    it('reset waits at most --timeout-ms and then reports an unknown outcome', async () => {
       await open(TOKEN);
       await redis.send('CLIENT', 'PAUSE', '60000', 'WRITE');
       const { code, out } = await fence(`reset orders/eu 5 --note x --timeout-ms 300 --json --at ${at}`);

@@ -42,7 +42,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     return guard;
   }
 
-  it('migrate makes the table that the guard takes, prints it, and does nothing the second time', async () => {
+  it("migrate creates the guard's table, can print its SQL, and changes nothing the second time", async () => {
     const { db } = { db: open() };
     db.exec('create table stock (qty)');
     expect(JSON.parse((await fence(`migrate --json --at ${at}`)).out)).toEqual({
@@ -61,7 +61,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     raised(TOKEN);
   });
 
-  it('show and reset, with all bits; the note is kept, and the holder of that token writes again', async () => {
+  it('show and reset keep tokens exact; reset records the note and lets the holder write again', async () => {
     const guard = raised(2n ** 62n + 1n);
     expect(JSON.parse((await fence(`show orders/eu --json --at ${at}`)).out)).toMatchObject({
       fences: [
@@ -86,7 +86,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     expect(notes.get()).toEqual({ notes: `poisoned 4611686018427387905,restored ${TOKEN}` });
   });
 
-  it('a domain without a fence: exit code 1, and reset makes none', async () => {
+  it('show and reset exit with 1 for a domain without a fence, and reset creates none', async () => {
     const guard = raised(TOKEN);
     for (const line of ['show orders/mars', 'reset orders/mars 5 --note x']) {
       const { code, err } = await fence(`${line} --at ${at}`);
@@ -96,7 +96,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     expect(guard.fence('orders/mars')).toBeUndefined();
   });
 
-  it('reset gives up when another has the write lock for longer than --timeout-ms', async () => {
+  it('reset fails when another connection holds the write lock for longer than --timeout-ms', async () => {
     const guard = raised(TOKEN);
     const other = open();
     other.exec('begin immediate');
@@ -107,7 +107,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     expect(guard.fence('orders/eu')?.token).toBe(TOKEN);
   });
 
-  it('makes no file, and takes none that is not of SQLite', async () => {
+  it('creates no file, and rejects a file that is not a SQLite database', async () => {
     const missing = await fence(`migrate --at ${at}`);
     expect(missing.code).toBe(3);
     expect(missing.err).toContain(`NO_CONNECTION: fence: ${file} cannot be opened: there is no such file; `);
@@ -119,7 +119,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     );
   });
 
-  it('says how to migrate where there is no table', async () => {
+  it('says how to migrate a file without the fence table', async () => {
     open().exec('create table stock (qty)');
     for (const line of ['show', 'show orders/eu', 'reset orders/eu 5 --note x']) {
       const { code, err } = await fence(`${line} --at ${at}`);
@@ -133,7 +133,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     });
   });
 
-  it('leaves a table of that name that is not the guard’s alone', async () => {
+  it('rejects an unrelated table with the name of the fence table', async () => {
     open().exec('create table fencepost_fence (domain text primary key, token real, issuer text, incarnation text)');
     for (const line of ['show', 'migrate', 'reset orders/eu 5 --note x'])
       expect((await fence(`${line} --at ${at}`)).err).toContain('is not the fence table: rename it');
@@ -144,7 +144,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     });
   });
 
-  it('doctor: nothing in a good file but what SQLite has not', async () => {
+  it('doctor only notes the unlimited write lock for a healthy file', async () => {
     raised(TOKEN);
     expect(await doctor(at)).toMatchObject({
       code: 0,
@@ -154,7 +154,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     });
   });
 
-  it('doctor: a trigger on the fences', async () => {
+  it('doctor reports a trigger on the fence table', async () => {
     raised(TOKEN);
     const db = open();
     db.exec('create trigger t after update on fencepost_fence begin delete from fencepost_fence; end');
@@ -163,7 +163,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     expect(await doctor(at)).toMatchObject({ code: 0 });
   });
 
-  it('doctor: a damaged page', async () => {
+  it('doctor reports a damaged page', async () => {
     raised(TOKEN);
     const db = open();
     const { root } = db.prepare("select rootpage as root from sqlite_schema where name = 'fencepost_fence'").get() as {

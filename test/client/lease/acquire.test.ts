@@ -20,7 +20,7 @@ import {
 const TTL = 15_000;
 
 describe('acquire', () => {
-  test('reads a header first, so that the first request id comes with a revision seen', async () => {
+  test('reads a header first, so that the first request id has a seen revision', async () => {
     const { time, net, client } = setUp();
     const lease = await within(time, 100, client.acquire('orders/eu', { ttlMs: TTL, metadata: { b: '2', a: '1' } }));
     expect(net.arrived.map((arrived) => arrived.call.type)).toEqual(['get', 'acquire']);
@@ -44,7 +44,7 @@ describe('acquire', () => {
     expect(net.of('acquire').map(({ call }) => call.requestId)).toEqual([requestId(1), requestId(2)]);
   });
 
-  test('a hundred first acquires of a fresh client share one read of the header', async () => {
+  test('shares one header read among the first hundred acquires of a new client', async () => {
     const { time, net, client } = setUp();
     const names = Array.from({ length: 100 }, (_, at) => `d${at}`);
     const all = Promise.all(names.map((name) => client.acquire(name)));
@@ -54,7 +54,7 @@ describe('acquire', () => {
     expect(net.of('acquire').every(({ call }) => call.seenRevision >= BASE + 7)).toBe(true);
   });
 
-  test('a shared read of the header: given up by one it goes on for the other, who has his own time for it', async () => {
+  test('continues a shared header read under its own timeout when another acquire aborts', async () => {
     const { time, net, client } = setUp({ callTimeoutMs: 2_000 });
     net.respond = () => SILENT;
     const abort = new AbortController();
@@ -65,13 +65,13 @@ describe('acquire', () => {
     await settle();
     abort.abort();
     await gone;
-    // The first read is over at 2 000 ms; the second acquire has until 3 500.
+    // The first read times out at 2 000 ms. The second acquire has until 3 500 ms.
     await time.run(1_000);
     net.respond = grantEverything();
     expect((await within(time, 900, second)).isHeld()).toBe(true);
   });
 
-  test('held by another: NOT_GRANTED, or undefined, and nothing to withdraw', async () => {
+  test('throws NOT_GRANTED for a held domain (tryAcquire returns undefined) and withdraws nothing', async () => {
     const { time, net, client } = setUp();
     const answer = net.respond;
     net.respond = (arrived) =>
@@ -84,7 +84,7 @@ describe('acquire', () => {
     expect(net.of('withdraw')).toEqual([]);
   });
 
-  test('another number of slots: also tryAcquire throws, because no repetition can help', async () => {
+  test('throws for a different number of slots even in tryAcquire, because no retry can help', async () => {
     const { time, net, client } = setUp();
     const answer = net.respond;
     net.respond = (arrived) =>
@@ -98,7 +98,7 @@ describe('acquire', () => {
     });
   });
 
-  test('an acquire takes at most waitMs and one call, whether nodes are silent at its first call or at its second', async () => {
+  test('takes at most waitMs plus one call timeout, whether its first or second call gets no response', async () => {
     for (const silentAt of ['get', 'acquire'] as const) {
       const { time, net, client } = setUp({ callTimeoutMs: 5_000 });
       const answer = net.respond;
@@ -121,7 +121,7 @@ describe('acquire', () => {
     }
   });
 
-  test('every fault of the options at once', async () => {
+  test('reports every invalid option at once', async () => {
     const { client } = setUp();
     const wrong = { ttlMs: 0, waitMs: -1, coolDownMs: 600_001, slots: 0, metadata: { k: '\ud800' } };
     const bad = client.acquire('a//b', wrong);
@@ -142,7 +142,7 @@ describe('acquire', () => {
   });
 });
 
-/** A grant that is answered after a third of its TTL: it is being renewed before it is handed out. */
+/** Sets up a grant that arrives after a third of its TTL, so the client renews it before returning it. */
 async function lateGrant() {
   const { time, net, client } = setUp();
   await within(time, 100, client.acquire('other'));
@@ -157,7 +157,7 @@ async function lateGrant() {
 }
 
 describe('the deadline counts from the send of the call that got the response', () => {
-  test('A: an answer that was lost gives nothing; the repetition has the same id and its own send time', async () => {
+  test('a retry after a lost response has the same id and its own send time', async () => {
     const { time, net, client } = setUp();
     const answer = net.respond;
     await within(time, 100, client.acquire('other'));
@@ -168,14 +168,14 @@ describe('the deadline counts from the send of the call that got the response', 
     const [, first, second] = net.of('acquire');
     expect(second?.call.requestId).toBe(first?.call.requestId);
     net.respond = () => undefined;
-    // Held until the second send + 14 550 ms; the first send was a second before.
+    // The lease lasts until 14 550 ms after the second send, which was a second after the first.
     time.stall(startMs + 1_000 + 14_549 - time.reading.monotonicMs);
     expect(lease.state).not.toBe('lost');
     time.stall(1);
     expect(lease.state).toBe('lost');
   });
 
-  test('a grant whose answered call took longer than TTL/3 is renewed before it is handed out', async () => {
+  test('a grant whose call took longer than TTL/3 is renewed before it is returned', async () => {
     const { time, net, client } = setUp();
     await within(time, 100, client.acquire('other'));
     net.respond = () => undefined;
@@ -194,16 +194,16 @@ describe('the deadline counts from the send of the call that got the response', 
     expect(lease.state).toBe('lost');
   });
 
-  test('an answer to that renewal which the process reads after the deadline of the grant does not count', async () => {
+  test('the renewal of a late grant does not count if its response is read after the deadline', async () => {
     const { time, net, acquiring } = await lateGrant();
-    // Stopped until the grant's time is over; the answer is read before the timer that would have ended the call.
+    // The process is paused past the deadline. It then reads the response before the call's timer fires.
     time.stall(2_000);
     net.last('renew').reply(successReply({ type: 'renew', results: [{ type: 'live', ttlMs: 3_000 }] }));
     await expect(within(time, 100, acquiring)).rejects.toMatchObject({ code: 'TIMED_OUT' });
     expect(net.of('withdraw')).toHaveLength(1);
   });
 
-  test('a late grant that is over by then is withdrawn and never handed out; the next attempt has a new id', async () => {
+  test('a late grant that has expired is withdrawn, not returned; the next attempt has a new id', async () => {
     const { time, net, acquiring } = await lateGrant();
     net.last('renew').reply(
       successReply({
@@ -224,7 +224,7 @@ describe('the deadline counts from the send of the call that got the response', 
     expect(net.of('release')).toEqual([]);
   });
 
-  test('a grant that was over before each hand-out: TIMED_OUT, not done, once the time is over', async () => {
+  test('the acquire fails with TIMED_OUT and not-done if every grant has already ended', async () => {
     const { time, net, client } = setUp({ callTimeoutMs: 1_000 });
     const answer = net.respond;
     net.respond = (arrived) => {
@@ -240,7 +240,7 @@ describe('the deadline counts from the send of the call that got the response', 
     });
   });
 
-  test('B: a repetition that is answered `ended` yields no handle; the next attempt has a new id', async () => {
+  test('an `ended` response yields no handle; the next attempt has a new id', async () => {
     const { time, net, client } = setUp();
     const answer = net.respond;
     let times = 0;
@@ -261,8 +261,8 @@ describe('the deadline counts from the send of the call that got the response', 
   });
 });
 
-describe('a request that is given up', () => {
-  test('by an answer that another holds the domain: withdrawn when an earlier copy may still be granted', async () => {
+describe('an abandoned request', () => {
+  test('is withdrawn after a `held` response if an earlier copy may still be granted', async () => {
     const { time, net, client } = setUp();
     const answer = net.respond;
     await within(time, 100, client.acquire('other'));
@@ -275,7 +275,7 @@ describe('a request that is given up', () => {
     expect(net.of('withdraw').map(({ call }) => call.requestId)).toEqual([requestId(2)]);
   });
 
-  test('by its deadline: withdrawn, and a grant that comes later yields no handle', async () => {
+  test('is withdrawn at its deadline, and a later grant yields no handle', async () => {
     const { time, net, client } = setUp({ callTimeoutMs: 2_500 });
     await within(time, 100, client.acquire('other'));
     const answer = net.respond;
@@ -289,7 +289,7 @@ describe('a request that is given up', () => {
     expect(net.of('renew').flatMap(({ call }) => call.leases.map((ref) => ref.domain))).not.toContain('d');
   });
 
-  test('by its signal: the same, at once', async () => {
+  test('is withdrawn at once when its signal aborts, and a later grant yields no handle', async () => {
     const { time, net, client } = setUp();
     await within(time, 100, client.acquire('other'));
     const answer = net.respond;
@@ -305,7 +305,7 @@ describe('a request that is given up', () => {
   });
 
   test.each(Array.from({ length: 12 }, (_, turns) => turns))(
-    'by close, %i turns of the loop after its grant arrived: given back exactly once, nothing is kept',
+    'is released or withdrawn exactly once when the client closes %i microtasks after the grant',
     async (turns) => {
       const { time, net, client } = setUp();
       await (await within(time, 100, client.acquire('other'))).release();
@@ -326,7 +326,7 @@ describe('a request that is given up', () => {
     },
   );
 
-  test('REQUEST_TOO_OLD: a new id, with the revision that the node gives', async () => {
+  test("is replaced after REQUEST_TOO_OLD by a new id with the node's revision", async () => {
     const { time, net, client } = setUp();
     const answer = net.respond;
     let times = 0;

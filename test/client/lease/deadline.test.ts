@@ -16,7 +16,7 @@ describe('the safe deadline', () => {
     expect(safeMs(1_000)).toBe(1_000 - 10 - 50);
   });
 
-  test('passes exactly then, and not before', () => {
+  test('passes at exactly that time', () => {
     const { time, timeline } = setUp();
     const sentAt = timeline.now();
     time.stall(14_549);
@@ -25,7 +25,7 @@ describe('the safe deadline', () => {
     expect(leftMs(sentAt, 15_000, timeline.now())).toBe(0);
   });
 
-  test('lies before the moment at which the server may end the lease, for every TTL and both clocks 1 % off', () => {
+  test('comes before the server may end the lease, for every TTL and with both clocks 1 % off', () => {
     fc.assert(
       fc.property(fc.integer({ min: 3_000, max: 86_400_000 }), (ttlMs) => {
         // The client's clock is 1 % slow, the server's 1 % fast, and the call arrived the moment it was sent.
@@ -35,8 +35,8 @@ describe('the safe deadline', () => {
   });
 });
 
-describe('elapsed time is the greatest of three clocks', () => {
-  test('all in step', () => {
+describe('elapsed time, the highest of three clocks,', () => {
+  test('equals each clock when all agree', () => {
     const { time, timeline } = setUp();
     const from = timeline.now();
     time.stall(4_000);
@@ -45,7 +45,7 @@ describe('elapsed time is the greatest of three clocks', () => {
     expect(disagreementMs(from, to)).toBe(0);
   });
 
-  test('suspend: the monotonic clock stops, the uptime and its own step count', () => {
+  test('counts the uptime plus its resolution when a suspend stops the monotonic clock', () => {
     const { time, timeline } = setUp();
     const from = timeline.now();
     time.pause({ monotonicMs: 1_000, uptimeMs: 61_000, wallMs: 1_000 });
@@ -54,7 +54,7 @@ describe('elapsed time is the greatest of three clocks', () => {
     expect(disagreementMs(from, to)).toBe(60_000 + time.stepMs);
   });
 
-  test('an uptime in whole seconds adds a whole second after a suspend, and nothing while it agrees', () => {
+  test('adds a second after a suspend if the uptime has whole seconds, and nothing while it agrees', () => {
     const { time, timeline } = setUp();
     time.stepMs = 1_000;
     const from = timeline.now();
@@ -64,14 +64,14 @@ describe('elapsed time is the greatest of three clocks', () => {
     expect(elapsedMs(from, timeline.now())).toBe(10_000);
   });
 
-  test('a forward step of the wall clock counts', () => {
+  test('counts a forward step of the wall clock', () => {
     const { time, timeline } = setUp();
     const from = timeline.now();
     time.pause({ monotonicMs: 500, uptimeMs: 500, wallMs: 30_500 });
     expect(elapsedMs(from, timeline.now())).toBe(30_500);
   });
 
-  test('a backward step of the wall clock takes nothing away', () => {
+  test('is not reduced by a backward step of the wall clock', () => {
     const { time, timeline } = setUp();
     const from = timeline.now();
     time.pause({ monotonicMs: 500, uptimeMs: 500, wallMs: -100_000 });
@@ -80,17 +80,17 @@ describe('elapsed time is the greatest of three clocks', () => {
     expect(disagreementMs(from, to)).toBe(100_500);
   });
 
-  test('a backward step of 100 s, then a pause of 60 s that only the corrected wall clock shows', () => {
+  test('counts a 60 s pause that only the wall clock shows, after a backward step of 100 s', () => {
     const { time, timeline } = setUp();
     const from = timeline.now();
     time.pause({ monotonicMs: 10, uptimeMs: 10, wallMs: -100_000 });
     timeline.now();
-    // All clocks of the guest stood still; on resume the wall clock is put right: +100 s, and the 60 s of the pause.
+    // All clocks of the guest stopped. On resume, the wall clock is corrected by 100 s plus the 60 s of the pause.
     time.pause({ wallMs: 160_010 });
     expect(elapsedMs(from, timeline.now())).toBeGreaterThanOrEqual(60_000);
   });
 
-  test('readings of unlike coarseness are no steps', () => {
+  test('does not mistake different clock resolutions for steps', () => {
     const { time, timeline } = setUp();
     const from = timeline.now();
     for (let i = 0; i < 1_000; i++) {
@@ -100,7 +100,7 @@ describe('elapsed time is the greatest of three clocks', () => {
     expect(elapsedMs(from, timeline.now())).toBeLessThan(501);
   });
 
-  test('never goes back, and is never less than what any clock shows from its last backward step on', () => {
+  test('never decreases, and is at least what the monotonic or wall clock shows since its last backward step', () => {
     const step = fc.record({
       monotonicMs: fc.integer({ min: 0, max: 5_000 }),
       uptimeMs: fc.integer({ min: 0, max: 90_000 }),

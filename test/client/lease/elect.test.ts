@@ -1,4 +1,4 @@
-/** A candidate: campaigns, leads while its lease is held, campaigns anew after a loss. */
+/** Tests a candidate, which campaigns, leads while its lease is held, and campaigns again after a loss. */
 import { getEventListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import type { Revision } from '../../../src/base/revision.js';
@@ -20,7 +20,7 @@ import {
 
 const TTL = 3_000;
 
-/** One time of leadership, in the hands of the test. */
+/** One term of leadership, which the test controls. */
 interface Term {
   readonly lease: Lease;
   readonly stop: AbortSignal;
@@ -34,7 +34,7 @@ function candidate(options: ElectOptions = {}, callTimeoutMs = 2_000) {
   const elected = world.client.elect('scheduler', { ttlMs: TTL, ...options }, (lease, stop) => {
     return new Promise<string>((end, fail) => terms.push({ lease, stop, end, fail }));
   });
-  // Each test looks at it in the end; until then a rejection has a listener.
+  // Each test awaits the promise only at its end. This handler prevents an unhandled rejection until then.
   elected.catch(() => undefined);
   const term = (at: number): Term => {
     const found = terms[at];
@@ -44,7 +44,7 @@ function candidate(options: ElectOptions = {}, callTimeoutMs = 2_000) {
   return { ...world, terms, term, elected };
 }
 
-/** The cluster says that the lease is over. */
+/** Makes the cluster respond to renewals that the lease has ended. */
 function usurp({ net }: ReturnType<typeof clientWorld>): void {
   const ended = {
     lease: undefined,
@@ -60,7 +60,7 @@ function usurp({ net }: ReturnType<typeof clientWorld>): void {
 }
 
 describe('elect', () => {
-  test('waits a day in the queue, leads, and gives what lead returns; then the lease is released', async () => {
+  test('queues for up to a day, leads, returns the result of lead, and releases the lease', async () => {
     const { time, net, term, elected } = candidate({ metadata: { zone: 'eu' } });
     await time.run(100);
     expect(net.last('acquire').call).toMatchObject({ waitMs: 86_400_000, ttlMs: TTL, metadata: [['zone', 'eu']] });
@@ -73,7 +73,7 @@ describe('elect', () => {
     expect(time.timers).toBe(0);
   });
 
-  test('after a loss campaigns anew, under a new token, but not before lead has returned', async () => {
+  test('campaigns again after a loss, under a new token, but only once lead has returned', async () => {
     const world = candidate();
     const { time, net, terms, term, elected } = world;
     await time.run(100);
@@ -106,7 +106,7 @@ describe('elect', () => {
     ['the reason of the signal', (reason: unknown) => reason],
     ['an AbortError', () => new DOMException('This operation was aborted', 'AbortError')],
     ['an error caused by the reason', (reason: unknown) => new Error('cut short', { cause: reason })],
-  ])('after a loss lead may throw %s', async (_, error) => {
+  ])('campaigns again after a loss when lead throws %s', async (_, error) => {
     const world = candidate();
     const { time, net, terms, term } = world;
     await time.run(100);
@@ -121,7 +121,7 @@ describe('elect', () => {
   test.each([
     ['held', false],
     ['lost', true],
-  ])('what else lead throws ends it, the lease being %s', async (_, lost) => {
+  ])('rejects with any other error of lead while the lease is %s', async (_, lost) => {
     const world = candidate();
     const { time, net, terms, term, elected } = world;
     await time.run(100);
@@ -136,7 +136,7 @@ describe('elect', () => {
 });
 
 describe('a candidate that gives up', () => {
-  test('while it waits: undefined, and the request is withdrawn', async () => {
+  test('returns undefined and withdraws its request if it was waiting', async () => {
     const quit = new AbortController();
     const { time, net, client, elected } = candidate({ signal: quit.signal });
     const { respond: answer } = net;
@@ -149,7 +149,7 @@ describe('a candidate that gives up', () => {
     expect(time.timers).toBe(0);
   });
 
-  test('while it leads: lead is told, and the lease is held until it has returned', async () => {
+  test('signals lead, and holds the lease until lead has returned', async () => {
     const quit = new AbortController();
     const { time, net, term, elected } = candidate({ signal: quit.signal });
     await time.run(100);
@@ -165,7 +165,7 @@ describe('a candidate that gives up', () => {
     expect(net.of('release')).toHaveLength(1);
   });
 
-  test('while it leads: undefined when lead throws what the signal made it throw', async () => {
+  test('returns undefined when lead throws the abort reason', async () => {
     const quit = new AbortController();
     const { time, term, elected } = candidate({ signal: quit.signal });
     await time.run(100);
@@ -174,13 +174,13 @@ describe('a candidate that gives up', () => {
     expect(await within(time, 100, elected)).toBeUndefined();
   });
 
-  test('before it began: nothing is asked', async () => {
+  test('sends nothing if its signal was aborted before the start', async () => {
     const { time, net, elected } = candidate({ signal: AbortSignal.abort() });
     expect(await within(time, 100, elected)).toBeUndefined();
     expect(net.arrived).toEqual([]);
   });
 
-  test('by the closing of its client: told, and rejects with CLOSED', async () => {
+  test('signals lead and rejects with CLOSED when its client closes', async () => {
     const { time, client, term, elected } = candidate();
     await time.run(100);
     const closing = client.close();
@@ -194,7 +194,7 @@ describe('a candidate that gives up', () => {
 });
 
 describe('a campaign', () => {
-  test('goes on while no node answers; onRetry is told', async () => {
+  test('continues while no node responds, and calls onRetry', async () => {
     const errors: string[] = [];
     const { time, net, terms, elected } = candidate({ onRetry: ({ code }) => errors.push(code) });
     net.respond = () => REFUSED;
@@ -208,7 +208,7 @@ describe('a campaign', () => {
     await within(time, 100, elected);
   });
 
-  test('keeps its request id over a failover, and tells onRetry of it', async () => {
+  test('keeps its request id across a failover, and reports the error to onRetry', async () => {
     const errors: string[] = [];
     const { time, net, terms } = candidate({ onRetry: ({ code }) => errors.push(code) });
     net.respond = ({ call }) => (call.type === 'acquire' ? errorReply('NO_LEADER') : grantEverything()({ call }));
@@ -220,7 +220,7 @@ describe('a campaign', () => {
     expect(terms).toHaveLength(1);
   });
 
-  test.each(['queue_full', 'recovering', 'cool_down', 'wait_over'] as const)('goes on after %s', async (reason) => {
+  test.each(['queue_full', 'recovering', 'cool_down', 'wait_over'] as const)('continues after %s', async (reason) => {
     const errors: unknown[] = [];
     const { time, net, terms } = candidate({ onRetry: (error) => errors.push(error) });
     net.respond = ({ call }) =>
@@ -237,15 +237,15 @@ describe('a campaign', () => {
   });
 
   test.each([
-    ['an option is wrong', { ttlMs: -1 }, undefined, 'INVALID_OPTIONS'],
-    ['the cluster refuses it for good', {}, errorReply('INVALID_REQUEST'), 'INVALID_REQUEST'],
+    ['an option is invalid', { ttlMs: -1 }, undefined, 'INVALID_OPTIONS'],
+    ['the error is not retryable', {}, errorReply('INVALID_REQUEST'), 'INVALID_REQUEST'],
   ] as const)('ends when %s', async (_, options, reply, code) => {
     const { time, net, elected } = candidate(options);
     net.respond = ({ call }) => (call.type === 'acquire' && reply !== undefined ? reply : grantEverything()({ call }));
     await expect(within(time, 1_000, elected)).rejects.toMatchObject({ code });
   });
 
-  test('ends with what onRetry throws; nothing is left behind', async () => {
+  test('ends with the error that onRetry throws, withdraws its request and leaves no timer', async () => {
     const { time, net, client, elected } = candidate({
       onRetry: () => {
         throw new Error('enough');

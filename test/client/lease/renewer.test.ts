@@ -55,7 +55,7 @@ function nth(sent: readonly Sent[], n: number): Sent {
 }
 
 describe('the renewal loop', () => {
-  test('renews at TTL/3 at the latest, and again TTL/3 after the send that was answered', async () => {
+  test('renews by TTL/3, and again by TTL/3 after the last confirmed send', async () => {
     const { time, renewer, sent, keep } = setUp();
     const kept = keep();
     await time.run(TTL / 3);
@@ -67,7 +67,7 @@ describe('the renewal loop', () => {
     expect(renewer.check(kept).type).toBe('held');
   });
 
-  test('jitter makes it earlier, never later', async () => {
+  test('renews earlier with jitter, never later', async () => {
     const early = setUp();
     early.time.randomValue = 0.999;
     early.keep();
@@ -78,7 +78,7 @@ describe('the renewal loop', () => {
     expect(nth(early.sent, 0).atMs).toBeLessThan(nth(late.sent, 0).atMs);
   });
 
-  test('leases that are due together go into one call, at most 1 000 in each', async () => {
+  test('batches leases that are due together, at most 1 000 in a call', async () => {
     const { time, sent, keep } = setUp();
     for (let n = 1; n <= 2_500; n++) keep(n);
     await time.run(TTL / 3);
@@ -86,14 +86,14 @@ describe('the renewal loop', () => {
     expect(new Set(sent.flatMap((call) => call.leases.map((ref) => ref.domain))).size).toBe(2_500);
   });
 
-  test('the call has a deadline of its own, a sixth of the shortest TTL in it', async () => {
+  test('gives a call a timeout of a sixth of the TTL', async () => {
     const { time, sent, keep } = setUp();
     keep(1, 6_000);
     await time.run(2_000);
     expect(nth(sent, 0).timeoutMs).toBe(1_000);
   });
 
-  test('a failed attempt is repeated at once, further ones with pauses that grow', async () => {
+  test('retries at once after the first failure, and then with growing delays', async () => {
     const { time, sent, keep } = setUp();
     time.randomValue = 0.5;
     keep();
@@ -112,7 +112,7 @@ describe('the renewal loop', () => {
     expect(gaps[4]).toBeLessThan(1_000);
   });
 
-  test('without any answer the lease is lost at its deadline, with one loss told and no timer left', async () => {
+  test('loses the lease at its deadline without a response, reports that once and leaves no timer', async () => {
     const { time, renewer, losses, keep } = setUp();
     const kept = keep();
     await time.run(14_549);
@@ -125,7 +125,7 @@ describe('the renewal loop', () => {
     expect(time.timers).toBe(0);
   });
 
-  test('an answer that is late for the deadline does not bring the lease back', async () => {
+  test('does not revive a lease with a response that comes after the deadline', async () => {
     const { time, renewer, sent, losses, keep } = setUp();
     const kept = keep();
     await time.run(TTL / 3);
@@ -135,7 +135,7 @@ describe('the renewal loop', () => {
     expect(losses).toHaveLength(1);
   });
 
-  test('one ended lease does not touch the others of its call', async () => {
+  test('keeps the other leases of a call when one has ended', async () => {
     const { time, timeline, renewer, sent, losses, keep } = setUp();
     const [a, b] = [keep(1), keep(2)];
     await time.run(TTL / 3);
@@ -149,7 +149,7 @@ describe('the renewal loop', () => {
     expect(losses).toEqual([{ type: 'ended', ended: end.ended }]);
   });
 
-  test('a released lease is not renewed, and what was under way for it changes nothing', async () => {
+  test('does not renew a released lease, and ignores its renewal in flight', async () => {
     const { time, renewer, sent, losses, keep } = setUp();
     const kept = keep();
     await time.run(TTL / 3);
@@ -165,11 +165,11 @@ describe('the renewal loop', () => {
 });
 
 describe('jeopardy', () => {
-  test('a loop that stood still for more than TTL/3 renews first, and holds again when that is answered', async () => {
+  test('begins after a stall of more than TTL/3, and ends when a renewal is confirmed', async () => {
     const { time, renewer, sent, keep } = setUp();
     const kept = keep();
     time.stall(7_000);
-    // Before any timer has run: whoever asks sees it.
+    // A check sees the state before any timer has fired.
     expect(renewer.check(kept).type).toBe('jeopardy');
     await time.run(0);
     expect(sent).toHaveLength(1);
@@ -177,7 +177,7 @@ describe('jeopardy', () => {
     expect(renewer.check(kept).type).toBe('held');
   });
 
-  test('a renewal that was under way before the stall does not end it; a second one is sent', async () => {
+  test('does not end with a renewal sent before the stall, so a second one is sent', async () => {
     const { time, renewer, sent, keep } = setUp();
     const kept = keep();
     await time.run(TTL / 3);
@@ -191,7 +191,7 @@ describe('jeopardy', () => {
     expect(renewer.check(kept).type).toBe('held');
   });
 
-  test('a suspend that the uptime shows', async () => {
+  test('begins after a suspend that the uptime shows', async () => {
     const { time, renewer, sent, keep } = setUp();
     const kept = keep();
     time.pause({ uptimeMs: 6_000, wallMs: 6_000 });
@@ -200,7 +200,7 @@ describe('jeopardy', () => {
     expect(sent).toHaveLength(1);
   });
 
-  test('a suspend past the deadline is a loss that whoever asks sees first', () => {
+  test('is skipped after a suspend past the deadline: the first check reports the loss', () => {
     const { time, renewer, losses, keep } = setUp();
     const kept = keep();
     time.pause({ uptimeMs: 20_000, wallMs: 20_000 });

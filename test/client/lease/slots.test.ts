@@ -1,4 +1,4 @@
-/** Names with several slots. */
+/** Tests semaphores, which are names with several slots. */
 import { expect, test } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
 import { NotGrantedError } from '../../../src/client/errors.js';
@@ -15,7 +15,7 @@ function slotWorld() {
   return world;
 }
 
-test('acquires any one of n slots, in each of the three ways', async () => {
+test('a semaphore grants a slot through acquire, tryAcquire and withLease', async () => {
   const { time, net, client } = slotWorld();
   const gpus = client.slots('gpu', 4);
   expect(gpus).toMatchObject({ name: 'gpu', count: 4 });
@@ -36,7 +36,7 @@ test('acquires any one of n slots, in each of the three ways', async () => {
   expect(net.of('acquire').every(({ call }) => call.slots === 4)).toBe(true);
 });
 
-test('all slots held', async () => {
+test('a full semaphore makes tryAcquire return undefined and acquire throw', async () => {
   const { time, net, client } = slotWorld();
   net.respond = ({ call }) =>
     call.type === 'acquire' ? successReply(held(call.requestId)) : grantEverything()({ call });
@@ -45,7 +45,7 @@ test('all slots held', async () => {
   await expect(within(time, 100, gpus.acquire())).rejects.toBeInstanceOf(NotGrantedError);
 });
 
-test('one slot is an ordinary domain; numbers and names are checked at once', async () => {
+test('a single slot is an ordinary domain, and slots() validates the name and count at once', async () => {
   const { time, client } = slotWorld();
   expect((await within(time, 100, client.slots('gpu', 1).acquire())).domain).toBe('gpu');
   expect(() => client.slots('a#b', 0)).toThrow(/domain "a#b".*slots must be an integer from 1 to 1000, not 0/);

@@ -22,8 +22,8 @@ const setUp = () => {
   return { time, timeline, state };
 };
 
-describe('held', () => {
-  test('stays held, the very same state, until the deadline', () => {
+describe('a held lease', () => {
+  test('keeps the same state object until the deadline', () => {
     const { time, timeline, state } = setUp();
     time.stall(14_500);
     expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 })).toBe(state);
@@ -44,7 +44,7 @@ describe('held', () => {
     expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 }).type).toBe('lost');
   });
 
-  test('a renewal counts from its send, not from its answer', () => {
+  test('counts a renewal from its send, not from its response', () => {
     const { time, timeline, state } = setUp();
     time.stall(5_000);
     const sentAt = timeline.now();
@@ -56,7 +56,7 @@ describe('held', () => {
     expect(nextState(renewed, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 }).type).toBe('lost');
   });
 
-  test('an answer that comes after the deadline does not count', () => {
+  test('is lost if the response comes after the deadline', () => {
     const { time, timeline, state } = setUp();
     time.stall(14_000);
     const sentAt = timeline.now();
@@ -64,7 +64,7 @@ describe('held', () => {
     expect(nextState(state, TTL, { type: 'renewed', sentAt, now: timeline.now() }).type).toBe('lost');
   });
 
-  test('an earlier send that is answered later takes nothing away', () => {
+  test('keeps the later deadline when responses arrive out of order', () => {
     const { time, timeline, state } = setUp();
     time.stall(1_000);
     const first = timeline.now();
@@ -77,7 +77,7 @@ describe('held', () => {
     });
   });
 
-  test('an end that the server reports is the end', () => {
+  test('is lost when the server reports its end', () => {
     const { state } = setUp();
     expect(nextState(state, TTL, { type: 'ended', ended })).toEqual({ type: 'lost', cause: { type: 'ended', ended } });
   });
@@ -88,19 +88,19 @@ describe('jeopardy', () => {
     ['a forward step of the wall clock', { monotonicMs: 10, uptimeMs: 10, wallMs: 5_100 }],
     ['a backward step of the wall clock', { monotonicMs: 10, uptimeMs: 10, wallMs: -5_100 }],
     ['a suspend', { monotonicMs: 10, uptimeMs: 5_100, wallMs: 10 }],
-  ])('%s of more than TTL/3, short of the deadline', (_name, by) => {
+  ])('begins after %s of more than TTL/3, before the deadline', (_name, by) => {
     const { time, timeline, state } = setUp();
     time.pause(by);
     expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 0 }).type).toBe('jeopardy');
   });
 
-  test('not below TTL/3', () => {
+  test('does not begin below TTL/3', () => {
     const { time, timeline, state } = setUp();
     time.pause({ monotonicMs: 10, uptimeMs: 10, wallMs: 4_900 });
     expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 4_900 }).type).toBe('held');
   });
 
-  test('a stall before the confirming call was sent is none of this lease', () => {
+  test('does not begin for a stall before the confirming call was sent', () => {
     const { time, timeline } = setUp();
     time.stall(60_000);
     const state: HandleState = { type: 'held', sentAt: timeline.now() };
@@ -108,7 +108,7 @@ describe('jeopardy', () => {
     expect(nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 60_000 })).toBe(state);
   });
 
-  test('a stall of more than TTL/3; ends with a renewal sent after it, not with one sent before', () => {
+  test('begins after a stall of more than TTL/3, and only a renewal sent after the stall ends it', () => {
     const { time, timeline, state } = setUp();
     const before = timeline.now();
     time.stall(6_000);
@@ -121,7 +121,7 @@ describe('jeopardy', () => {
     expect(nextState(still, TTL, { type: 'renewed', sentAt, now: timeline.now() })).toEqual({ type: 'held', sentAt });
   });
 
-  test('ends at the deadline like every lease', () => {
+  test('ends in a loss at the deadline', () => {
     const { time, timeline, state } = setUp();
     time.stall(6_000);
     const jeopardy = nextState(state, TTL, { type: 'checked', now: timeline.now(), lateMs: 5_500 });

@@ -1,4 +1,4 @@
-/** An acquire that waits: one place in the queue under one request id, however often it calls. */
+/** Tests an acquire that waits. It keeps one queue position under one request id, however often it calls. */
 import { describe, expect, test } from 'vitest';
 import type { Answer, EndReason, LeaseView, NotGranted, NotGrantedReason } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
@@ -41,7 +41,7 @@ function ended(id: RequestId, reason: EndReason): Answer {
   return { type: 'acquire', requestId: id, outcome: { type: 'ended', ended: view } };
 }
 
-/** Each acquire that arrives is answered by the next of `replies`, held for `heldMs`; after them generously. */
+/** Responds to each acquire with the next of `replies` after `heldMs`. Later acquires are granted. */
 function script(
   { net, time }: ReturnType<typeof setUp>,
   heldMs: number,
@@ -63,7 +63,7 @@ function script(
 const ids = (net: FakeNet): RequestId[] => net.of('acquire').map(({ call }) => call.requestId);
 
 describe('an acquire that waits', () => {
-  test('calls again with the same words after each `queued`, at once, until it is granted', async () => {
+  test('repeats the same call at once after each `queued`, until it is granted', async () => {
     const world = setUp();
     const { time, net, client } = world;
     script(world, 650, ...Array.from({ length: 9 }, () => (id: RequestId) => successReply(queued(id))));
@@ -73,7 +73,7 @@ describe('an acquire that waits', () => {
     expect(calls).toHaveLength(10);
     expect(new Set(calls.map((call) => JSON.stringify(call))).size).toBe(1);
     expect(calls[0]).toMatchObject({ requestId: requestId(1), waitMs: 60_000, coolDownMs: 700, slots: 1 });
-    // Nothing but the holding takes time.
+    // Only the long polls take time.
     expect(net.of('withdraw')).toEqual([]);
     expect(time.reading.monotonicMs).toBeLessThan(1_000 + 9 * 650 + 100);
   });
@@ -93,8 +93,8 @@ describe('an acquire that waits', () => {
   test.each([
     ['a failover', () => errorReply('LEADER_CHANGED', { outcome: 'unknown' })],
     ['no leader', () => errorReply('NO_LEADER', { outcome: 'not-done' })],
-    ['silence', () => SILENT],
-  ] as const)('keeps its request id over %s, for as long as the wait lasts', async (_, failed) => {
+    ['missing responses', () => SILENT],
+  ] as const)('keeps its request id across %s until the wait ends', async (_, failed) => {
     const world = setUp({ callTimeoutMs: 1_000 });
     const { time, net, client } = world;
     const failing = Array.from({ length: 30 }, () => () => failed());
@@ -112,7 +112,7 @@ describe('an acquire that waits', () => {
     expect(net.of('withdraw')).toEqual([]);
   });
 
-  test('is over when nobody answers any more for the rest of the wait; the request is withdrawn', async () => {
+  test('fails and withdraws its request when no node responds for the rest of the wait', async () => {
     const world = setUp({ callTimeoutMs: 1_000 });
     const { time, net, client } = world;
     const { respond: answer } = net;
@@ -129,7 +129,7 @@ describe('an acquire that waits', () => {
     expect(net.of('withdraw').map(({ call }) => [call.domain, call.requestId])).toEqual([['d', requestId(1)]]);
   });
 
-  test('takes a new id, with what is left of the wait, when its place was lost', async () => {
+  test('uses a new id and the rest of the wait when its queue position is lost', async () => {
     const world = setUp();
     const { time, net, client } = world;
     script(
@@ -147,7 +147,7 @@ describe('an acquire that waits', () => {
     expect(third?.call.waitMs).toBeGreaterThan(28_700);
   });
 
-  test('ends when the cluster says that the wait is over', async () => {
+  test('ends when the cluster reports that the wait has timed out', async () => {
     const world = setUp();
     const { time, net, client } = world;
     const over = { ...notGranted('wait_over', IN_THE_WAY), queueLength: 3 };
@@ -169,7 +169,7 @@ describe('an acquire that waits', () => {
   });
 
   test.each(['held', 'cool_down'] as const)(
-    'that ends between two calls is over, not refused (%s at the last look)',
+    'reports wait_over if it times out between two calls and the last attempt returns %s',
     async (reason) => {
       const world = setUp();
       const { time, net, client } = world;
@@ -190,7 +190,7 @@ describe('an acquire that waits', () => {
     },
   );
 
-  test('ends by itself, and withdraws, when the cluster still says `queued` after its time', async () => {
+  test('times out and withdraws when the cluster still responds `queued` after waitMs', async () => {
     const world = setUp();
     const { time, net, client } = world;
     script(world, 800, ...Array.from({ length: 90 }, () => (id: RequestId) => successReply(queued(id, 4))));
@@ -203,7 +203,7 @@ describe('an acquire that waits', () => {
     await expect(within(time, 40_000, client.tryAcquire('d', { waitMs: 1_000 }))).resolves.toBeUndefined();
   });
 
-  test('is withdrawn when it is given up, and a grant that is on its way yields no handle', async () => {
+  test('is withdrawn when it is aborted, and a grant in flight yields no handle', async () => {
     const world = setUp();
     const { time, net, client } = world;
     script(
@@ -225,7 +225,7 @@ describe('an acquire that waits', () => {
     expect(time.timers).toBe(0);
   });
 
-  test('is withdrawn when it is given up between two calls', async () => {
+  test('stops calling when it is aborted between two calls', async () => {
     const world = setUp({ callTimeoutMs: 1_000 });
     const { time, net, client } = world;
     const { respond: answer } = net;
@@ -233,7 +233,7 @@ describe('an acquire that waits', () => {
     const abort = new AbortController();
     const acquiring = client.acquire('d', { signal: abort.signal, waitMs: 60_000 });
     acquiring.catch(() => undefined);
-    // In the pause behind a call that failed.
+    // The abort is meant to fall in the delay after a failed call.
     for (let ms = 0; ms < 3_000; ms += 50) await time.run(50);
     abort.abort();
     await expect(within(time, 1_200, acquiring)).rejects.toMatchObject({ code: 'ABORTED' });
@@ -245,7 +245,7 @@ describe('an acquire that waits', () => {
 });
 
 describe('one call of an acquire that waits', () => {
-  test('may be held for four seconds once a node has answered `queued`; one second before, and after a failure', async () => {
+  test('has a timeout of four seconds after `queued`, and of one second at first and after a failure', async () => {
     const world = setUp();
     const { time, net, client } = world;
     script(
@@ -260,7 +260,7 @@ describe('one call of an acquire that waits', () => {
     expect(net.of('acquire').map(({ timeoutMs }) => timeoutMs)).toEqual([1_000, 4_000, 4_000, 1_000, 4_000]);
   });
 
-  test('that stays without an answer is repeated at another node before the grace of five seconds is over', async () => {
+  test('is retried at another node within the grace period of five seconds if it gets no response', async () => {
     const world = setUp();
     const { time, net, client } = world;
     const sentAt: number[] = [];
@@ -287,7 +287,7 @@ describe('one call of an acquire that waits', () => {
 });
 
 describe('slots', () => {
-  test('the lease is of one of them, and is renewed and released as that', async () => {
+  test('the lease names its slot, and is renewed and released under that name', async () => {
     const world = setUp();
     const { time, net, client } = world;
     script(world, 10, (id) => successReply(granted('pool/a#3' as Domain, id, BASE + 70, 3_000)));
@@ -303,7 +303,7 @@ describe('slots', () => {
   test.each([
     ['pool/b#3', 8],
     ['pool/a#3', 1],
-  ])('a grant of %s is no answer to an acquire of %i slots of pool/a: given back', async (domain, slots) => {
+  ])('a grant of %s for %i slots of pool/a is unexpected and is withdrawn', async (domain, slots) => {
     const world = setUp();
     const { time, net, client } = world;
     script(world, 10, (id) => successReply(granted(domain as Domain, id, BASE + 70, 3_000)));
@@ -326,7 +326,7 @@ test.each<[NotGrantedReason, RegExp]>([
   ],
   ['slots_differ', /^d was not granted: the name is in use with a different number of slots.* Use another name\.$/],
   ['recovering', /^d was not granted: the cluster grants no leases until the freeze after its bootstrap ends\./],
-])('a refusal because of %s says what to do', async (reason, text) => {
+])('a rejection with %s says what to do', async (reason, text) => {
   const world = setUp();
   const { time, client } = world;
   script(world, 10, (id) => successReply(refusal(id, notGranted(reason, IN_THE_WAY))));

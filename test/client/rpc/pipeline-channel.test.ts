@@ -1,4 +1,4 @@
-/** What is peculiar to the pipelined channel: what shares a message, a stream that ends, a node without pipelines. */
+/** Tests what is specific to the pipelined channel: batching, streams that end, and nodes without pipelines. */
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import { failure } from '../../../src/base/errors.js';
@@ -22,7 +22,7 @@ import { granted, header, requestId, settle } from '../world.js';
 
 afterEach(endAll);
 
-/** Of a call that is answered: more than it takes on a busy machine, in milliseconds. */
+/** The timeout of a call that gets a response, in milliseconds. It is long enough for a busy machine. */
 const LIMIT_MS = 3_000;
 
 const open = (address: string): Channel => openWith(address, openPipelineChannel);
@@ -32,7 +32,7 @@ function acquireOf(domain: string): Call {
 }
 
 describe('messages', () => {
-  test('calls of one turn share one, of 1 000 at most, and answers find their calls', async () => {
+  test('carry up to 1 000 calls of one event loop turn, and each response reaches its call', async () => {
     const server = await serve((request) => {
       const domain = (request.message as { readonly domain: string }).domain as Domain;
       return { header: header(), version: '', answer: granted(domain, requestId(1), 7 + domain.length, 15_000) };
@@ -51,7 +51,7 @@ describe('messages', () => {
     });
   });
 
-  test('big calls share as much as fits; what takes a stream of its own kind goes beside it', async () => {
+  test('carry only as many large calls as fit, and a get is sent outside the pipeline', async () => {
     const server = await serve(grantingHandler());
     const channel = open(server.address);
     const leases = Array.from({ length: 1_000 }, (_, n) => ({
@@ -64,7 +64,7 @@ describe('messages', () => {
     expect(server.messages).toEqual([1, 1, 1]);
   });
 
-  test('a call that was given up in its turn does not leave', async () => {
+  test('omit a call that was cancelled in the same turn', async () => {
     const server = await serve(grantingHandler());
     const channel = open(server.address);
     expect(channel.send(acquireOf('given-up'), 20_000, () => undefined)()).toBe(false);
@@ -72,7 +72,7 @@ describe('messages', () => {
     expect(server.calls.map(({ message }) => (message as { domain: string }).domain)).toEqual(['kept']);
   });
 
-  test('an answer that comes after its call was given up, or is for nobody, is passed over', async () => {
+  test('are ignored if they respond to a cancelled call', async () => {
     const server = await serve(() => undefined);
     const channel = open(server.address);
     let replied = 0;
@@ -103,14 +103,14 @@ describe('messages', () => {
     expect(replies[0]).toEqual({ type: 'noResponse', reached: true, why: 'no response within 300 ms' });
   });
 
-  test('an answer that arrived while the process stood still past the deadline counts', async () => {
+  test('count if they arrived while the process was paused past the deadline', async () => {
     const server = await serve(() => undefined);
     const channel = open(server.address);
     const reply = send(channel, acquireOf('d'), LIMIT_MS);
     await until('the call', () => server.calls.length === 1);
     await settle();
     server.answer(1, { type: 'failure', failure: failure('OVERLOADED', 'in time') });
-    // It has been written by then, and not been read.
+    // The response has now been written, but not yet read.
     await settle();
     blockEventLoop(LIMIT_MS);
     expect(await reply).toMatchObject({ failure: { message: 'in time' } });
@@ -124,13 +124,13 @@ describe('order for one name', () => {
   });
   const RELEASED = { type: 'failure', failure: failure('OVERLOADED', 'any response ends the release') } as const;
 
-  /** A server that leaves releases open, and a channel on which one release of `domain` has arrived there. */
+  /** Sets up a server that does not respond to releases, and a channel that has sent it one release of `domain`. */
   async function releasing(domain: string) {
     const server = await serve((request) => (request.type === 'release' ? undefined : grantingHandler()(request)));
     const channel = open(server.address);
     const giveUp = channel.send(releaseOf(domain), 60_000, () => undefined);
     await until('the release', () => server.calls.length === 1);
-    /** What has arrived, after a round trip that follows everything sent so far. */
+    /** Lists the calls that have arrived, after a round trip that follows everything sent so far. */
     const arrived = async (): Promise<string[]> => {
       await send(channel, acquireOf('other'), 20_000);
       return server.calls.flatMap(({ type, message }) => {
@@ -185,7 +185,7 @@ describe('order for one name', () => {
 });
 
 describe('a stream', () => {
-  test('that breaks leaves what was sent unknown, and the next call begins another', async () => {
+  test('that breaks leaves the outcome of sent calls unknown, and the next call opens another', async () => {
     const server = await serve(({ message }) =>
       (message as { readonly domain: string }).domain === 'lost'
         ? undefined
@@ -200,7 +200,7 @@ describe('a stream', () => {
     expect(server.streams).toHaveLength(2);
   });
 
-  test('that the node ends in good order does the same', async () => {
+  test('that the node ends cleanly also leaves the outcome of sent calls unknown', async () => {
     const server = await serve(() => undefined);
     const channel = open(server.address);
     const lost = send(channel, acquireOf('lost'), 20_000);
@@ -209,7 +209,7 @@ describe('a stream', () => {
     expect(await lost).toMatchObject({ type: 'noResponse', reached: true });
   });
 
-  test('with an answer that no node gives is ended, and all its calls with it', async () => {
+  test('with an undecodable response fails all its calls', async () => {
     const server = await serve(() => undefined);
     const channel = open(server.address);
     const replies = [send(channel, acquireOf('a'), 20_000), send(channel, acquireOf('b'), 20_000)];
@@ -223,7 +223,7 @@ describe('a stream', () => {
     }
   });
 
-  test('without calls ends by itself after a moment, and calls soon after each other share one', async () => {
+  test('is shared by consecutive calls, and ends when it is idle', async () => {
     const server = await serve(grantingHandler());
     const channel = open(server.address);
     for (let n = 0; n < 3; n++) await send(channel, acquireOf('a'), 20_000);
@@ -237,7 +237,7 @@ describe('a stream', () => {
     expect(server.streams).toHaveLength(2);
   });
 
-  test('of a node without pipelines: the calls go one by one, and the next ones at once', async () => {
+  test('falls back to unary calls on a node without pipelines', async () => {
     const server = await serve(grantingHandler(), { pipeline: false });
     const channel = open(server.address);
     const both = await Promise.all([send(channel, acquireOf('a'), 20_000), send(channel, acquireOf('b'), 20_000)]);
@@ -246,7 +246,7 @@ describe('a stream', () => {
     expect(server.calls).toHaveLength(3);
   });
 
-  test('and a call that goes another way can be given up there', async () => {
+  test('lets a call be cancelled after it has fallen back to unary', async () => {
     const server = await serve(() => undefined, { pipeline: false });
     const channel = open(server.address);
     let replied = 0;
@@ -258,7 +258,7 @@ describe('a stream', () => {
     expect(replied).toBe(0);
   });
 
-  test('that was closed says so to its calls', async () => {
+  test('fails its calls when the channel is closed', async () => {
     const server = await serve(() => undefined);
     const channel = open(server.address);
     const lost = send(channel, acquireOf('a'), 20_000);
@@ -271,9 +271,9 @@ describe('a stream', () => {
 
 describe('connect', () => {
   test.each([
-    ['pipelined by default', {}, true],
-    ['as asked', { transport: 'unary' } as const, false],
-  ])('travels %s, the same otherwise', async (_, options, pipelined) => {
+    ['the pipeline by default', {}, true],
+    ['unary calls on request', { transport: 'unary' } as const, false],
+  ])('acquires and releases through %s', async (_, options, pipelined) => {
     const server = await serve(grantingHandler());
     const client = connect({ endpoints: [await unusedAddress(), server.address], ...options });
     cleanUp.push(() => client.close());
@@ -284,7 +284,7 @@ describe('connect', () => {
     expect(server.calls.filter(({ type }) => type === 'release')).toHaveLength(3);
   });
 
-  test('refuses another way', () => {
+  test('rejects an unknown transport', () => {
     expect(() => connect({ endpoints: ['a:1'], transport: 'smoke' as never })).toThrow(
       'transport must be pipelined or unary, not "smoke"',
     );

@@ -56,7 +56,7 @@ it('keeps a connection on which another call has just had a response', () => {
   expect(closed()).toEqual([false]);
 });
 
-it('keeps a connection when a held call is cancelled before its deadline', () => {
+it('keeps a connection when a long poll is cancelled before its deadline', () => {
   const { state, send, closed } = setUp();
   const giveUp = send(4_000);
   state.nowMs += 3_000;
@@ -64,7 +64,7 @@ it('keeps a connection when a held call is cancelled before its deadline', () =>
   expect(closed()).toEqual([false]);
 });
 
-it('leaves a connection alone that is still being made', () => {
+it('keeps a connection that is still being established', () => {
   const { state, timeOut, closed } = setUp();
   state.reached = false;
   timeOut(5_000);

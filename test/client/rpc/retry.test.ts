@@ -51,7 +51,7 @@ function errorOf(outcome: CallOutcome<Call>): FencepostError {
 }
 
 describe('choice of the endpoint', () => {
-  test('a refused connection: the next endpoint at once', async () => {
+  test('moves to the next endpoint at once after a connection failure', async () => {
     const { time, net, transport, tried } = setUp();
     net.respond = ({ endpoint }) => (endpoint === 'a:1' ? SILENT : successReply(GOT));
     const outcome = await finished(time, transport.call(GET, 30_000), 100);
@@ -59,7 +59,7 @@ describe('choice of the endpoint', () => {
     expect(tried()).toEqual(['a:1', 'b:1']);
   });
 
-  test('a silent endpoint costs a second, not the deadline, and the answer counts from the second send', async () => {
+  test('waits only a second for an unresponsive endpoint, and dates the response from the second send', async () => {
     const { time, net, transport, tried } = setUp();
     net.respond = ({ endpoint }) => (endpoint === 'a:1' ? undefined : successReply(GOT));
     const startMs = time.reading.monotonicMs;
@@ -68,7 +68,7 @@ describe('choice of the endpoint', () => {
     expect(tried()).toEqual(['a:1', 'b:1']);
   });
 
-  test('a silent endpoint is left alone by the calls that follow, and asked again later', async () => {
+  test('skips an unresponsive endpoint in the next calls, and tries it again later', async () => {
     const { time, net, transport, tried } = setUp(['a:1', 'b:1']);
     net.respond = ({ endpoint }) =>
       endpoint === 'a:1' ? SILENT : successReply(GOT, { node: n('n2'), leader: undefined });
@@ -83,7 +83,7 @@ describe('choice of the endpoint', () => {
     expect(tried().slice(3)).toEqual(['b:1', 'a:1']);
   });
 
-  test('goes direct to the leader once an endpoint is known to be it', async () => {
+  test('goes directly to the leader once its endpoint is known', async () => {
     const { time, net, transport, tried } = setUp();
     net.respond = ({ endpoint }) => successReply(GOT, { node: n(endpoint), leader: n('c:1') });
     for (let n = 0; n < 5; n++) await finished(time, transport.call(GET, 30_000), 100);
@@ -91,7 +91,7 @@ describe('choice of the endpoint', () => {
     expect(tried()).toEqual(['a:1', 'b:1', 'c:1', 'c:1', 'c:1']);
   });
 
-  test('goes past a leader that is silent', async () => {
+  test('skips a leader that does not respond', async () => {
     const { time, net, transport, tried } = setUp();
     net.respond = ({ endpoint }) => successReply(GOT, { node: n(endpoint), leader: n('a:1') });
     await finished(time, transport.call(GET, 30_000), 100);
@@ -105,7 +105,7 @@ describe('choice of the endpoint', () => {
 
 describe('the error table', () => {
   test.each(['NO_LEADER', 'LEADER_CHANGED', 'SHUTTING_DOWN', 'TOO_MANY_HELD_CALLS', 'NOT_FORMED'] as const)(
-    '%s: the same call, with the same request id, on another node',
+    '%s is retried on another node with the same request id',
     async (reason) => {
       const { time, net, transport, tried } = setUp();
       net.respond = ({ endpoint }) =>
@@ -121,7 +121,7 @@ describe('the error table', () => {
     },
   );
 
-  test('OVERLOADED: the same node, after the delay that it asks for', async () => {
+  test('OVERLOADED is retried on the same node after the requested delay', async () => {
     const { time, net, transport, tried } = setUp(['a:1']);
     let times = 0;
     net.respond = () => (++times === 1 ? errorReply('OVERLOADED', { retryDelayMs: 400 }) : successReply(GOT));
@@ -131,7 +131,7 @@ describe('the error table', () => {
     expect((await finished(time, open, 300)).type).toBe('answer');
   });
 
-  test.each(['INVALID_REQUEST', 'REQUEST_ID_REUSED', 'INTERNAL'] as const)('%s is not repeated', async (reason) => {
+  test.each(['INVALID_REQUEST', 'REQUEST_ID_REUSED', 'INTERNAL'] as const)('%s is not retried', async (reason) => {
     const { time, net, transport, tried } = setUp();
     net.respond = () => errorReply(reason);
     const outcome = await finished(time, transport.call(GET, 30_000), 50);
@@ -139,7 +139,7 @@ describe('the error table', () => {
     expect(tried()).toHaveLength(1);
   });
 
-  test('an operator’s call is not repeated when it may have happened, and is when it did not', async () => {
+  test("an operator's call is retried only if it certainly had no effect", async () => {
     const { time, net, transport, tried } = setUp();
     const call = { type: 'forceRelease', domain: GET.domain, token: 5 as Revision, note: 'x' } as const;
     net.respond = () => SILENT;
@@ -153,7 +153,7 @@ describe('the error table', () => {
     expect((await finished(time, transport.call(call, 30_000), 500)).type).toBe('answer');
   });
 
-  test('a call that reached nobody was not done, is repeated whatever it is, and the error names each endpoint', async () => {
+  test('any call that reached no node is retried and is not-done, and the error names each endpoint', async () => {
     const { time, net, transport, tried } = setUp();
     net.respond = () => REFUSED;
     const call = { type: 'forceRelease', domain: GET.domain, token: 5 as Revision, note: 'x' } as const;
@@ -170,7 +170,7 @@ describe('the error table', () => {
     });
   });
 
-  test('one unknown attempt makes the whole call unknown, whatever the last one says', async () => {
+  test('one attempt with an unknown outcome makes the outcome of the whole call unknown', async () => {
     const { time, net, transport } = setUp();
     let times = 0;
     net.respond = () => (++times === 1 ? SILENT : errorReply('INVALID_REQUEST'));
@@ -180,7 +180,7 @@ describe('the error table', () => {
 });
 
 describe('deadlines', () => {
-  test('with every endpoint silent the call ends at its own deadline and names the reason', async () => {
+  test('a call ends at its deadline with UNREACHABLE when no endpoint responds', async () => {
     const { time, net, transport, tried } = setUp();
     const startMs = time.reading.monotonicMs;
     const outcome = await finished(time, transport.call(GET, 5_000), 6_000);
@@ -191,9 +191,9 @@ describe('deadlines', () => {
   });
 
   test.each([1_000, 2_000, 2_990, 3_050, 5_000, 10_000])(
-    'nodes that say NO_LEADER shortly before the deadline of each attempt: that, and not done (%s ms)',
+    'a call reports NO_LEADER and not-done when nodes respond so just before each attempt times out (%s ms)',
     async (timeoutMs) => {
-      // As `setTimeout` may, timers fire a little early.
+      // The timers fire slightly early, as `setTimeout` may.
       const { time, net, transport } = setUp(ENDPOINTS, 0.6);
       net.respond = (arrived) => {
         const { timeoutMs: limitMs } = arrived;
@@ -211,7 +211,7 @@ describe('deadlines', () => {
     },
   );
 
-  test('a silence that the deadline cut does not hide what the node said before', async () => {
+  test("an attempt that the deadline cuts short does not hide the node's earlier error", async () => {
     const { time, net, transport } = setUp(['a:1']);
     let times = 0;
     net.respond = () => (++times === 1 ? errorReply('NO_LEADER', { outcome: 'not-done' }) : undefined);
@@ -221,7 +221,7 @@ describe('deadlines', () => {
     expect(error.outcome).toBe('unknown');
   });
 
-  test('what one node said is forgotten when all have been silent since', async () => {
+  test("a node's error is dropped when no node has responded since", async () => {
     const { time, net, transport } = setUp();
     let times = 0;
     net.respond = () => (++times === 1 ? errorReply('NO_LEADER') : SILENT);
@@ -231,14 +231,14 @@ describe('deadlines', () => {
     expect(errorOf(await finished(time, transport.call(GET, 5_000), 6_000)).code).toBe('NO_LEADER');
   });
 
-  test('a call with next to no time makes one attempt, and no time of zero is told of', async () => {
+  test('a call with almost no time makes one attempt, and reports a timeout of 1 ms, not 0', async () => {
     const { time, net, transport } = setUp();
     const error = errorOf(await finished(time, transport.call(GET, 0.2), 50));
     expect(error.message).toContain('no response within 1 ms');
     expect(net.arrived).toHaveLength(1);
   });
 
-  test('attempts get longer while nobody answers in time, so that a slow cluster is not asked ever more often', async () => {
+  test('attempt timeouts double while no node responds, so that a slow cluster is not flooded', async () => {
     const { time, net, transport } = setUp();
     const open = transport.call(GET, 30_000);
     await time.run(31_000);
@@ -246,7 +246,7 @@ describe('deadlines', () => {
     expect(net.arrived.slice(0, 4).map((arrived) => arrived.timeoutMs)).toEqual([1_000, 2_000, 4_000, 8_000]);
   });
 
-  test('refused connections do not spin', async () => {
+  test('failing connections do not cause a busy loop', async () => {
     const { time, net, transport, tried } = setUp();
     net.respond = () => SILENT;
     const open = transport.call(GET, 10_000);
@@ -256,7 +256,7 @@ describe('deadlines', () => {
     expect(tried().length).toBeGreaterThan(20);
   });
 
-  test('a call that was given up is over at once, and its late answer is not heard', async () => {
+  test('a cancelled call ends at once, and its late response is ignored', async () => {
     const { time, net, transport } = setUp();
     const open = transport.call(GET, 30_000);
     await time.run(10);
@@ -266,7 +266,7 @@ describe('deadlines', () => {
     expect(time.timers).toBe(0);
   });
 
-  test('close ends open calls with CLOSED, refuses new ones and leaves no timer', async () => {
+  test('close ends calls in flight with CLOSED, rejects new ones and leaves no timer', async () => {
     const { time, net, transport } = setUp();
     const open = transport.call(GET, 30_000);
     await time.run(10);
@@ -279,7 +279,7 @@ describe('deadlines', () => {
 });
 
 describe('OLD_CLUSTER', () => {
-  test('an answer of another incarnation with a lower revision is not used; another endpoint is asked', async () => {
+  test('a response from another incarnation with a lower revision is ignored for the next endpoint', async () => {
     const { time, net, transport, tried } = setUp();
     net.respond = () => successReply(GOT);
     await finished(time, transport.call(GET, 30_000), 50);
@@ -293,7 +293,7 @@ describe('OLD_CLUSTER', () => {
     expect(transport.seenRevision).toBe(BASE + 20);
   });
 
-  test('is reported when every endpoint is of it', async () => {
+  test('is reported when every endpoint belongs to an older incarnation', async () => {
     const { time, net, transport } = setUp();
     net.respond = () => successReply(GOT);
     await finished(time, transport.call(GET, 30_000), 50);
@@ -303,7 +303,7 @@ describe('OLD_CLUSTER', () => {
     expect(error.message).toContain(OTHER_INCARNATION);
   });
 
-  test('another incarnation with a greater revision is the cluster restored, and then the old one is old', async () => {
+  test('is reported for the first incarnation once another one with a higher revision has responded', async () => {
     const { time, net, transport } = setUp(['a:1']);
     net.respond = () => successReply(GOT);
     await finished(time, transport.call(GET, 30_000), 50);

@@ -1,4 +1,4 @@
-/** Connections that take longer than a call waits for them, that never come about, or that die without a word. */
+/** Tests connections that take longer to establish than a call waits, are never established, or die silently. */
 import dns from 'node:dns';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -72,7 +72,7 @@ describe.each([
   ['unary', openGrpcChannel],
   ['pipelined', openPipelineChannel],
 ] as const)('a %s call', (transport, opener) => {
-  it('has not reached a node while a connection that once worked is being made again', async () => {
+  it('has not reached a node while the channel is reconnecting', async () => {
     const server = await serve(grantingHandler());
     const proxy = await TcpProxy.start(portOf(server.address));
     cleanUp.push(() => proxy.close());
@@ -81,7 +81,7 @@ describe.each([
     const { accepted } = proxy;
     proxy.silence();
     proxy.reset();
-    // The first calls may still meet the old connection.
+    // The first calls may still use the old connection.
     const reconnecting = vi.waitUntil(
       () => {
         channel.send(ACQUIRE, 20_000, () => undefined);

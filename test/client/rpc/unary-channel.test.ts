@@ -28,7 +28,7 @@ describe.each([
 ])('one %s channel', (_, opener) => {
   const open = (address: string): Channel => openWith(address, opener);
 
-  test('a call and its answer, tokens whole', async () => {
+  test('carries a call and its response, with exact tokens', async () => {
     const token = 2 ** 53 - 1;
     const server = await serve(() => ({
       header: header(),
@@ -63,7 +63,7 @@ describe.each([
     });
   });
 
-  test('an error with its trailers', async () => {
+  test('reports an error with its trailers', async () => {
     const server = await serve(() => failure('REQUEST_TOO_OLD', 'too old', { revision: BASE + 5 }));
     expect(await send(open(server.address), ACQUIRE, 5_000)).toEqual({
       type: 'failure',
@@ -77,12 +77,12 @@ describe.each([
     });
   });
 
-  test('a method that the server does not have', async () => {
+  test('reports a method that the server lacks as unexpected', async () => {
     const server = await serve(() => undefined);
     expect(await send(open(server.address), { type: 'getStatus' }, 5_000)).toMatchObject({ type: 'unexpected' });
   });
 
-  test('nobody listens: not reached, at once, in plain words', async () => {
+  test('reports a refused connection or an unknown host as not reached', async () => {
     expect(await send(open(await unusedAddress()), ACQUIRE, 20_000)).toEqual({
       type: 'noResponse',
       reached: false,
@@ -91,7 +91,7 @@ describe.each([
     expect(await send(open('nobody.invalid:7'), ACQUIRE, 20_000)).toMatchObject({ type: 'noResponse', reached: false });
   });
 
-  test('a peer that accepts and stays silent: silent after a second, and the next call connects anew', async () => {
+  test('gives up on a hung handshake after a second, and reconnects for the next call', async () => {
     const peer = await silentPeer();
     const channel = open(peer.address);
     const reply = await send(channel, ACQUIRE, 20_000);
@@ -104,7 +104,7 @@ describe.each([
     expect(peer.accepted()).toBe(2);
   });
 
-  test('a server that never answers: silent at the deadline', async () => {
+  test('times out at the deadline when the server never responds', async () => {
     const server = await serve(() => undefined);
     expect(await send(open(server.address), ACQUIRE, 300)).toEqual({
       type: 'noResponse',
@@ -113,7 +113,7 @@ describe.each([
     });
   });
 
-  test('a connection that breaks under a call: it may have been reached; the next call was not', async () => {
+  test('reports a call on a breaking connection as possibly reached, and the next as not reached', async () => {
     let got: () => void = () => undefined;
     const arrived = new Promise<void>((resolve) => {
       got = resolve;
@@ -134,7 +134,7 @@ describe.each([
     });
   });
 
-  test('giving up tells whether the call may have been reached', async () => {
+  test('reports on cancellation whether the call may have reached the node', async () => {
     let got: () => void = () => undefined;
     const arrived = new Promise<void>((resolve) => {
       got = resolve;
@@ -150,7 +150,7 @@ describe.each([
     expect(open(peer.address).send(ACQUIRE, 5_000, () => undefined)()).toBe(false);
   });
 
-  test('a server that stops: silent, and it is found again when it is back at its port', async () => {
+  test('reports no response after the server has stopped', async () => {
     const server = await serve(grantingHandler());
     const channel = open(server.address);
     expect((await send(channel, ACQUIRE, 5_000)).type).toBe('answer');
@@ -160,7 +160,7 @@ describe.each([
 });
 
 describe('connect', () => {
-  test('goes past a silent and a refusing endpoint, and direct to the leader', async () => {
+  test('skips an unresponsive endpoint and a closed port, and goes directly to the leader', async () => {
     const follower = await serve(grantingHandler('n1', 'n2'));
     const leader = await serve(grantingHandler('n2', 'n2'));
     const silent = await silentPeer();
@@ -171,12 +171,12 @@ describe('connect', () => {
     await lease.release();
     const before = follower.calls.length;
     for (let n = 0; n < 5; n++) await client.get('orders/eu');
-    // At most one call on the way to the leader that is not at it yet.
+    // At most one more call goes to the follower before the client finds the leader.
     expect(follower.calls.length - before).toBeLessThanOrEqual(1);
     expect(leader.calls.length).toBeGreaterThanOrEqual(4);
   });
 
-  test('an error is thrown with code, outcome and the node’s words', async () => {
+  test("throws an error with the code, the outcome and the node's message", async () => {
     const server = await serve(() => failure('INVALID_REQUEST', 'ttl_ms must be at least 3000'));
     const client = connect({ endpoints: [server.address] });
     cleanUp.push(() => client.close());

@@ -1,4 +1,4 @@
-/** The real way to watch, against real sockets: a server that sends what the test says, and peers that behave badly. */
+/** Tests watches over real sockets, against a scripted server and peers that behave badly. */
 import dns from 'node:dns';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -76,7 +76,7 @@ function watch(endpoint: string, startRevision = 7): Heard {
 const at = (revision: number): Header => header({ revision: revision as Revision });
 
 describe('a watch over gRPC', () => {
-  it('asks for what it should, hears every message, and the end', async () => {
+  it('sends its request, and receives every message and the end', async () => {
     const asked: unknown[] = [];
     const port = await serve((stream) => {
       asked.push(parseWatch(stream.request));
@@ -96,7 +96,7 @@ describe('a watch over gRPC', () => {
     ]);
   });
 
-  it('tells a failure with its reason, behind what was said before', async () => {
+  it('reports a failure with its reason and retry delay', async () => {
     const port = await serve((stream) => {
       const { code, message, trailers } = failureToStatus(failure('NO_LEADER', 'nobody leads'));
       const metadata = new Metadata();
@@ -108,7 +108,7 @@ describe('a watch over gRPC', () => {
     expect(heard.end).toMatchObject({ type: 'failure', failure: { reason: 'NO_LEADER' }, retryDelayMs: 200 });
   });
 
-  it('says what is wrong with a peer: none, a silent one, a foreign one, one that breaks', async () => {
+  it('reports a closed port, an unresponsive peer, a server without Watch and a broken connection', async () => {
     const gone = createServer();
     await new Promise<void>((resolve) => gone.listen(0, '127.0.0.1', resolve));
     const { port: nobody } = gone.address() as AddressInfo;
@@ -157,7 +157,7 @@ describe('a watch over gRPC', () => {
     expect(broken.end).toMatchObject({ type: 'noResponse', reached: true });
   });
 
-  it('ends when its connection dies without a word', async () => {
+  it('ends when its connection dies silently', async () => {
     const port = await serve((stream) => {
       stream.write({ header: at(7), update: { type: 'progress' } });
     });
@@ -170,7 +170,7 @@ describe('a watch over gRPC', () => {
     expect(heard.end).toMatchObject({ type: 'noResponse' });
   });
 
-  it('that is paused leaves what it does not read at the server; closed it hears nothing more', async () => {
+  it('applies backpressure while it is paused, and receives nothing after it is closed', async () => {
     let taken = 0;
     let over = false;
     const events = Array.from({ length: 200 }, () => queueChanged(9));
@@ -222,7 +222,7 @@ describe('observe over gRPC', () => {
     expect(firsts).toMatchObject([{ value: { revision: 7n } }, { value: { revision: 7n } }]);
   });
 
-  it('goes past a refusing and a silent endpoint', async () => {
+  it('skips a closed port and an unresponsive endpoint', async () => {
     const port = await serve((stream) => {
       stream.write({ header: at(7), update: { type: 'progress' } });
     });

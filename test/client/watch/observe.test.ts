@@ -6,14 +6,14 @@ import { CompactedError, FencepostError, type Observation } from '../../../src/c
 import { clientWorld, type FakeTime, settle } from '../world.js';
 import { FakeWatches } from './world.js';
 
-/** What an observer was told, and how its loop ended. */
+/** The observations that an observer received, and how its loop ended. */
 interface Observer {
   readonly told: Observation[];
   error: unknown;
   over: boolean;
 }
 
-/** Takes everything as it comes. */
+/** Consumes each observation as it arrives. */
 function follow(observations: AsyncIterable<Observation>): Observer {
   const observer: Observer = { told: [], error: undefined, over: false };
   const run = async (): Promise<void> => {
@@ -51,7 +51,7 @@ async function untilArrived(time: FakeTime, watches: FakeWatches, count: number)
 }
 
 describe('observe', () => {
-  it('shows changes as they come, with their revisions, and what is known without any', async () => {
+  it('yields changes with their revisions, and progress without changes', async () => {
     const { watches, client } = clientWorld();
     const observer = follow(client.observe('orders/'));
     await settle();
@@ -102,7 +102,7 @@ describe('observe', () => {
     await client.close();
   });
 
-  it('goes on at another node behind the last revision that was complete', async () => {
+  it('resumes at another node after the last complete revision', async () => {
     const { time, watches, client } = clientWorld();
     const observer = follow(client.observe('', { from: 50n }));
     await settle();
@@ -123,7 +123,7 @@ describe('observe', () => {
     await client.close();
   });
 
-  it('shows a revision that comes in parts as a whole, and asks for all of it again when it breaks', async () => {
+  it('yields a split revision whole, and requests all of it again if the stream breaks', async () => {
     const { time, watches, client } = clientWorld();
     const observer = follow(client.observe('', { from: 10n }));
     await settle();
@@ -142,7 +142,7 @@ describe('observe', () => {
     await client.close();
   });
 
-  it('pauses the stream while its loop is busy, and shows what had come meanwhile', async () => {
+  it('pauses the stream while its loop is busy, and then yields the buffered changes', async () => {
     const { watches, client } = clientWorld();
     const observations = client.observe();
     const first = observations.next();
@@ -169,7 +169,7 @@ describe('observe', () => {
     await client.close();
   });
 
-  it('leaves a node that says nothing any more', async () => {
+  it('leaves a node that has stopped sending', async () => {
     const { time, watches, client } = clientWorld();
     const observer = follow(client.observe());
     await settle();
@@ -186,8 +186,8 @@ describe('observe', () => {
   });
 });
 
-describe('what is compacted', () => {
-  it('at one node is asked for at the others; one that has it goes on', async () => {
+describe('a compacted revision', () => {
+  it('is requested from the other nodes, and a node that has it continues the watch', async () => {
     const { time, watches, client } = clientWorld();
     watches.respond = (watch) => {
       if (watch.endpoint === 'c:1') watch.changes([20, 21]);
@@ -199,7 +199,7 @@ describe('what is compacted', () => {
     await client.close();
   });
 
-  it('everywhere is an error that names the oldest revision there is', async () => {
+  it('is an error that names the oldest available revision if no node has it', async () => {
     const { time, watches, client } = clientWorld();
     const oldest: Readonly<Record<string, number>> = { 'a:1': 80, 'b:1': 70, 'c:1': 75 };
     watches.respond = (watch) => {
@@ -214,7 +214,7 @@ describe('what is compacted', () => {
     await client.close();
   });
 
-  it('at one node while no other one answers is an error after one round', async () => {
+  it('is an error after one round if no other node responds', async () => {
     const { time, watches, client } = clientWorld();
     watches.respond = (watch) => {
       if (watch.endpoint === 'b:1') watch.deliver(90, { type: 'compacted', oldest: 80 as Revision });
@@ -226,7 +226,7 @@ describe('what is compacted', () => {
     await client.close();
   });
 
-  it('in the middle of an observation comes behind everything that was told', async () => {
+  it('in the middle of a watch is reported after all earlier changes', async () => {
     const { time, watches, client } = clientWorld({ endpoints: ['a:1'] });
     const observer = follow(client.observe());
     await settle();
@@ -237,7 +237,7 @@ describe('what is compacted', () => {
     await client.close();
   });
 
-  it('is what a newer history is, whatever its node would tell', async () => {
+  it('is reported when a node belongs to a newer incarnation', async () => {
     const { time, watches, client } = clientWorld({ endpoints: ['a:1'] });
     const observer = follow(client.observe());
     await settle();
@@ -250,8 +250,8 @@ describe('what is compacted', () => {
   });
 });
 
-describe('a node that is no help', () => {
-  it('of an older history, or one that tells changes out of order, is passed over', async () => {
+describe('a node that cannot serve a watch', () => {
+  it('is skipped if it belongs to an older incarnation or sends changes out of order', async () => {
     const { time, watches, client } = clientWorld({ endpoints: ['a:1', 'b:1', 'c:1', 'd:1', 'e:1'] });
     const observer = follow(client.observe('', { from: 20n }));
     await settle();
@@ -272,7 +272,7 @@ describe('a node that is no help', () => {
     await client.close();
   });
 
-  it('is an error at once when all are such nodes', async () => {
+  it('causes an error at once if every endpoint responds unexpectedly', async () => {
     const { time, watches, client } = clientWorld();
     watches.respond = (watch) => {
       watch.end({ type: 'unexpected', why: 'the endpoint is not a Fencepost node' });
@@ -283,7 +283,7 @@ describe('a node that is no help', () => {
   });
 
   it.each(['NO_LEADER', 'NODE_BEHIND', 'SHUTTING_DOWN', 'NOT_FORMED', 'QUOTA_EXCEEDED'] as const)(
-    'with %s is left for another one, with pauses, until the time is over',
+    'is left for another after %s, with delays, until the timeout',
     async (reason) => {
       const { time, watches, client } = clientWorld({ callTimeoutMs: 5_000 });
       watches.respond = (watch) => {
@@ -302,7 +302,7 @@ describe('a node that is no help', () => {
     },
   );
 
-  it('that refuses for good is an error at once', async () => {
+  it('causes an error at once if its rejection is not retryable', async () => {
     const { time, watches, client } = clientWorld();
     watches.respond = (watch) => {
       watch.end(refusal('INVALID_REQUEST'));
@@ -312,7 +312,7 @@ describe('a node that is no help', () => {
     await client.close();
   });
 
-  it('is forgiven once a node has served: the time begins anew', async () => {
+  it('does not end the watch while successful responses restart the timeout', async () => {
     const { time, watches, client } = clientWorld({ callTimeoutMs: 5_000 });
     let good = false;
     let revision = 10;
@@ -333,8 +333,8 @@ describe('a node that is no help', () => {
   });
 });
 
-describe('the end of an observation', () => {
-  it('by its signal ends the loop, while it waits and while it pauses', async () => {
+describe('an observation', () => {
+  it('ends when its signal aborts, whether it is waiting for changes or for a retry', async () => {
     const { time, watches, client } = clientWorld();
     const waiting = new AbortController();
     const observer = follow(client.observe('', { signal: waiting.signal }));
@@ -358,7 +358,7 @@ describe('the end of an observation', () => {
     await client.close();
   });
 
-  it('by the end of the client is an error', async () => {
+  it('fails with CLOSED when the client closes', async () => {
     const { time, watches, client } = clientWorld();
     const observer = follow(client.observe());
     await settle();
@@ -369,7 +369,7 @@ describe('the end of an observation', () => {
     expect(watches.arrived).toHaveLength(1);
   });
 
-  it('is an error for options that are none', () => {
+  it('throws for invalid options', () => {
     const { client } = clientWorld();
     expect(() => client.observe('ö'.repeat(128), { from: -1n })).toThrow(
       'observe: prefix must be a well-formed string of at most 255 bytes; from must be a bigint from 1 to 2^53 - 1, not -1.',
