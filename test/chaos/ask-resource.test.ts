@@ -3,7 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { expect, it } from 'vitest';
 import { askResource } from './ask-resource.js';
 
-it('a request ends whose connection is closed as soon as it is accepted', async () => {
+it('a request fails if its connection is closed as soon as it is accepted', async () => {
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   try {

@@ -15,7 +15,7 @@ function chaos(...args: string[]): Promise<{ readonly code: number; readonly tex
 }
 
 it(
-  'a short run of real processes injects every kind of fault and violates nothing',
+  'a short run on real processes injects every kind of fault and finds no violation',
   { timeout: 1_200_000 },
   async () => {
     const { code, text } = await chaos('--minutes', '0.25');
@@ -30,6 +30,6 @@ it(
   },
 );
 
-it('wrong arguments end with 2', async () => {
+it('the command exits with 2 on invalid arguments', async () => {
   expect((await chaos('--minutes', '0', '--nodes', '4')).code).toBe(2);
 });

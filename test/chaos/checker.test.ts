@@ -101,8 +101,8 @@ function violationsOf(...events: readonly (readonly (ClientEvent | Applied)[])[]
   return [...checker.violations].join('\n');
 }
 
-describe('histories that may be', () => {
-  it('leases one after another, by release and by time, with repeated and concurrent calls', () => {
+describe('the checker accepts', () => {
+  it('successive leases that end by release or expiry, with retried and concurrent calls', () => {
     const first = [...acquired(0, 10, 101), ...acquired(5, 12, 101), ...renewed(500, 510, 101)];
     const second = [...libraryGrant(800, 830, 102), ...claimed(900, 900.1, 102), ...wrote(900, 910, 102)];
     // Lease 102 is not renewed, and 104 is granted long after its safe deadline.
@@ -110,14 +110,14 @@ describe('histories that may be', () => {
     expect(violationsOf(first, released(700, 720, 101), second, got(910, 920, 102), third)).toBe('');
   });
 
-  it('a get that runs beside an acquire sees either; a release under way may have happened or not', () => {
+  it('either result from a get that is concurrent with an acquire or a release', () => {
     expect(violationsOf(acquired(0, 100, 101), got(50, 60, undefined), got(55, 65, 101))).toBe('');
     expect(
       violationsOf(acquired(0, 10, 101), released(500, 900, 101), got(600, 610, 101), got(620, 630, undefined)),
     ).toBe('');
   });
 
-  it('a cool-down that is over, or that a release left out', () => {
+  it('a grant after the cool-down has ended, or after a release that skipped it', () => {
     expect(violationsOf(libraryGrant(0, 10, 101, 2_000), claimed(100, 101, 101), acquired(5_200, 5_300, 102))).toBe('');
     const given: ClientEvent = { type: 'releasing', at: 200, domain: DOMAIN, token: 101, handle: 'handle-101' };
     expect(
@@ -125,7 +125,7 @@ describe('histories that may be', () => {
     ).toBe('');
   });
 
-  it('an observer that sees all that it was told it knows, before and after those whom it concerns', () => {
+  it('an observer that sees every change up to its revision, before or after the caller does', () => {
     const first = [...acquired(5, 10, 101), ...released(700, 720, 101), ...acquired(710, 900, 103)];
     expect(violationsOf(observing(), first, [observed(8, 101, 101), observed(800, 104, [101, 102], 103)])).toBe('');
     // The observer need not see a grant from before its start, or one at a revision that it has not reached.
@@ -134,7 +134,7 @@ describe('histories that may be', () => {
     ).toBe('');
   });
 
-  it('an observer that sees several grants at one revision, as an entry makes that ends several leases', () => {
+  it('an observer that sees grants of several domains at one revision', () => {
     const other = { revision: 101, domain: 'other', token: 101, live: true };
     const both = observed(20, 101, 101);
     const more: ClientEvent = { ...both, leases: [...both.leases, other] };
@@ -142,7 +142,7 @@ describe('histories that may be', () => {
     expect(violationsOf(observing(), [{ ...more, at: 8 }], acquired(5, 10, 101))).toBe('');
   });
 
-  it('an observer that begins anew has seen nothing', () => {
+  it('an observer that restarts without its earlier state', () => {
     const events = [...observing(), ...acquired(5, 10, 101), ...released(20, 30, 101)];
     const restart: ClientEvent = { type: 'observing', at: 40, observer: 'o', from: 0 };
     expect(violationsOf(events, [restart, observed(41, 110)], acquired(42, 45, 111), [observed(46, 111, 111)])).toBe(
@@ -150,37 +150,37 @@ describe('histories that may be', () => {
     );
   });
 
-  it('a claim whose two looks at the clock lie around a long pause says little', () => {
+  it('a claim with a long pause between its two clock readings', () => {
     expect(violationsOf(libraryGrant(0, 10, 101), claimed(100, 9_000, 101), acquired(5_000, 5_010, 102))).toBe('');
   });
 });
 
-describe('histories that must not be', () => {
+describe('the checker reports', () => {
   it.each([
-    ['one token twice', /two holders/, [acquired(0, 10, 101, 'x'), acquired(5_000, 5_010, 101, 'y')]],
-    ['a lower token later', /after the higher token/, [acquired(0, 10, 102), acquired(9_000, 9_010, 101)]],
+    ['a token granted twice', /two holders/, [acquired(0, 10, 101, 'x'), acquired(5_000, 5_010, 101, 'y')]],
+    ['a token that decreases', /after the higher token/, [acquired(0, 10, 102), acquired(9_000, 9_010, 101)]],
     [
       'a claim after the next grant',
       /before the safe deadline/,
       [libraryGrant(0, 10, 101), acquired(2_000, 2_010, 102), claimed(2_020, 2_021, 101)],
     ],
     [
-      'a grant inside the safe time of a renewal',
+      'a grant before the safe deadline of a renewal',
       /before the safe deadline/,
       [acquired(0, 10, 101), renewed(1_000, 1_010, 101), acquired(3_500, 3_510, 102)],
     ],
     [
-      'a grant inside a cool-down',
+      'a grant during a cool-down',
       /in the cool-down of 101/,
       [libraryGrant(0, 10, 101, 2_000), claimed(2_500, 2_501, 101), acquired(4_000, 4_010, 102)],
     ],
     [
-      'an observer that misses a grant, acknowledged before',
+      'an observer that misses a grant that was already acknowledged',
       /saw no grant of 101/,
       [observing(), acquired(5, 10, 101), [observed(20, 101)]],
     ],
     [
-      'an observer that misses a grant, acknowledged after',
+      'an observer that misses a grant that is acknowledged later',
       /saw no grant of 101/,
       [observing(), [observed(8, 101)], acquired(5, 10, 101)],
     ],
@@ -190,9 +190,9 @@ describe('histories that must not be', () => {
       /was not live/,
       [observing(), [observed(8, 103, 101, [101, 102], [101, 103])]],
     ],
-    ['an observer that is told of what it knew', /received revision 99/, [observing(), [observed(8, 103, 99)]]],
+    ['an observer that gets an old revision', /received revision 99/, [observing(), [observed(8, 103, 99)]]],
     [
-      'an observer that sees a live lease end',
+      'an observer that sees a lease end before its safe deadline',
       /101 .* is gone before its safe deadline: o/,
       [observing(), acquired(5, 10, 101), [observed(11, 101, 101), observed(20, 102, [101, 102])]],
     ],
@@ -222,9 +222,9 @@ describe('histories that must not be', () => {
       /after it had been withdrawn/,
       [withdrawn(0, 10, 'x'), acquired(20, 30, 101, 'x')],
     ],
-    ['a lower token at the resource, told by clients', /applied a write/, [wrote(0, 10, 102), wrote(20, 30, 101)]],
+    ['a stale write that a client saw applied', /applied a write/, [wrote(0, 10, 102), wrote(20, 30, 101)]],
     [
-      'a lower token at the resource, told by itself',
+      'a stale write that the resource recorded as applied',
       /committed 101 after 102/,
       [
         [

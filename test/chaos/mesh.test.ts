@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { until } from '../process/cluster.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 
-it('the end of a connection that came while the network was cut is delivered when it heals', async () => {
+it('a connection that closes during a partition is closed at the other end when the partition heals', async () => {
   const accepted: Socket[] = [];
   const server = createServer((socket) => accepted.push(socket.on('error', () => undefined))).listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -11,7 +11,7 @@ it('every round has each fault once', () => {
   expect(new Set(rounds.map((round) => round.join())).size).toBeGreaterThan(1);
 });
 
-it('a fault that could not be injected comes again before the next round', () => {
+it('a fault that could not be injected is retried before the next round', () => {
   const schedule = new FaultSchedule(FAULTS, createRandom(1));
   const missed = schedule.next();
   schedule.repeat(missed);

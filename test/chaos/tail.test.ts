@@ -14,7 +14,7 @@ function open(): Tail<{ readonly at: number; readonly of: string }> {
   return tail;
 }
 
-it('leaves out what a killed process had not written to its end, and reads what its next start writes', () => {
+it('Tail skips the incomplete last line of a killed process, and reads the lines after its restart', () => {
   const tail = open();
   const before = tail.open('w1');
   appendFileSync(before, '{"at":1,"of":"before"}\n{"at":2,"of"');
@@ -24,7 +24,7 @@ it('leaves out what a killed process had not written to its end, and reads what 
   expect(tail.read(true)).toEqual([{ at: 3, of: 'after' }]);
 });
 
-it('reads a line that comes in two parts, and puts the books in the order of their times', () => {
+it('Tail reads a line that arrives in two parts, and returns the events of two logs in time order', () => {
   const tail = open();
   const [first, second] = [tail.open('w1'), tail.open('w2')];
   appendFileSync(first, '{"at":2,"of":"fir');

@@ -90,14 +90,14 @@ async function write(lease: object, incarnation: string | undefined): Promise<un
   return (await fetch(`${load.resource}/write`, { method: 'POST', body })).json();
 }
 
-describe('under load', () => {
+describe('a cluster under load', () => {
   afterEach(async ({ task }) => {
     if (task.result?.state !== 'pass') return;
     await Promise.all([untilHealthy(), load.untilWritten()]);
     expect(load.violations()).toEqual([]);
   });
 
-  it(`the leader is killed, ${KILLS} times`, { timeout: 180_000 + KILLS * 20_000 }, async () => {
+  it(`survives ${KILLS} leader kills`, { timeout: 180_000 + KILLS * 20_000 }, async () => {
     expect(KILLS, 'FENCEPOST_LEADER_KILLS').toBeGreaterThan(0);
     const gaps: number[] = [];
     while (gaps.length < KILLS) {
@@ -115,7 +115,7 @@ describe('under load', () => {
     );
   });
 
-  it('the leader is paused until a lease of its time has passed on; the resource refuses the old holder', async () => {
+  it('grants an expired lease again while the leader is paused, and the resource rejects the old holder', async () => {
     const [, incarnation] = /incarnation +(\w+)/.exec(await cluster.exec('n1', 'fencepost status')) ?? [];
     const leader = await cluster.untilLeader();
     const old = await acquire('paused --ttl-ms 8000');
@@ -130,7 +130,7 @@ describe('under load', () => {
     await expect(askWoken).rejects.toMatchObject({ code: 1, stderr: '' });
   });
 
-  it('the leader is disconnected from the network: it is live and not ready', async () => {
+  it('replaces a disconnected leader, which stays live but is not ready', async () => {
     const leader = await cluster.untilLeader();
     const probe = (path: string) =>
       cluster.exec(leader.node, `fencepost-probe ${path}`).then(
@@ -150,7 +150,7 @@ describe('under load', () => {
     ['from its peers', 'input', 'saddr'],
     ['to its peers', 'output', 'daddr'],
   ] as const)(
-    'the leader loses all packets %s, while clients reach it: it steps down',
+    'replaces a leader that loses all packets %s but is reachable by clients',
     async ([, hook, field], context) => {
       if (PACKETS_MISSING !== undefined) context.skip(PACKETS_MISSING);
       const leader = await cluster.untilLeader();
@@ -162,7 +162,7 @@ describe('under load', () => {
     },
   );
 
-  it("the leader's packets take 40 ± 10 ms each way, then one in ten is lost too", async (context) => {
+  it("keeps granting when the leader's packets take 40 ± 10 ms each way and 10% are lost", async (context) => {
     if (PACKETS_MISSING !== undefined) context.skip(PACKETS_MISSING);
     const { node } = await cluster.untilLeader();
     const delayed = await delay(network.fullName(node), 40, 10);
@@ -181,7 +181,7 @@ describe('under load', () => {
     });
   });
 
-  it("the leader's volume fills: below the floor it refuses new leases, at the end it exits with 74", async () => {
+  it('rejects new leases below the disk floor, and replaces a leader that exits with 74 on a full disk', async () => {
     await cluster.fillVolume(FLOOR_BYTES / 2);
     await cluster.untilStatus(SMALL, 'to raise the alarm', ({ alarms }) =>
       alarms.join().includes('less than the floor'),
@@ -208,24 +208,21 @@ describe('under load', () => {
   it.for([
     ['stop', 0],
     ['kill', KILLED],
-  ] as const)(
-    'after docker %s of all they come back at other addresses, and a lease lives on',
-    async ([command, code]) => {
-      const { token } = await acquire(`${command} --ttl-ms 300000`);
-      const addresses = () => Promise.all(NODES.map(async (node) => ({ node, address: await network.locate(node) })));
-      const before = await addresses();
-      await cluster.dockerCommand(command, ...NODES);
-      for (const node of NODES) expect(await cluster.exitCode(node)).toBe(code);
-      // The engine gives out the lowest address that is free.
-      for (const { node } of [...before].sort((a, b) => b.address.localeCompare(a.address)))
-        await cluster.dockerCommand('start', node);
-      expect(await addresses()).not.toEqual(before);
-      await cluster.untilLeader();
-      await cluster.exec('n1', `fencepost verify ${command} ${token}`);
-    },
-  );
+  ] as const)('keeps a lease when all nodes restart at other addresses after docker %s', async ([command, code]) => {
+    const { token } = await acquire(`${command} --ttl-ms 300000`);
+    const addresses = () => Promise.all(NODES.map(async (node) => ({ node, address: await network.locate(node) })));
+    const before = await addresses();
+    await cluster.dockerCommand(command, ...NODES);
+    for (const node of NODES) expect(await cluster.exitCode(node)).toBe(code);
+    // The engine gives out the lowest address that is free.
+    for (const { node } of [...before].sort((a, b) => b.address.localeCompare(a.address)))
+      await cluster.dockerCommand('start', node);
+    expect(await addresses()).not.toEqual(before);
+    await cluster.untilLeader();
+    await cluster.exec('n1', `fencepost verify ${command} ${token}`);
+  });
 
-  it('the leader comes back with an empty volume, and is let in by the command that it prints', async () => {
+  it('readmits a leader that lost its volume, with the command that the node logs', async () => {
     await lead('n2');
     const seat = ({ members }: GetStatusAnswer) => members.find(({ node, voter }) => node === 'n2' && voter)?.directory;
     const lost = seat(await cluster.untilLeader());
@@ -242,7 +239,7 @@ describe('under load', () => {
   });
 });
 
-it('in the end the whole history is sound, and all states are equal', async () => {
+it('after all faults, the history has no violation and all nodes have the same state', async () => {
   await load.finish();
   console.log(load.counts);
   expect(load.violations()).toEqual([]);

@@ -64,7 +64,7 @@ async function project({ program, words }: NonNullable<typeof COMPOSE>, more: st
   return { compose, up, clients: addresses.slice(0, 3), http: addresses.slice(3) };
 }
 
-it('the image does not listen without TLS unless told to; a node without a majority is healthy and not ready', async () => {
+it('the image requires TLS or --insecure, and a node without a majority is healthy but not ready', async () => {
   const run = ['run', '--name', PROJECT, '--network', 'none', '--health-interval', '1s'];
   const members = 'n1=127.0.0.1:7201,n2=127.0.0.1:7202,n3=127.0.0.1:7203';
   const start = [IMAGE, 'start', '--cluster', 'c', '--node-id', 'n1', '--members', members];
@@ -74,7 +74,7 @@ it('the image does not listen without TLS unless told to; a node without a major
   await expect(docker('exec', PROJECT, 'fencepost-probe', '/readyz')).rejects.toMatchObject({ code: 1, stderr: '' });
 });
 
-it('compose.yaml: three healthy nodes that are not root, stop by SIGTERM, and keep a lease through down and up', async (context) => {
+it('compose.yaml runs three non-root nodes that stop on SIGTERM and keep a lease across down and up', async (context) => {
   const { compose, up, clients, http } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING));
   const containers = await up();
   for (const address of http) expect((await fetch(`http://${address}/livez`)).status).toBe(200);
@@ -88,7 +88,7 @@ it('compose.yaml: three healthy nodes that are not root, stop by SIGTERM, and ke
   for (const endpoint of clients) await fencepost('verify', 'a', lease.token, '--endpoints', endpoint);
 });
 
-it('compose.tls.yaml: serves a client with a certificate, and no other', async (context) => {
+it('compose.tls.yaml serves only clients with a certificate', async (context) => {
   const tool = COMPOSE ?? context.skip(COMPOSE_MISSING);
   const certs = await mkdtemp(join(tmpdir(), 'fencepost-certs-'));
   context.onTestFinished(() => rm(certs, { recursive: true, force: true }));

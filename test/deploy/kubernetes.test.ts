@@ -1,4 +1,4 @@
-/** `cluster/kubernetes`: by the schemas of Kubernetes, against each other, and as a node in each pod would read it. */
+/** Checks `cluster/kubernetes` against the Kubernetes schemas, for consistency, and as each pod's node reads it. */
 import { readdirSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ import { checkSchema, type Manifest, NO_SCHEMAS, readManifest } from '../servers
 
 const PODS = ['fencepost-0', 'fencepost-1', 'fencepost-2'];
 
-/** What is read here; the declarations that come with the schemas do not compile with our options. */
+/** The fields that these tests read. The schemas' own declarations do not compile with our options. */
 interface StatefulSet extends Manifest {
   metadata: { name: string };
   spec: {
@@ -36,7 +36,7 @@ function statefulSet() {
   return { name: metadata.name, spec, pod, container: pod.containers[0] };
 }
 
-/** As the kubelet makes it, but with certificates in `secrets`. */
+/** Builds a pod's environment as the kubelet does, but with the certificates in `secrets`. */
 function environmentOf(pod: string, secrets = '/etc/fencepost'): Record<string, string> {
   const environment: Record<string, string> = {};
   for (const { name, value = '', valueFrom } of statefulSet().container.env) {
@@ -62,7 +62,7 @@ describe('the schemas', () => {
     ['replicas: 3', 'replicas: three', /replicas must be integer/],
     ["value: 'true'", 'value: true', /value must be string/],
     ['readinessProbe:', 'readynessProbe:', /unknown fields: .*readynessProbe/],
-  ])('refuse a mistake in "%s"', (right, wrong, says) => {
+  ])('reject a mistake in "%s"', (right, wrong, says) => {
     const manifest = readManifest('stateful-set.yaml', (text) => text.replace(right, wrong));
     expect(() => {
       checkSchema(manifest);
@@ -84,7 +84,7 @@ describe('the manifests', () => {
     expect(readManifest('disruption-budget.yaml')).toHaveProperty('spec.selector', selector);
   });
 
-  it('let members start and find each other before any is ready, and restart none for want of a quorum', () => {
+  it('let members start and find each other before any is ready, and restart no pod that lacks a quorum', () => {
     const { name, spec, container } = statefulSet();
     expect(Array.from({ length: spec.replicas }, (_, at) => `${name}-${at}`)).toEqual(PODS);
     expect(spec).toHaveProperty('podManagementPolicy', 'Parallel');
@@ -101,7 +101,7 @@ describe('the manifests', () => {
 });
 
 describe.each(PODS)('the node of %s', (name) => {
-  it('takes its settings, which fit the ports, names and volumes of the pod', () => {
+  it('accepts its settings, which match the ports, names and volumes of the pod', () => {
     const { spec, pod, container } = statefulSet();
     const environment = environmentOf(name);
     expect(FIELD_NAMES.map(environmentName)).toEqual(expect.arrayContaining(Object.keys(environment)));
@@ -123,7 +123,7 @@ describe.each(PODS)('the node of %s', (name) => {
     expect(pod.volumes).toContainEqual({ name: volumeOf(config.peerKeyFile), secret: { secretName: name } });
   });
 
-  it('takes the certificates of a secret that was made from its folder of `fencepost cert`', async () => {
+  it('loads the certificates of a secret made from its `fencepost cert` folder', async () => {
     const secrets = await mkdtemp(join(tmpdir(), 'fencepost-secrets-'));
     onTestFinished(() => rm(secrets, { recursive: true }));
     await writeCertificates(secrets, [{ name, hosts: [`${name}.fencepost`] }], []);

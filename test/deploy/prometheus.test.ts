@@ -31,7 +31,7 @@ describe('/metrics of a node that has granted a lease', () => {
     await using cluster = await ProcessCluster.create({ nodes: 1 });
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('a node expected');
-    // With certificates, so that their gauges are among the metrics.
+    // The node gets certificates so that the metrics include their gauges.
     const certs = `${node.dataDir}-certs`;
     execFileSync(process.execPath, ['dist/cli/main.js', 'cert', '--dir', certs, '--node', 'n1=127.0.0.1']);
     await cluster.configure(node, {
@@ -49,13 +49,13 @@ describe('/metrics of a node that has granted a lease', () => {
     });
   }, 120_000);
 
-  it('shows the grant and its sync, and not its domain', () => {
+  it('shows the grant and its fsync, but not the domain', () => {
     expect(samplesOf(text)).toMatchObject({ 'role{role="leader"}': 1, grants_total: 1, leases: 1 });
     expect(samplesOf(text)['fsync_seconds_sum']).toBeGreaterThan(0);
     expect(text).not.toContain('secret-name');
   });
 
-  it('is in the format of Prometheus, and promtool finds nothing to remark', (context) => {
+  it('is in the Prometheus text format and passes promtool without a warning', (context) => {
     expect(contentType).toContain('text/plain; version=0.0.4');
     expect(tool(context, 'promtool', 'prometheus')(['check', 'metrics'], text)).toEqual({ status: 0, said: '' });
   });

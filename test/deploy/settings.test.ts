@@ -1,4 +1,4 @@
-/** The configuration files in `cluster/`, and the table of settings in the docs. */
+/** Checks the configuration files in `cluster/` and the table of settings in the docs. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { environmentName, FIELD_NAMES, FIELDS, flagName } from '../../src/node/config/fields.js';
@@ -19,11 +19,11 @@ function settingsTable(): string {
   return markdownTable([['setting', 'environment', 'flag', 'default', 'meaning'], ...rows]);
 }
 
-it.each(FILES)('a node takes %s', (file) => {
+it.each(FILES)('a node accepts %s', (file) => {
   expect(() => loadConfig({ file, environment: {}, flags: {} })).not.toThrow();
 });
 
-it('the docs have the table of settings that the schema gives (UPDATE_DOCS=1 writes it)', () => {
+it('the table of settings in the docs matches the schema (UPDATE_DOCS=1 writes it)', () => {
   const text = readFileSync(PAGE, 'utf8');
   if (process.env['UPDATE_DOCS'] === '1') writeFileSync(PAGE, text.replace(TABLE, settingsTable));
   else expect(TABLE.exec(text)?.[0]).toBe(settingsTable());

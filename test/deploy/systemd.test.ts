@@ -10,7 +10,7 @@ import { tool } from './tool.js';
 
 const FILE = 'cluster/systemd/fencepost.service';
 const UNIT = readFileSync(FILE, 'utf8');
-/** Prints the datagrams that come to a Unix socket, which Node cannot open. */
+/** Prints the datagrams that arrive at a Unix socket. Node cannot open such a socket. */
 const RECEIVER = `use IO::Socket::UNIX; $| = 1;
 my $socket = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => $ARGV[0]) or die $!;
 print "$_\\n" while sysread $socket, $_, 4096;`;
@@ -20,7 +20,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** The check wants the command to be installed, so another one stands in for it. */
+/** Runs `systemd-analyze verify`. It requires an installed command, so `true` replaces `fencepost`. */
 function verify(context: TestContext, unit: string) {
   const copy = join(folder, 'fencepost.service');
   writeFileSync(copy, unit.replace('ExecStart=fencepost ', 'ExecStart=true '));
@@ -28,25 +28,25 @@ function verify(context: TestContext, unit: string) {
 }
 
 describe(FILE, () => {
-  it('passes systemd-analyze verify without a warning, which a misspelt key does not', (context) => {
+  it('passes systemd-analyze verify without a warning, unlike a copy with a misspelt key', (context) => {
     expect(verify(context, UNIT)).toEqual({ status: 0, said: '' });
     expect(verify(context, UNIT.replace('ProtectHome', 'ProtectHouse')).said).toContain('ProtectHouse');
   });
 
-  it('has an exposure of at most 2 of 10 by systemd-analyze security', (context) => {
+  it('has an exposure of at most 2 out of 10 in systemd-analyze security', (context) => {
     const analyze = tool(context, 'systemd-analyze', 'systemd');
     const { status, said } = analyze(['security', '--offline=true', '--threshold=20', FILE]);
     expect(status, said).toBe(0);
   });
 
-  it('hears a child of the node, and does not restart after the exit codes that need a person', () => {
+  it('accepts notifications from child processes, and does not restart after exits that need an operator', () => {
     const lines = ['Type=notify', 'NotifyAccess=all', `RestartPreventExitStatus=${EXIT.refused} ${EXIT.usage}`];
     expect(UNIT.split('\n')).toEqual(expect.arrayContaining(lines));
   });
 });
 
 describe('a node with NOTIFY_SOCKET', () => {
-  it('says READY=1 there once it listens, without waiting for a quorum', async (context) => {
+  it('sends READY=1 once it listens, without waiting for a quorum', async (context) => {
     tool(context, 'systemd-notify', 'systemd');
     tool(context, 'perl', 'perl-base');
     const socket = join(folder, 'notify');
@@ -72,7 +72,7 @@ describe('a node with NOTIFY_SOCKET', () => {
     expect(await probe(node, '/readyz')).toMatch(/^503 starting: /);
   });
 
-  it('says what to do when systemd-notify is missing, and serves', async () => {
+  it('logs advice when systemd-notify is missing, and still becomes ready', async () => {
     const environment = { n1: { NOTIFY_SOCKET: join(folder, 'unused'), PATH: folder } };
     await using cluster = await ProcessCluster.started({ nodes: 1, environment });
     const node = await cluster.untilLeader();

@@ -1,4 +1,4 @@
-/** The client as a web server uses it: many calls at once, behind a load balancer, with JSON logs. */
+/** Tests the client as a web server uses it: many calls at once, behind a load balancer, with JSON logs. */
 import dns from 'node:dns';
 import { getEventListeners, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -93,7 +93,7 @@ it('a renewal and a release overtake 1 000 acquires of their own client', async 
   await until('the first waiter', async () => (await client.get('crowded')).queueLength > 0);
   expect(await client.renew('crowded', lease.token)).toMatchObject({ current: true });
   await lease.release();
-  // The node takes the acquires of one domain one by one, so behind them these calls would have found a full queue.
+  // The node handles a domain's acquires one by one. Had these calls waited behind them, the queue would be full.
   expect((await client.get('crowded')).queueLength).toBeLessThan(900);
   stop.abort();
   await Promise.all(waiters);
@@ -103,7 +103,7 @@ it('an acquire does not overtake a release that was not awaited', async () => {
   const client = clientOf();
   let lease = await client.acquire('again', LONG);
   for (let round = 0; round < 20; round++) {
-    // An acquire of another domain makes the stream of the acquires the first to be written.
+    // An acquire of another domain makes the client write the acquire stream first.
     const other = client.acquire(`again/${round}`, LONG);
     const released = lease.release();
     lease = await client.acquire('again', LONG);
@@ -112,12 +112,12 @@ it('an acquire does not overtake a release that was not awaited', async () => {
 });
 
 describe.each(['pipelined', 'unary'] as const)('a %s client with one address', (transport) => {
-  it('replaces a connection that has gone silent', async () => {
+  it('replaces a connection that no longer responds', async () => {
     const [hung, healthy] = [await proxy(), await proxy()];
     let backend = hung;
     const balancer = await TcpProxy.start(() => ({ host: '127.0.0.1', port: backend.port }));
     onTestFinished(() => balancer.close());
-    // Shorter than gRPC's keepalive, which would replace the connection too late.
+    // The timeout is shorter than gRPC's keepalive, which would replace the connection too late.
     const client = clientOf({ endpoints: [balancer.address], transport, callTimeoutMs: 18_000 });
     const lease = await client.acquire(`balanced/${transport}`, LONG);
     hung.partition();

@@ -163,7 +163,7 @@ describe("the guards' pages and the README", () => {
     instead.set('new DynamoDB({})', `new DynamoDB({ endpoint: '${dynamo.url}', ${AWS} })`);
   }
 
-  it('has every block that this test knows, once', () => {
+  it('have exactly the blocks that this test has setups for', () => {
     const found = EXAMPLE_SETUPS.map(({ block }) => scripts.filter(({ code }) => code.includes(block)).length);
     expect(found).toEqual(EXAMPLE_SETUPS.map(() => 1));
     expect(staged.filter(({ stage }) => stage === undefined).map(({ page, line }) => `${page}:${line}`)).toEqual([]);
@@ -184,7 +184,7 @@ describe("the guards' pages and the README", () => {
     });
   }
 
-  it.skipIf(missing.postgres !== undefined)('the blocks of SQL for PostgreSQL run as they stand', async () => {
+  it.skipIf(missing.postgres !== undefined)('have PostgreSQL blocks that run unchanged', async () => {
     const pool = database?.pool();
     for (const begin of ['begin;', "select fencing.protect('stock'", 'select * from fencing.outbox_set_aside']) {
       await pool?.query(sqlOf(begin));
@@ -192,7 +192,7 @@ describe("the guards' pages and the README", () => {
     expect(mails.texts).toEqual(['order 7 is on its way']);
   });
 
-  it.skipIf(missing.mariadb !== undefined)('the blocks of SQL for MariaDB run as they stand', async () => {
+  it.skipIf(missing.mariadb !== undefined)('have MariaDB blocks that run unchanged', async () => {
     for (const begin of ['start transaction;', "call fencing_protect('stock'"]) maria?.apply(sqlOf(begin));
     expect((await maria?.pool().query('select qty from stock'))?.[0]).toEqual([{ qty: 8 }]);
   });

@@ -1,4 +1,4 @@
-/** What a program loads with each export of the package: a worker that wants a lease loads no server. */
+/** Checks the files that each export of the package loads. A program that only needs a lease loads no server code. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -13,7 +13,7 @@ interface Graph {
   readonly packages: readonly string[];
 }
 
-/** Everything that a file of `dist` imports, at whatever remove. */
+/** Returns the direct and transitive imports of a file in `dist`. */
 function graphOf(entry: string): Graph {
   const files = new Set<string>();
   const packages = new Set<string>();
@@ -30,7 +30,7 @@ function graphOf(entry: string): Graph {
   return { files: [...files].sort(), packages: [...packages].sort() };
 }
 
-/** The rooms that files are in. */
+/** Returns the top-level modules that contain the files. */
 function roomsOf({ files }: Graph): string[] {
   return [...new Set(files.map((file) => file.replace(/\/.*/, '')))].sort();
 }
@@ -38,14 +38,14 @@ function roomsOf({ files }: Graph): string[] {
 describe('the main export', () => {
   const graph = graphOf('client/index.js');
 
-  it('loads the client, the public wire format and what both stand on', () => {
+  it('loads only the client, the public wire format and the base module', () => {
     expect(roomsOf(graph)).toEqual(['base', 'client', 'wire']);
     expect(graph.files.filter((file) => /^wire\/(?!public\/|codec\/writer)/.test(file))).toEqual([]);
     expect(graph.files).toContain('client/lease/renewer.js');
     expect(graph.files).toContain('wire/public/methods.js');
   });
 
-  it('loads these packages and no database', () => {
+  it('loads only the gRPC and protobuf packages', () => {
     expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual([
       '@grpc/grpc-js',
       '@grpc/proto-loader',
@@ -67,13 +67,13 @@ describe('the other exports', () => {
     'redis/index',
     's3/index',
     'sqlite/index',
-  ])('guard/%s loads guards and what they stand on, and no driver', (guard) => {
+  ])('guard/%s loads only the guard and base modules, and no driver', (guard) => {
     const graph = graphOf(`guard/${guard}.js`);
     expect(roomsOf(graph)).toEqual(['base', 'guard']);
     expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual([]);
   });
 
-  it('guard/grpc loads guards and what they stand on, and the packages that the client loads too', () => {
+  it('guard/grpc loads only the guard and base modules, grpc-js and protobufjs', () => {
     const graph = graphOf('guard/grpc/index.js');
     expect(roomsOf(graph)).toEqual(['base', 'guard']);
     expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual(['@grpc/grpc-js', 'protobufjs']);
@@ -85,14 +85,14 @@ describe('the other exports', () => {
     ['postgres', 'protect', 'create or replace function fencing.protect'],
     ['mysql', 'fencing', 'create table if not exists fencing_fence'],
     ['mysql', 'protect', 'create or replace procedure fencing_protect'],
-  ])('the SQL of a guard is a file of the package, under the name that it exports: %s/%s', (guard, name, line) => {
+  ])('guard/%s/%s.sql is exported and listed in the files of the package', (guard, name, line) => {
     const path = createRequire(import.meta.url).resolve(`fencepost/guard/${guard}/${name}.sql`);
     expect(readFileSync(path, 'utf8')).toContain(line);
     const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as { files: string[] };
     expect(manifest.files).toContain(`src/guard/${guard}/*.sql`);
   });
 
-  it('fencepost/testing loads a whole node (and so this test sees what is there)', () => {
+  it('fencepost/testing loads a whole node, which shows that the import scan works', () => {
     expect(roomsOf(graphOf('testing/index.js'))).toEqual(
       expect.arrayContaining(['client', 'node', 'server', 'replica', 'raft', 'lease', 'testing']),
     );

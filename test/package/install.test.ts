@@ -26,7 +26,7 @@ const ROOT = resolve(import.meta.dirname, '../..');
 const TIMEOUT_MS = 900_000;
 const MANUAL = readFileSync(join(ROOT, 'docs/client.md'), 'utf8');
 
-/** `npm test` exports this repository's npm settings, and a git hook its repository. Only the registry access is kept. */
+/** `npm test` exports this repository's npm settings, and a git hook its own. Only the registry settings are kept. */
 const env = Object.fromEntries(
   Object.entries(process.env).filter(
     ([name]) => !/^(npm_|GIT_)/.test(name) || /^npm_config_(registry|cache|ca|cafile|userconfig|.*proxy)$/.test(name),

@@ -25,9 +25,9 @@ const client = connect({ endpoints: ['127.0.0.1:7101'] });
 await client.close();
 `;
 const MISTAKES = [
-  { what: 'an option that there is not', code: RIGHT.replace('endpoints:', 'endpoint:'), says: /endpoint/ },
-  { what: 'a method that there is not', code: RIGHT.replace('close', 'shutdown'), says: /shutdown/ },
-  { what: 'an export that there is not', code: RIGHT.replace('{ connect }', '{ conect }'), says: /conect/ },
+  { what: 'an unknown option', code: RIGHT.replace('endpoints:', 'endpoint:'), says: /endpoint/ },
+  { what: 'an unknown method', code: RIGHT.replace('close', 'shutdown'), says: /shutdown/ },
+  { what: 'an unknown export', code: RIGHT.replace('{ connect }', '{ conect }'), says: /conect/ },
   {
     what: 'a path that is not exported',
     code: RIGHT.replace(`'fencepost'`, `'fencepost/client'`),
@@ -71,13 +71,13 @@ describe('the package', () => {
       args: [TARBALL, '--no-definitely-typed', '--profile', 'esm-only', '--entrypoints', ...MODULES],
       says: 'fencepost/testing',
     },
-  ])('is clean by $tool', async ({ tool, args, says }, context) => {
+  ])('passes $tool', async ({ tool, args, says }, context) => {
     const program = resolve('test/servers/node_modules/.bin', tool);
     context.skip(!existsSync(program), `no ${tool}: npm ci --prefix test/servers`);
     expect(await output(program, ...args)).toContain(says);
   });
 
-  it('has all that it exports, for `import` and `require`, without any driver of a database', async () => {
+  it('resolves every export with `import` and `require`, without any database driver', async () => {
     const names = (paths: string[]): string => JSON.stringify(paths.map((path) => join('fencepost', path)));
     const code = `import { createRequire } from 'node:module';
       const require = createRequire(import.meta.url);
@@ -86,7 +86,7 @@ describe('the package', () => {
     expect(await project.run({ language: 'js', code })).toBe('true\n'.repeat(MODULES.length));
   });
 
-  it('has a command that runs a node, asks it for a lease, and makes certificates', async () => {
+  it('has a command that runs a node, acquires a lease and creates certificates', async () => {
     const modules = join(project.home, 'node_modules');
     await using cluster = await ProcessCluster.started({ nodes: 1, package: join(modules, 'fencepost') });
     const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress).join();
@@ -97,12 +97,12 @@ describe('the package', () => {
 });
 
 describe('docs/client.md', () => {
-  it('has as many blocks of code as this test knows', () => {
+  it('has as many code blocks as this test expects', () => {
     expect(snippets).toHaveLength(PRINTS.length);
   });
 
   it.each(snippets.map((snippet, at) => ({ ...snippet, prints: PRINTS[at] ?? /^never$/ })))(
-    'line $line: compiles, and runs',
+    'has a block at line $line that compiles and runs',
     async ({ language, code, prints }) => {
       expect(faults.get(code)).toEqual([]);
       const here = code.replace(ADDRESSES, JSON.stringify(server.endpoints));
@@ -111,7 +111,7 @@ describe('docs/client.md', () => {
   );
 });
 
-describe('a block of code', () => {
+describe('a code block', () => {
   it('without a mistake passes', async () => {
     expect(faults.get(RIGHT)).toEqual([]);
     expect(await project.run({ language: 'js', code: RIGHT })).toBe('');
@@ -122,12 +122,12 @@ describe('a block of code', () => {
     await expect(project.run({ language: 'js', code })).rejects.toThrow();
   });
 
-  it('with types: they are checked, and taken out before it is run', async () => {
+  it('with types is type-checked, and runs with the types stripped', async () => {
     expect(faults.get(TYPED)?.join()).toMatch(/not assignable/);
     expect(await project.run({ language: 'ts', code: TYPED })).toBe('text\n');
   });
 
-  it('in a language that nobody checks is refused', () => {
+  it('in an unsupported language is rejected', () => {
     expect(() => snippetsIn('text\n\n```python\nx\n```\n')).toThrow('line 3: a block of python');
   });
 });

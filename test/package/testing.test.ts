@@ -26,7 +26,7 @@ afterAll(async () => {
 });
 
 describe('a test server', () => {
-  it('grants, refuses, renews and releases like a cluster', async () => {
+  it('grants, rejects, renews and releases like a cluster', async () => {
     const first = await client.acquire('orders/eu');
     expect(first).toMatchObject({ domain: 'orders/eu', ttlMs: 15_000, cluster: 'testing', state: 'held' });
     expect(String(first.token)).toMatch(/^\d{16}$/);
@@ -38,16 +38,16 @@ describe('a test server', () => {
     await second.release();
   });
 
-  it('has one node, which leads', async () => {
+  it('reports its node as the leader', async () => {
     const [status] = await client.status();
     expect(status).toMatchObject({ type: 'answered', cluster: 'testing', status: { role: 'leader', alarms: [] } });
   });
 
-  it('refuses what production refuses', async () => {
+  it('rejects a TTL that a production cluster rejects', async () => {
     await expect(client.acquire('d', { ttlMs: 2_999 })).rejects.toMatchObject({ code: 'INVALID_REQUEST' });
   });
 
-  it('counts slots', async () => {
+  it('supports semaphores', async () => {
     const gpus = client.slots('gpu', 2);
     const [a, b] = await Promise.all([gpus.acquire(), gpus.acquire()]);
     expect([a.domain, b.domain].sort()).toEqual(['gpu#0', 'gpu#1']);
@@ -60,7 +60,7 @@ describe('a test server', () => {
 });
 
 describe('expire', () => {
-  it('ends a lease at once; its holder hears of it with its next renewal', async () => {
+  it('ends a lease at once, and the holder learns of it at its next renewal', async () => {
     const lease = await client.acquire('d', { ttlMs: TTL });
     const lost = once(lease.signal, 'abort');
     await server.expire('d');
@@ -71,7 +71,7 @@ describe('expire', () => {
     expect(lease.signal.reason).toMatchObject({ token: lease.token, ended: { reason: 'expired' } });
   });
 
-  it('hands over to who waits, and touches nobody else', async () => {
+  it('hands the domain to the next waiter, and leaves other leases alone', async () => {
     const [held, other] = await Promise.all([client.acquire('d'), client.acquire('other')]);
     const waiting = client.acquire('d', { waitMs: 30_000 });
     await expect.poll(async () => (await client.get('d')).queueLength).toBe(1);
@@ -82,20 +82,20 @@ describe('expire', () => {
     await Promise.all([next.release(), other.release(), held.release()]);
   });
 
-  it('begins the cool-down', async () => {
+  it('starts the cool-down', async () => {
     await client.acquire('cool', { coolDownMs: 600_000 });
     await server.expire('cool');
     await expect(client.acquire('cool')).rejects.toMatchObject({ reason: 'cool_down' });
   });
 
-  it('rejects when nobody holds the domain', async () => {
+  it('rejects when the domain is not held', async () => {
     await expect(server.expire('nobody')).rejects.toThrow('expire: nobody is not held.');
     await expect(server.expire('a//b')).rejects.toThrow('a//b is not held');
   });
 });
 
 describe('supersede', () => {
-  it('makes a holder stale, so that a guard refuses it', async () => {
+  it('makes a holder stale, so that a guard rejects it', async () => {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-testing-'));
     const db = new Level(home);
     try {
@@ -126,7 +126,7 @@ describe('supersede', () => {
     }
   });
 
-  it('rejects, and ends nothing, when it could not hold the domain itself', async () => {
+  it('rejects a free domain, a slot and a domain with waiters, and ends no lease', async () => {
     await expect(server.supersede('nobody')).rejects.toThrow('nobody is not held');
     const slot = await client.slots('cpu', 2).acquire();
     await expect(server.supersede('cpu#0')).rejects.toThrow('cpu#0 is a slot');
@@ -147,7 +147,7 @@ describe('supersede', () => {
 });
 
 describe('several servers', () => {
-  it('know nothing of each other; a later one issues greater tokens; a stopped one answers nothing', async () => {
+  it('are independent: a later one issues higher tokens, and a stopped one is unreachable', async () => {
     await using second = await startTestServer();
     expect(second.endpoints).not.toEqual(server.endpoints);
     const early = await client.acquire('same');

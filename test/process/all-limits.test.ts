@@ -1,4 +1,4 @@
-/** Every size limit at its maximum at once, on real nodes with a small heap. No node may exit and no stream may break. */
+/** Tests all size limits at their maximum on real nodes with a small heap. No node may exit and no stream may break. */
 import type { ServiceError } from '@grpc/grpc-js';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type Call, SHOWN_WAITERS } from '../../src/base/api.js';
@@ -104,7 +104,7 @@ describe.each(['leader', 'follower'])('at the %s', (role) => {
     }
   });
 
-  it.each(['pipelined', 'unary'] as const)('a %s client takes, watches and ends a lease', async (transport) => {
+  it.each(['pipelined', 'unary'] as const)('a %s client acquires, watches and ends a lease', async (transport) => {
     const client = clientAt(node, { transport });
     const domain = longest(`${role}/${transport}`);
     const metadata = Object.fromEntries(MANY_PAIRS);
@@ -121,7 +121,7 @@ describe.each(['leader', 'follower'])('at the %s', (role) => {
     expect(await client.release(domain, lease.token)).toBe(false);
   });
 
-  it('the most and longest prefix quotas are stored and shown', async () => {
+  it('the maximum number of quotas with the longest prefixes is stored and returned', async () => {
     const prefixQuotas = Array.from({ length: limits.MAX_PREFIX_QUOTAS }, (_, at) => ({
       prefix: longest(`${role}/quota/${at}`),
       leases: limits.MAX_QUOTA,
@@ -154,7 +154,7 @@ describe.each(['leader', 'follower'])('at the %s', (role) => {
   });
 
   it('member changes with the longest name and address are rejected with a reason', async () => {
-    // Leading zeros make 127.0.0.1 as long as an address may be. Nobody listens on the port.
+    // Leading zeros pad 127.0.0.1 to the maximum address length. No process listens on the port.
     const peerAddress = `127.0.0.${`1:${await freePort()}`.padStart(limits.MAX_ADDRESS_BYTES - 8, '0')}`;
     for (const type of ['add', 'promote', 'remove', 'replace', 'setAddress'] as const) {
       const change = { type, node: LONGEST_NODE, peerAddress };
@@ -174,14 +174,14 @@ describe.each(['leader', 'follower'])('at the %s', (role) => {
 
   it.each([
     ['is very long', ' '.repeat(400_000)],
-    ['is cut within a surrogate pair', '😀'.repeat(100)],
+    ['is truncated within a surrogate pair', '😀'.repeat(100)],
   ])('an invalid value whose quotation %s gets a short error', async (_, prefix) => {
     const prefixQuotas = Array(2).fill({ prefix, leases: 1, waiters: 1 }) as [];
     const error: unknown = await send({ type: 'changeLimits', change: { prefixQuotas } }).catch((e: unknown) => e);
     expect(error).toMatchObject({ code: 3, details: expect.stringMatching(/^prefix_quotas.{1,3000}$/su) as string });
   });
 
-  it('a flood of large reads fails only itself', async () => {
+  it('a flood of large reads does not make renewals fail', async () => {
     const outcome = (call: Call): Promise<string> =>
       send(call).then(
         () => 'ok',
@@ -211,7 +211,7 @@ it('a new leader takes over the largest state, and all nodes have the same hash'
   });
 });
 
-// Last, because its waiters keep the leader busy.
+// This test runs last, because its waiters keep the leader busy.
 it('Get returns a lease and a full page of waiters at every node', async () => {
   const leader = await cluster.untilLeader();
   const { domain } = largest('queue');
@@ -223,7 +223,7 @@ it('Get returns a lease and a full page of waiters at every node', async () => {
     const call = largest('queue', MANY_PAIRS, limits.MAX_WAIT_MS);
     while (waiting) await cluster.call(node, call, CALL_MS);
   });
-  // The calls that are still held end with the cluster.
+  // The remaining long polls fail when the cluster stops.
   for (const waiter of waiters) waiter.catch(() => undefined);
   onTestFinished(() => {
     waiting = false;

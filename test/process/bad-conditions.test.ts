@@ -55,8 +55,8 @@ async function grantedAt(cluster: ProcessCluster, node: ProcessNode, domain: str
   return answer.outcome.lease.token;
 }
 
-describe('nodes that are gone', () => {
-  it('two of three work; one of three refuses within the deadline and never grants', async () => {
+describe('a cluster of three', () => {
+  it('grants with two nodes, and with one node rejects an acquire before its deadline', async () => {
     await using cluster = await ProcessCluster.started();
     const [one, two, three] = cluster.nodes;
     if (one === undefined || two === undefined || three === undefined) throw new Error('three nodes expected');
@@ -80,8 +80,8 @@ describe('nodes that are gone', () => {
   });
 });
 
-describe('disks that are not what they should be', () => {
-  it('a wiped member waits, says what to do, and the others go on', async () => {
+describe('with a bad data directory', () => {
+  it('a wiped member waits and logs the next step, while the others keep serving', async () => {
     await using cluster = await ProcessCluster.started();
     const leader = await cluster.untilLeader();
     const [victim] = cluster.others(leader);
@@ -95,7 +95,7 @@ describe('disks that are not what they should be', () => {
     expect(await grantedAt(cluster, leader, 'goes-on')).toBeGreaterThan(0);
   });
 
-  it('the directory of another node, of another cluster, or with a missing file is refused by name', async () => {
+  it('a node exits and names the problem: wrong node, wrong cluster or missing file', async () => {
     await using cluster = await ProcessCluster.started();
     const [one, two, three] = cluster.nodes;
     if (one === undefined || two === undefined || three === undefined) throw new Error('three nodes expected');
@@ -115,7 +115,7 @@ describe('disks that are not what they should be', () => {
     expect(three.log).toMatch(/CURRENT: is missing/);
   });
 
-  it('a second process on a copy of a directory raises an alarm, and the first goes on serving', async () => {
+  it('a second process on a copy of a directory raises an alarm, and the first keeps serving', async () => {
     await using cluster = await ProcessCluster.started();
     const [one, ...others] = cluster.nodes;
     if (one === undefined) throw new Error('nodes expected');
@@ -159,9 +159,9 @@ const FAKETIME = ['x86_64', 'aarch64']
   .map((machine) => `/usr/lib/${machine}-linux-gnu/faketime/libfaketime.so.1`)
   .find((path) => existsSync(path));
 
-describe('clocks that disagree', () => {
+describe('clock skew', () => {
   it.skipIf(FAKETIME === undefined)(
-    'by a minute at forming: refused, and by how much (needs libfaketime)',
+    'of a minute prevents the bootstrap, and the log gives its size (needs libfaketime)',
     async () => {
       const behind = { LD_PRELOAD: FAKETIME ?? '', FAKETIME: '-60', FAKETIME_DONT_FAKE_MONOTONIC: '1' };
       await using cluster = await ProcessCluster.create({ environment: { n2: behind } });
@@ -179,8 +179,8 @@ describe('clocks that disagree', () => {
   );
 });
 
-describe('wrong usage', () => {
-  it('lists every fault of configuration and flags at once and exits with 2', async () => {
+describe('on invalid usage, a node', () => {
+  it('lists all errors in its configuration and flags at once, and exits with 2', async () => {
     const { stderr, code } = await start(
       '--cluster',
       'a b',
@@ -194,7 +194,7 @@ describe('wrong usage', () => {
     for (const part of ['cluster', 'dataDir', 'members', 'no-such-flag']) expect(stderr).toContain(part);
   });
 
-  it('names all ports that are taken and exits with 2', async () => {
+  it('names all ports that are in use, and exits with 2', async () => {
     await using cluster = await ProcessCluster.create({ nodes: 1 });
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('a node expected');
@@ -207,7 +207,7 @@ describe('wrong usage', () => {
     for (const blocker of blockers) blocker.close();
   });
 
-  it('refuses a request over a limit, naming field and limit, all faults at once', async () => {
+  it('rejects a request and names every invalid field with its limit', async () => {
     await using cluster = await ProcessCluster.started({ nodes: 1 });
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('a node expected');
@@ -220,8 +220,8 @@ describe('wrong usage', () => {
   });
 });
 
-describe('disks that are full', () => {
-  it('below the floor new leases are refused while renewals and releases go on, and it clears itself', async () => {
+describe('on a full disk', () => {
+  it('new leases are rejected only while below the floor, and renewals and releases still work', async () => {
     await using cluster = await ProcessCluster.started();
     const leader = await cluster.untilLeader();
     const token = await grantedAt(cluster, leader, 'before');

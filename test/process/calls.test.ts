@@ -20,7 +20,7 @@ function acquireOf(domain: string, ttlMs = 60_000): AcquireCall {
   };
 }
 
-/** A stock client that retries nothing, on one node. */
+/** These tests use a stock client that calls one node and never retries. */
 describe('a call at any node', () => {
   let cluster: ProcessCluster;
   beforeAll(async () => {
@@ -37,7 +37,7 @@ describe('a call at any node', () => {
     return answer.outcome.type === 'granted' ? answer.outcome.lease.token : 0;
   }
 
-  it('is answered with who took it, who leads and at which revision', async () => {
+  it('gets a response that names the node, the leader and the revision', async () => {
     const leader = await cluster.untilLeader();
     for (const node of cluster.nodes) {
       const { header, answer } = await cluster.call(node, acquireOf(`who/${node.name}`));
@@ -46,13 +46,13 @@ describe('a call at any node', () => {
     }
   });
 
-  it('sees a kill of the leader as a delay when it is connected to another node', async () => {
+  it('is only delayed at a follower when the leader is killed', async () => {
     const leader = await cluster.untilLeader();
     const [entry] = cluster.others(leader);
     if (entry === undefined) throw new Error('three nodes expected');
     await granted(entry, 'kill/before');
     cluster.signal(leader, 'SIGKILL');
-    // Sent while the entry node may still believe in the dead leader, and while there is none.
+    // The node receives these calls while it still follows the dead leader, or while there is no leader.
     const tokens = await Promise.all(Array.from({ length: 20 }, (_, at) => granted(entry, `kill/${at}`)));
     expect(new Set(tokens).size).toBe(20);
     await leader.exited;
@@ -60,7 +60,7 @@ describe('a call at any node', () => {
     await cluster.untilAllServe();
   });
 
-  it('sees a hand-over as a delay when it is connected to the leader', async () => {
+  it('is only delayed at the leader by a leadership transfer', async () => {
     const leader = await cluster.untilLeader();
     const transfer = cluster.call(leader, { type: 'transferLeadership', to: undefined });
     const tokens = await Promise.all(Array.from({ length: 20 }, (_, at) => granted(leader, `transfer/${at}`)));
@@ -70,7 +70,7 @@ describe('a call at any node', () => {
     expect((await cluster.untilLeader()).name).toBe(answer.leader);
   });
 
-  it('sees a leader that steps down as a delay when it is connected to it', async () => {
+  it('is only delayed at a leader that steps down', async () => {
     const leader = await cluster.untilLeader();
     const followers = cluster.others(leader);
     for (const node of followers) cluster.signal(node, 'SIGSTOP');
@@ -80,7 +80,7 @@ describe('a call at any node', () => {
     expect(await call).toBeGreaterThan(0);
   });
 
-  it('sees a stop of the leader for longer than its time as a delay, and gets nothing from the past', async () => {
+  it('is only delayed at a leader that is paused and replaced, and returns no stale result', async () => {
     const leader = await cluster.untilLeader();
     const [entry] = cluster.others(leader);
     if (entry === undefined) throw new Error('three nodes expected');
@@ -105,7 +105,7 @@ describe('a call at any node', () => {
     expect(answer.outcome).toMatchObject({ type: 'ended', ended: { reason: 'released' } });
   });
 
-  it('members agree on the state', async () => {
+  it('returns the same state hash', async () => {
     await cluster.untilLeader();
     await until('equal hashes', async () => {
       const hashes = await Promise.all(
@@ -115,7 +115,7 @@ describe('a call at any node', () => {
     });
   });
 
-  it('a leader that is asked to stop hands over first and exits with 0', async () => {
+  it('succeeds at a follower while the leader stops on SIGTERM and exits with 0', async () => {
     const leader = await cluster.untilLeader();
     const [entry] = cluster.others(leader);
     if (entry === undefined) throw new Error('three nodes expected');

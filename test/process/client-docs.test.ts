@@ -9,7 +9,7 @@ const SHOW =
   "import { Level } from 'level';\nconst db = new Level('orders');\nconsole.log(await db.get('paid'));\nawait db.close();\n";
 
 describe('docs/client.md', () => {
-  it('its snippet with a guard runs as it stands, twice, against real nodes', async () => {
+  it('has a guard example that runs unchanged, twice, against real nodes', async () => {
     const snippet = snippetsIn(readFileSync(join(ROOT, 'docs/client.md'), 'utf8')).find(({ code }) =>
       code.includes('fence'),
     );
@@ -17,7 +17,7 @@ describe('docs/client.md', () => {
     await using cluster = await ProcessCluster.started();
     await using project = await UserProject.create();
     const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
-    // Only the addresses are those of this test.
+    // Only the addresses are replaced.
     const here = snippet.code.replace(/127\.0\.0\.1:710(\d)/g, (_, at: string) => endpoints[Number(at) - 1] ?? '');
     for (const paid of ['1', '2']) {
       await project.run({ language: snippet.language, code: here });

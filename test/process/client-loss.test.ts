@@ -22,7 +22,7 @@ function elapsedMs(from: Reading, to: Reading): number {
 }
 
 /** No test here harms a node, so all of them share one cluster. */
-describe.concurrent('a holder that hears nothing', () => {
+describe.concurrent('a client', () => {
   let cluster: ProcessCluster;
   let stage: HolderTestbed;
   let rival: Client;
@@ -45,7 +45,7 @@ describe.concurrent('a holder that hears nothing', () => {
     return ((await response.json()) as { status: Written }).status;
   }
 
-  it('because the network is silent is told of the loss before its TTL is over, and before anybody else has the domain', async () => {
+  it('in a partition schedules the loss of its lease no later than the end of the TTL', async () => {
     await using holder = await WatchedClient.of(cluster.nodes);
     const lease = await holder.client.acquire('silent', { ttlMs: TTL_MS });
     const looksBefore: number[] = [];
@@ -65,7 +65,7 @@ describe.concurrent('a holder that hears nothing', () => {
     expect(over?.plannedMs).toBeLessThanOrEqual(since.monotonicMs + TTL_MS);
   });
 
-  it('is not the holder any more when another is told that it is, however late the machine lets it look', async () => {
+  it('in a partition no longer holds its lease once another client has it, even if no timer has run', async () => {
     await using holder = await WatchedClient.of(cluster.nodes);
     const lease = await holder.client.acquire('passed-on', { ttlMs: TTL_MS });
     holder.partition();
@@ -77,7 +77,7 @@ describe.concurrent('a holder that hears nothing', () => {
     await next.release();
   });
 
-  it('because it was stopped past its TTL finds at its first look that it is not the holder, and the guard refuses it', async () => {
+  it('that was paused past its TTL sees the loss at its first check, and the guard rejects it', async () => {
     const holder = stage.start({ endpoints: addresses(), domain: 'stopped', ttlMs: TTL_MS });
     const held = await holder.next('held');
     expect(held.written).toBe('applied');
@@ -95,7 +95,7 @@ describe.concurrent('a holder that hears nothing', () => {
     await next.release();
   });
 
-  it('because its loop was blocked for two TTLs finds the same, and the guard refuses it', async () => {
+  it('whose event loop was blocked for two TTLs sees the loss at once, and the guard rejects it', async () => {
     const holder = stage.start({ endpoints: addresses(), domain: 'blocked', ttlMs: TTL_MS });
     const held = await holder.next('held');
     expect(held.written).toBe('applied');
@@ -110,7 +110,7 @@ describe.concurrent('a holder that hears nothing', () => {
     await next.release();
   });
 
-  it('from a peer that accepts and stays silent moves on to another', async () => {
+  it('moves on from an endpoint that accepts connections but does not respond', async () => {
     await using client = await WatchedClient.of(cluster.nodes, { fixedRandom: 0 });
     const [first] = client.proxies;
     first?.silence();
@@ -124,7 +124,7 @@ describe.concurrent('a holder that hears nothing', () => {
     await lease.release();
   });
 
-  it('yet, being fresh, gets a hundred leases that it asks for at once', async () => {
+  it('that is new acquires a hundred leases at once', async () => {
     await using client = await WatchedClient.of(cluster.nodes);
     const names = Array.from({ length: 100 }, (_, at) => `first/${at}`);
     const leases = await Promise.all(names.map((name) => client.client.acquire(name)));

@@ -16,7 +16,7 @@ const LONG_MS = 20_000;
 const SHORT_MS = 3_000;
 
 /** No test here harms a node, so all of them share one cluster. */
-describe.concurrent('a wall clock that jumps under a holder', () => {
+describe.concurrent('a holder whose wall clock jumps', () => {
   let cluster: ProcessCluster;
   let rival: Client;
   beforeAll(async () => {
@@ -36,7 +36,7 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
     expect(lease.signal.aborted, String(lease.signal.reason)).toBe(false);
   }
 
-  it('back by an hour, and by a little many times, loses nothing', async () => {
+  it('back by an hour, then by many small steps, keeps its lease', async () => {
     await using watched = await WatchedClient.of(cluster.nodes);
     const lease = await watched.client.acquire('back', { ttlMs: LONG_MS });
     for (const stepMs of [HOUR_MS, ...Array.from({ length: 20 }, () => LONG_MS / 10)]) {
@@ -49,7 +49,7 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
     expect((await rival.get('back')).lease?.token).toBe(lease.token);
   });
 
-  it('forward by less than the time left loses nothing', async () => {
+  it('forward by less than the remaining time keeps its lease', async () => {
     await using watched = await WatchedClient.of(cluster.nodes);
     const lease = await watched.client.acquire('forward', { ttlMs: LONG_MS });
     for (const part of [0.1, 0.6]) {
@@ -61,7 +61,7 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
     expect((await rival.get('forward')).lease?.token).toBe(lease.token);
   });
 
-  it('forward past the deadline loses it at the next look, and the cluster is told', async () => {
+  it('forward past the deadline loses its lease at the next check, and releases it', async () => {
     await using watched = await WatchedClient.of(cluster.nodes);
     const [lease, unseen] = await Promise.all(
       ['past', 'past/unseen'].map((domain) => watched.client.acquire(domain, { ttlMs: LONG_MS })),
@@ -87,7 +87,7 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
     expect(lease.state).toBe('lost');
   });
 
-  it('together with a stop of the monotonic clock, as in a suspended machine, loses it at the next look', async () => {
+  it('back while its machine is suspended loses its lease at the next check', async () => {
     await using watched = await WatchedClient.of(cluster.nodes);
     const lease = await watched.client.acquire('suspended', { ttlMs: LONG_MS });
     expect(lease.isHeld()).toBe(true);
@@ -97,7 +97,7 @@ describe.concurrent('a wall clock that jumps under a holder', () => {
     expect(lease.state).toBe('lost');
   });
 
-  it('back again and again while the network is silent never makes it hold for too long', async () => {
+  it('back repeatedly during a partition never holds its lease past the TTL', async () => {
     await using watched = await WatchedClient.of(cluster.nodes);
     const lease = await watched.client.acquire('again', { ttlMs: SHORT_MS });
     watched.partition();
@@ -139,7 +139,7 @@ function clockFrom(file: string): Readonly<Record<string, string>> {
   };
 }
 
-describe.skipIf(FAKETIME === undefined)('a wall clock that jumps under a whole process (needs libfaketime)', () => {
+describe.skipIf(FAKETIME === undefined)('a wall clock jump in a whole process (needs libfaketime)', () => {
   let stage: HolderTestbed;
   beforeAll(async () => {
     stage = await HolderTestbed.create();
@@ -161,7 +161,7 @@ describe.skipIf(FAKETIME === undefined)('a wall clock that jumps under a whole p
     }
   }
 
-  it('of a holder: as for the holder in this process; of the leader: no lease ends early', async () => {
+  it('ends a lease only if the holder jumps past its deadline, and not if the nodes jump', async () => {
     await using cluster = await ProcessCluster.create({
       environment: Object.fromEntries(['n1', 'n2', 'n3'].map((name) => [name, clockFrom(join(stage.home, name))])),
     });

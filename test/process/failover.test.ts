@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { ProcessCluster } from './cluster.js';
 import { killRounds } from './kill-rounds.js';
 
-it('three processes lose no lease and repeat no token when the leader, then all of them, are killed under load', async () => {
+it('three nodes lose no lease and repeat no token when the leader, then all nodes, are killed under load', async () => {
   await using cluster = await ProcessCluster.started();
   const load = await killRounds(cluster, { rounds: 3, allEvery: 3, wipe: false });
   expect(load.violations.slice(0, 10), cluster.logs()).toEqual([]);

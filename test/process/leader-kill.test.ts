@@ -6,7 +6,7 @@ import { killRounds } from './kill-rounds.js';
 const VERY_SLOW_DISK = { ...SLOW_DISK, replacement: 'await new Promise((resolve) => setTimeout(resolve, 200));' };
 
 describe('killing the leader under load', () => {
-  it('20 times, all at once in every fourth, all wiped at the end: no acknowledged lease is lost, every token grows', async () => {
+  it('20 times, with kills of all nodes and a final wipe, loses no lease and keeps tokens increasing', async () => {
     await using cluster = await ProcessCluster.started();
     const load = await killRounds(cluster, { rounds: 20, allEvery: 4, wipe: true });
     expect(load.violations.slice(0, 10), cluster.logs()).toEqual([]);
@@ -14,8 +14,8 @@ describe('killing the leader under load', () => {
   });
 });
 
-describe('that check notices', () => {
-  it('a history without a base, at the wipe', async () => {
+describe('the leader-kill check', () => {
+  it('detects an incarnation without a base after the wipe', async () => {
     await using broken = await patchedPackage({
       file: 'bootstrap/machine.js',
       text: 'const base = Math.max(clock, options.floor ?? 0);',
@@ -26,7 +26,7 @@ describe('that check notices', () => {
     expect(load.violations.join('\n')).toMatch(/was granted with \d+ after \d+/);
   });
 
-  it('followers that answer before their write is issued, at the kill of all', async () => {
+  it('detects followers that acknowledge before they write, when all nodes are killed', async () => {
     await using broken = await patchedPackage(VERY_SLOW_DISK, {
       file: 'raft/persist.js',
       text: 'persistence.held.push({ needs, term: raft.hard.term, message });',
@@ -38,7 +38,7 @@ describe('that check notices', () => {
     expect(load.violations.join('\n')).toMatch(/lost|was granted with|is free and was not granted/);
   });
 
-  it('and on that slow disk without the break nothing is lost', async () => {
+  it('finds no violation on the same slow disk without the mutant', async () => {
     await using slow = await patchedPackage(VERY_SLOW_DISK);
     await using cluster = await ProcessCluster.started({ package: slow.path });
     const load = await killRounds(cluster, { rounds: 3, allEvery: 1, wipe: false });

@@ -73,7 +73,7 @@ class Renewals {
 }
 
 describe('a leader stuck in fsync', () => {
-  it('steps down within an election time-out, acknowledges no renewal after that, and no lease is lost', async () => {
+  it('steps down within an election timeout, acknowledges no renewal after that, and loses no lease', async () => {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-hang-'));
     const hangOf = (name: string): string => join(home, name);
     try {

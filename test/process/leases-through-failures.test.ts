@@ -7,7 +7,7 @@ import { type Client, connect, type Lease } from '../../src/client/index.js';
 import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 import { WatchedClient } from './watched-client.js';
 
-/** Long enough for any fail-over, short enough that each round has its renewals. */
+/** This TTL outlasts any failover, and is short enough for renewals in each round. */
 const TTL_MS = 8_000;
 const WAIT_MS = 60_000;
 
@@ -89,7 +89,7 @@ describe('a live lease', () => {
     expect(next.token).toBeGreaterThan(leases.reduce((most, { token }) => (token > most ? token : most), 0n));
   });
 
-  it('has the same token after a thousand renewals and a change of the leader among them', async () => {
+  it('keeps its token through a thousand renewals and a leadership transfer', async () => {
     await using lease = await admin.acquire('renewed', { ttlMs: TTL_MS });
     const { domain, token } = lease;
     const leader = await cluster.untilLeader();
@@ -105,7 +105,7 @@ describe('a live lease', () => {
     expect((await admin.get(domain)).lease?.token).toBe(token);
   });
 
-  it('goes on beside a leader that is stopped: it accepts connections and is silent', async () => {
+  it('survives a paused leader that accepts connections but does not respond', async () => {
     const leader = await cluster.untilLeader();
     await using watched = await WatchedClient.of(cluster.nodes);
     const lease = await watched.client.acquire('beside', { ttlMs: TTL_MS });
@@ -127,7 +127,7 @@ describe('a live lease', () => {
     await expectKept([lease]);
   });
 
-  it('is granted once though the answer is lost and the leader killed, and asked for again when it is over it is over', async () => {
+  it('is granted once despite a lost response and a leader kill, and not again after its release', async () => {
     const leader = await cluster.untilLeader();
     await using watched = await WatchedClient.of(cluster.nodes);
     // This call opens the connection, so that only the acquire is in flight when responses are blocked.
@@ -160,7 +160,7 @@ describe('a live lease', () => {
     expect((await admin.get('once')).lease).toBeUndefined();
   });
 
-  it('is not ended by a retried release of the one before it', async () => {
+  it('is not ended by a retried release of the previous lease', async () => {
     await cluster.untilLeader();
     await using watched = await WatchedClient.of(cluster.nodes);
     const old = await watched.client.acquire('again', { ttlMs: 30_000 });

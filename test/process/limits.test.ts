@@ -42,7 +42,7 @@ async function limitsOf(cluster: ProcessCluster, node: ProcessNode): Promise<Sha
   return (await cluster.status(node)).limits;
 }
 
-it('are raised, lowered below use and repeated at any node, and outlive restarts and a change of leader', async () => {
+it('limits can be raised or lowered below use at any node, and survive a failover and a restart', async () => {
   await using cluster = await ProcessCluster.started({ config: FIRST });
   await cluster.untilAllServe();
   const leader = await cluster.untilLeader();

@@ -89,7 +89,7 @@ describe(kind?.name ?? POSTGRES.map(({ name }) => name).join('; '), () => {
       return Number(await lost());
     }
 
-    it('no element is lost with the guard, which has refused some', async () => {
+    it('loses no element with the guard, which rejects some writes', async () => {
       let rounds = 0;
       const [applied, stale] = [
         async () => Number(await answers('applied')),
@@ -99,7 +99,7 @@ describe(kind?.name ?? POSTGRES.map(({ name }) => name).join('; '), () => {
       expect([left, (await stale()) > 0, (await applied()) > FEW]).toEqual([0, true, true]);
     });
 
-    it('elements are lost without it', async () => {
+    it('loses elements without the guard', async () => {
       expect(await play(false, async () => Number(await lost()) > 0)).toBeGreaterThan(0);
     });
   });

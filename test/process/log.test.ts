@@ -13,7 +13,7 @@ function logging(script: string) {
   return spawn(process.execPath, ['--input-type=module', '-e', source], { stdio: ['ignore', 'pipe', 'pipe'] });
 }
 
-it('a slow reader gets all lines, each whole, though others are written in between', async () => {
+it('a slow reader gets every audit line whole and in order, although other lines are written in between', async () => {
   const child = logging(`
     for (let at = 0; at < 20_000; at++) log.audit('lease expired', { at, holder: 'h'.repeat(at % 200) });
     const timer = setInterval(() => log.info('meanwhile'), 1);
@@ -34,7 +34,7 @@ it('a slow reader gets all lines, each whole, though others are written in betwe
   expect(lines.length).toBeGreaterThan(audited.length);
 });
 
-it('a reader that stands still does not hold up whoever logs', async () => {
+it('a stalled reader does not block the process that logs', async () => {
   const child = logging(`
     // This is more than the pipe holds, so a logger that waits for the pipe never finishes.
     for (let at = 0; at < 5_000; at++) log.audit('lease expired', { at, holder: 'h'.repeat(200) });

@@ -62,7 +62,7 @@ it('a disk is replaced although the leader is killed after each step', async () 
   await work.expectHealthy();
 });
 
-it('one member takes the place of another although the leader is killed after each step', async () => {
+it('a new member replaces an old one although the leader is killed after each step', async () => {
   await using slow = await patchedPackage(SLOW_DISK);
   await using cluster = await ProcessCluster.create({ nodes: 4, package: slow.path });
   const [n1, n2, n3, n4] = cluster.nodes;

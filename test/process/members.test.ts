@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 import { member, Work } from './member-work.js';
 
-it('each disk of three is lost and replaced in turn, that of the leader first', async () => {
+it('all three disks are lost and replaced in turn, starting with the leader', async () => {
   await using cluster = await ProcessCluster.started();
   await cluster.untilAllServe();
   await using work = await Work.on(cluster.nodes);
@@ -35,7 +35,7 @@ it('each disk of three is lost and replaced in turn, that of the leader first', 
   }
 });
 
-it('three grow to five and shrink to three others, the leader among those who go', async () => {
+it('a cluster grows from three nodes to five, then removes the leader and one follower', async () => {
   await using cluster = await ProcessCluster.create({ nodes: 5 });
   const [n1, n2, n3, n4, n5] = cluster.nodes;
   if (n1 === undefined || n2 === undefined || n3 === undefined || n4 === undefined || n5 === undefined)

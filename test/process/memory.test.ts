@@ -31,7 +31,7 @@ async function liveHeapBytes(cluster: ProcessCluster, node: ProcessNode): Promis
   return Number(report());
 }
 
-/** Takes leases from several loops until each has been rejected. */
+/** Acquires leases in several loops until each loop has been rejected. */
 async function fill(cluster: ProcessCluster, node: ProcessNode, metadata: Metadata) {
   const leases: LeaseRef[] = [];
   let next = 0;
@@ -48,7 +48,7 @@ async function fill(cluster: ProcessCluster, node: ProcessNode, metadata: Metada
   return { leases, error: errors[0] };
 }
 
-it('a follower with a small heap limits the cluster, restarts when it is full, and installs a second state', async () => {
+it('a follower with a small heap limits the cluster, restarts when full, and installs a snapshot', async () => {
   await using cluster = await ProcessCluster.started({ config: PATIENT, environment: { n3: heap(96) } });
   const [first, , small] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
   if ((await cluster.untilLeader()) === small) {
@@ -62,7 +62,7 @@ it('a follower with a small heap limits the cluster, restarts when it is full, a
 
   await cluster.kill(small);
   for (const lease of leases) await cluster.call(first, { type: 'release', lease }, CALL_MS);
-  // More log than the leader keeps, so that the follower needs a snapshot.
+  // These rounds write more log than the leader keeps, so the follower needs a snapshot.
   for (let round = 0; round < 3; round++) {
     const { leases: passing } = await fill(cluster, first, WIDE);
     await Promise.all(passing.map((lease) => cluster.call(first, { type: 'release', lease }, CALL_MS)));

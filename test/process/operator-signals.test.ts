@@ -1,4 +1,4 @@
-/** Exit codes and messages that an operator or a supervisor acts on. */
+/** Tests the exit codes and messages that an operator or a supervisor acts on. */
 import { execFile } from 'node:child_process';
 import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -52,7 +52,7 @@ it('a data directory without permissions gets a plain message', async () => {
   expect(stderr).not.toMatch(/stack| {4}at /);
 });
 
-it('a node that starts on a full disk exits with 74, and starts once there is room', async (context) => {
+it('a node that starts on a full disk exits with 74, and starts once there is free space', async (context) => {
   if (!ROOT_USER) context.skip('mounting a small disk needs root');
   await using cluster = await ProcessCluster.create({ nodes: 1 });
   const node = cluster.nodes[0] ?? expect.fail('no node');

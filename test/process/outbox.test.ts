@@ -18,7 +18,7 @@ const ROOT = resolve(import.meta.dirname, '../..');
 const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
 
 describe.each(POSTGRES)('$name', (kind) => {
-  describe.skipIf(kind.bin === undefined)('the mail that cannot be unsent', () => {
+  describe.skipIf(kind.bin === undefined)('with a mail outbox', () => {
     let cluster: ProcessCluster;
     let db: FencedDatabase;
     let programs: string;
@@ -90,18 +90,18 @@ describe.each(POSTGRES)('$name', (kind) => {
       return status;
     };
 
-    it('a producer that wakes too late writes no mail', async () => {
+    it('a stale producer sends no mail', async () => {
       expect(await shippedLate(true)).toBe('stale');
       expect(mails.texts).toEqual(['order 7 is cancelled']);
       expect(await db.one('select status from orders')).toBe('cancelled');
     });
 
-    it('without the guard it does, and the customer has both', async () => {
+    it('a stale producer without the guard sends a second, conflicting mail', async () => {
       expect(await shippedLate(false)).toBe('applied');
       expect(mails.texts).toEqual(['order 7 is cancelled', 'order 7 is shipped']);
     });
 
-    it('a dispatcher that is killed between sending and marking: sent again, taken once, in order', async () => {
+    it('a mail is resent and accepted once, in order, if its dispatcher is killed before marking it', async () => {
       mails.hold('first');
       const first = start('dispatcher', 'first');
       await first.next('leads');
@@ -116,7 +116,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(mails.texts).toEqual(['order 8 is packed', 'order 8 is shipped']);
     });
 
-    it('a dispatcher that stands still between sending and marking: its mark is refused, and its successor has the say', async () => {
+    it('a dispatcher that is paused before marking a mail is rejected, and its successor marks it', async () => {
       mails.hold('first');
       mails.hold('second');
       const first = start('dispatcher', 'first');

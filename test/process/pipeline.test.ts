@@ -113,9 +113,9 @@ async function takeTurns(
   return failed.any ? undefined : tokens;
 }
 
-describe('a stream under load while the leader is killed', () => {
+describe('while the leader is killed, a stream under load', () => {
   it.each(['a follower', 'the leader'])(
-    'to %s: every operation is answered once, and repeats have one effect',
+    'to %s gets one result for every operation, and retries take effect once',
     async (to) => {
       await using cluster = await ProcessCluster.started();
       const leader = await cluster.untilLeader();
@@ -163,7 +163,7 @@ describe('a stream under load while the leader is killed', () => {
     },
   );
 
-  it('operations on one domain keep their order: of three acquires sent at once the first holds, the others queue behind it', async () => {
+  it('keeps the order within a domain: three acquires sent at once are granted in that order', async () => {
     await using cluster = await ProcessCluster.started();
     const leader = await cluster.untilLeader();
     const caller = new Caller(cluster.others(leader).slice(0, 1));
@@ -180,7 +180,7 @@ describe('a stream under load while the leader is killed', () => {
           tokens[round] = granted;
         }),
       );
-      // Spread over the time before the kill, without a leader, and with the next one.
+      // The delay spreads the rounds over the old leader, the election and the new leader.
       await new Promise((resolve) => setTimeout(resolve, 10));
       if (round === 50) killed = cluster.kill(leader);
     }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ProcessCluster } from './cluster.js';
 import { probe, untilReadyz } from './http.js';
 
-it('a node is live with and without a quorum, ready only with one, and says why not', async () => {
+it('a node is live with or without a quorum, is ready only with one, and reports why it is not ready', async () => {
   await using cluster = await ProcessCluster.create();
   const [first] = cluster.nodes;
   if (first === undefined) throw new Error('a node expected');

@@ -49,7 +49,7 @@ describe('a queue', () => {
     });
   }
 
-  it('of twenty is handed through in its order, each by the release before it', async () => {
+  it('of twenty waiters is served in order, with a handoff at each release', async () => {
     const before = await cluster.status(await cluster.untilLeader());
     const first = await client.acquire('chain', { ttlMs: LONG_MS });
     const order: number[] = [];
@@ -97,8 +97,8 @@ describe('a queue', () => {
     }
   }
 
-  describe.concurrent('left by its callers', () => {
-    it('forgets those that vanished, whether their connections ended or fell silent', async () => {
+  describe.concurrent('abandoned by its callers', () => {
+    it('drops waiters whose connections closed or stopped responding', async () => {
       const holder = await client.acquire('vanish', { ttlMs: LONG_MS });
       const killed = stage.start({ endpoints: addresses(), domain: 'vanish', ttlMs: LONG_MS, waitMs: WAIT_MS });
       await untilQueued('vanish', 1);
@@ -123,7 +123,7 @@ describe('a queue', () => {
       expect(await given).toContain('closed');
     });
 
-    it('goes on to the next when the holder vanished, once its lease has ended', async () => {
+    it('grants the domain to the next waiter when the lease of a killed holder expires', async () => {
       const vanishing = stage.start({ endpoints: addresses(), domain: 'orphan', ttlMs: SHORT_MS });
       const { token } = await vanishing.next('held');
       const next = client.acquire('orphan', { ttlMs: LONG_MS, waitMs: WAIT_MS });
@@ -135,7 +135,7 @@ describe('a queue', () => {
       await untilFree('orphan');
     });
 
-    it('is clean after a thousand cancels in the moment of the grant', async () => {
+    it('has no leftover lease or waiter after a thousand cancels that race with the grant', async () => {
       await using watched = await WatchedClient.of(cluster.nodes, { callTimeoutMs: 60_000 });
       const random = createRandom(20_261_202);
       const domains = Array.from({ length: DOMAINS }, (_, at) => `cancel/${at}`);
@@ -173,7 +173,7 @@ describe('a queue', () => {
   }
 
   it.each(['a follower', 'the leader'])(
-    'keeps the place of a waiter when the node it called, %s, is killed: it comes again through another',
+    "keeps a waiter's position when its node, %s, is killed and it retries at another",
     async (which) => {
       await cluster.untilAllServe();
       const leader = await cluster.untilLeader();

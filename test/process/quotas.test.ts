@@ -34,7 +34,7 @@ async function acquire(cluster: ProcessCluster, node: ProcessNode, domain: strin
   }
 }
 
-it('Genesis takes them; all members apply them, after a restart too, and one that is configured otherwise says so', async () => {
+it('quotas from the bootstrap survive a restart, and a node with different settings raises an alarm', async () => {
   await using cluster = await ProcessCluster.started({ config: QUOTAS });
   let node = await cluster.untilLeader();
   const check = async (): Promise<void> => {

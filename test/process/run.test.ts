@@ -44,7 +44,7 @@ interface Run {
   err: string;
 }
 
-/** `fencepost run <flags> <domain> -- <command>`, with $DIR for what a script writes. */
+/** Starts `fencepost run <flags> <domain> -- <command>`. Scripts write their files to $DIR. */
 function start(flags: string, ...command: string[]): Run {
   const words = ['run', ...flags.split(' ').filter((word) => word !== ''), domain, '--', ...command];
   const child = spawn(process.execPath, [MAIN, ...words], {
@@ -105,7 +105,7 @@ async function forceRelease(): Promise<void> {
 const WAITS = 'echo $$ > "$DIR/pid"; while :; do sleep 0.02; done';
 
 describe('a command that ends by itself', () => {
-  it('gets domain and token, and gives its exit code; the domain is free then', async () => {
+  it('receives the domain and token, passes its exit code through, and frees the domain', async () => {
     const run = sh('--holder worker-a', 'echo "$FENCING_DOMAIN $FENCING_TOKEN $FENCING_CLUSTER"; exit 7');
     expect(await run.code).toBe(7);
     expect(run.out).toMatch(new RegExp(`^${domain} \\d{16} test\\n$`));
@@ -113,7 +113,7 @@ describe('a command that ends by itself', () => {
     await take();
   });
 
-  it('keeps its lease past the TTL, and the holder and metadata that were asked for', async () => {
+  it('keeps its lease past the TTL, with the requested holder and metadata', async () => {
     const run = sh(`${TTL} --holder worker-a --meta app=x`, 'until [ -e "$DIR/stop" ]; do sleep 0.02; done');
     await until('a grant', async () => (await held()) !== undefined);
     const lease = await held();
@@ -125,21 +125,21 @@ describe('a command that ends by itself', () => {
     expect(await run.code).toBe(143);
   });
 
-  it('may have flags of its own, also those of fencepost', async () => {
+  it('may have its own flags, even those that fencepost also has', async () => {
     const run = start('', 'sh', '-c', 'echo "$@"', 'name', '--json', '--help', '--', '-x');
     expect(await run.code).toBe(0);
     expect(run.out).toBe('--json --help -- -x\n');
   });
 
-  it('names the slot that it was granted', async () => {
+  it('receives the name of the granted slot', async () => {
     const run = sh('--slots 2', 'echo "$FENCING_DOMAIN"');
     expect(await run.code).toBe(0);
     expect(run.out).toBe(`${domain}#0\n`);
   });
 });
 
-describe('exit codes of its own', () => {
-  it('123 when another holds the domain', async () => {
+describe('fencepost run exits with', () => {
+  it('123 when another holder has the domain', async () => {
     await take();
     const run = sh('', 'exit 0');
     expect(await run.code).toBe(123);
@@ -147,21 +147,21 @@ describe('exit codes of its own', () => {
     expect(run.err).toContain('held by somebody else, token 1');
   });
 
-  it('123 when the wait is over', async () => {
+  it('123 when the wait times out', async () => {
     await take();
     const run = sh('--wait-ms 1500', 'exit 0');
     expect(await run.code).toBe(123);
     expect(run.err).toContain('the domain did not become free within --wait-ms');
   });
 
-  it('125 when no node answers', async () => {
+  it('125 when no node responds', async () => {
     const [port = 0] = await freePorts(1);
     const run = sh(`--endpoints 127.0.0.1:${port} --timeout-ms 500`, 'exit 0');
     expect(await run.code).toBe(125);
     expect(run.err).toContain('UNREACHABLE: run:');
   });
 
-  it('126 and 127 when the command cannot be run; the lease is given back', async () => {
+  it('126 or 127 when the command cannot be run, and releases the lease', async () => {
     const missing = start('', './no-such-command');
     expect(await missing.code).toBe(127);
     expect(missing.err).toContain('./no-such-command was not found');
@@ -170,15 +170,15 @@ describe('exit codes of its own', () => {
     await take();
   });
 
-  it('2 when the cluster does not allow what was asked for', async () => {
+  it('2 when the cluster rejects the request as invalid', async () => {
     const run = sh('--ttl-ms 500', 'exit 0');
     expect(await run.code).toBe(2);
     expect(run.err).toContain('INVALID_REQUEST');
   });
 });
 
-describe('a lost lease', () => {
-  it('ends the command by SIGTERM when an operator ended the lease, and says who and why', async () => {
+describe('on a lost lease, fencepost run', () => {
+  it('sends SIGTERM to the command after a force-release, and prints the operator and the note', async () => {
     const run = sh(TTL, `trap 'exit 0' TERM; ${WAITS}`);
     await file('pid');
     await forceRelease();
@@ -186,7 +186,7 @@ describe('a lost lease', () => {
     expect(run.err).toContain('ended by an operator (addr:127.0.0.1: stuck for an hour). The command gets SIGTERM');
   });
 
-  it('kills a command that ignores the signal, and what it started', async () => {
+  it('kills a command that ignores SIGTERM, and its child processes', async () => {
     const inner = 'trap "" TERM; echo $$ > "$DIR/inner"; while :; do sleep 0.02; done';
     const run = sh(`${TTL} --kill-after-ms 100`, `sh -c '${inner}' & trap '' TERM; ${WAITS}`);
     const pids = [Number(await file('pid')), Number(await file('inner'))];
@@ -195,7 +195,7 @@ describe('a lost lease', () => {
     for (const pid of pids) await until(`the end of ${pid}`, () => !exists(pid));
   });
 
-  it('stops the command while the cluster is silent, before it could be granted to another', async () => {
+  it('stops the command while the cluster does not respond', async () => {
     const run = sh(TTL, `trap 'echo yes > "$DIR/stopped"; exit 0' TERM; ${WAITS}`);
     await file('pid');
     cluster.signal(node, 'SIGSTOP');
@@ -209,9 +209,9 @@ describe('a lost lease', () => {
   });
 });
 
-describe('signals', () => {
+describe('fencepost run', () => {
   it.each(['SIGINT', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const)(
-    '%s goes to the command, whose end counts',
+    'forwards %s to the command and exits with its code',
     async (name) => {
       const run = sh('', `trap 'exit 9' ${name.slice(3)}; ${WAITS}`);
       await file('pid');
@@ -221,7 +221,7 @@ describe('signals', () => {
     },
   );
 
-  it('128 plus its number while it waits for the lease, which it does not get any more', async () => {
+  it('leaves the queue and exits with 128 plus the signal number if signalled while it waits', async () => {
     await take();
     const run = sh('--wait-ms 60000', 'exit 0');
     await until('a place in the queue', async () => {
@@ -232,14 +232,14 @@ describe('signals', () => {
     expect((await cluster.call(node, { type: 'get', domain, freshness: 'linearizable' })).answer.queueLength).toBe(0);
   });
 
-  it('Ctrl-Z stops nobody', async () => {
+  it('ignores Ctrl-Z', async () => {
     const run = sh('', 'trap "exit 3" TERM; kill -TSTP $PPID; ' + WAITS);
     await file('pid');
     run.child.kill('SIGTERM');
     expect(await run.code).toBe(3);
   });
 
-  it('a reader of its messages that went away does not end it', async () => {
+  it('survives a closed standard error', async () => {
     const run = sh(TTL, `trap 'exit 0' TERM; ${WAITS}`);
     await file('pid');
     run.child.stderr?.destroy();

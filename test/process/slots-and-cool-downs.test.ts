@@ -64,7 +64,7 @@ describe.concurrent('on a real cluster', () => {
     return livedAt;
   }
 
-  it('a domain is closed for its cool-down after an expiry, to who asks and to who waits, and not after a release', async () => {
+  it('a cool-down blocks new acquires and waiters after an expiry, but not after a release', async () => {
     const waitsFrom = { ttlMs: LONG_MS, waitMs: WAIT_MS };
     const expired = expire('cool', COOL_DOWN_MS);
     await until('the holder', async () => (await client.get('cool')).lease !== undefined);
@@ -83,7 +83,7 @@ describe.concurrent('on a real cluster', () => {
     await (await client.acquire('cool')).release();
   });
 
-  it('a cool-down outlives the leader: the next one counts it in full again', async () => {
+  it('a cool-down survives a leader kill, and the next leader restarts it in full', async () => {
     await expire('cool/killed', LONG_MS);
     const killedAt = await killLeader();
     const { lease, coolDownLeftMs } = await client.get('cool/killed');
@@ -92,7 +92,7 @@ describe.concurrent('on a real cluster', () => {
     expect(await refusal('cool/killed')).toMatchObject({ reason: 'cool_down' });
   });
 
-  it('a name with three slots has three holders and no more; a freed slot goes to the first who waits, also after a kill of the leader', async () => {
+  it('a semaphore with three slots admits three holders, and hands freed slots to waiters after a failover', async () => {
     const slots = { ttlMs: LONG_MS, waitMs: WAIT_MS, slots: 3 };
     const first = await Promise.all(Array.from({ length: 3 }, () => client.acquire('gpu', slots)));
     expect(namesOf(first)).toEqual(['gpu#0', 'gpu#1', 'gpu#2']);
@@ -108,7 +108,7 @@ describe.concurrent('on a real cluster', () => {
     );
     await until('three to wait', async () => (await client.get('gpu')).queueLength === 3);
     await killLeader();
-    // Nothing came free, so nothing was handed out.
+    // No slot was freed, so no waiter was granted one.
     expect(handedOut).toBe(0);
     for (const { domain, token } of first) expect((await client.get(domain)).lease?.token).toBe(token);
     const [freed, ...kept] = [...first].sort((a, b) => (a.domain < b.domain ? 1 : -1));
@@ -120,7 +120,7 @@ describe.concurrent('on a real cluster', () => {
     await Promise.all(kept.map((lease) => lease.release()));
     const second = await Promise.all(waiting);
     expect(namesOf(second)).toEqual(['gpu#0', 'gpu#1', 'gpu#2']);
-    // Each slot has an order of tokens of its own.
+    // Each slot has its own token order.
     for (const lease of second) {
       const before = first.find(({ domain }) => domain === lease.domain);
       expect(lease.token).toBeGreaterThan(before?.token ?? lease.token);

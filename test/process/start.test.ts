@@ -56,7 +56,7 @@ interface Granted {
 }
 
 describe('fencepost dev', () => {
-  it('runs three nodes, says what to try, stops at Ctrl-C, and a second run finds the data', async () => {
+  it('runs three nodes, stops on Ctrl-C, and keeps the data for a second run', async () => {
     const data = await dataDirFor(3);
     const first = startDev('--data-dir', data);
     const endpoints = await first.endpoints();
@@ -86,7 +86,7 @@ describe('fencepost dev', () => {
     });
   });
 
-  it('runs one node, and throws its data away', async () => {
+  it('runs one node, and deletes its temporary data on exit', async () => {
     const dev = startDev('--nodes', '1');
     const endpoints = await dev.endpoints();
     expect(endpoints.split(',')).toHaveLength(1);
@@ -109,7 +109,7 @@ describe('fencepost dev', () => {
     }
   });
 
-  it('tells how to start a killed node again, and warns while that node stays unreachable', async () => {
+  it('shows how to restart a killed node, and warns while that node is unreachable', async () => {
     const data = await dataDirFor(3);
     const dev = startDev('--data-dir', data);
     await dev.endpoints();
@@ -131,7 +131,7 @@ describe('fencepost dev', () => {
     await dev.waitForOutput(/^n1 {2}info {2}bootstrap is waiting for n2/m);
   });
 
-  it('names every port that is taken in one message, exit code 2', async () => {
+  it('names every port that is in use in one message, and exits with 2', async () => {
     const data = await dataDirFor(1);
     const first = startDev('--nodes', '1', '--data-dir', data);
     const endpoints = await first.endpoints();
@@ -141,7 +141,7 @@ describe('fencepost dev', () => {
     expect(second.err).toContain(`  - ${endpoints} is in use`);
   });
 
-  it('starts none of the nodes when their files leave them the same port', async () => {
+  it('starts no node when two configuration files share a port', async () => {
     const configs = temporary();
     for (const name of ['node1.json', 'node2.json'])
       writeFileSync(
@@ -155,7 +155,7 @@ describe('fencepost dev', () => {
     expect(code).toBe(2);
   });
 
-  it('does not mix a cluster of three with one of one', async () => {
+  it('rejects --nodes 3 for the data directory of a single node', async () => {
     const data = await dataDirFor(1);
     const dev = startDev('--nodes', '1', '--data-dir', data);
     await dev.endpoints();
@@ -166,7 +166,7 @@ describe('fencepost dev', () => {
 });
 
 describe('fencepost start', () => {
-  it('reports every fault of file, environment and flags at once, exit code 2', async () => {
+  it('reports all errors in the file, environment and flags at once, and exits with 2', async () => {
     const file = join(temporary(), 'node.json');
     writeFileSync(file, JSON.stringify({ cluster: 'c', nodeId: 'n1', port: 7101 }));
     const { code, out, err } = await fencepost(['start', '--config', file, '--bogus', '--tick-ms', 'fast'], {
@@ -185,7 +185,7 @@ describe('fencepost start', () => {
     expect(err).toContain('6 problems:');
   });
 
-  it('reports both listeners when both ports are taken, exit code 2', async () => {
+  it('reports both listeners when both ports are in use, and exits with 2', async () => {
     const servers = await Promise.all([taken(), taken()]);
     const [client, peer] = servers.map(({ address }) => address);
     const { code, err } = await fencepost([

@@ -6,7 +6,7 @@ import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const REQUEST_ID = '123e4567-e89b-42d3-a456-426614174000';
 
-describe('buf curl and a node', () => {
+describe('a node called with buf curl', () => {
   let cluster: ProcessCluster;
   let node: ProcessNode;
   beforeAll(async () => {
@@ -22,7 +22,7 @@ describe('buf curl and a node', () => {
     return curlCall(node.clientAddress, `fencepost.v1.${method}`, request);
   }
 
-  it('list what there is', async () => {
+  it('lists its methods', async () => {
     const { code, stdout } = await curl(node.clientAddress, '', '--list-methods');
     expect(code).toBe(0);
     expect(stdout.split('\n')).toEqual(
@@ -30,7 +30,7 @@ describe('buf curl and a node', () => {
     );
   });
 
-  it('take a lease through its life', async () => {
+  it('serves a lease from acquire to release', async () => {
     const acquire = {
       domain: 'stock/tool',
       requestId: REQUEST_ID,
@@ -75,7 +75,7 @@ describe('buf curl and a node', () => {
     expect(domain).toEqual({ name: 'stock/tool' });
   });
 
-  it('are told what is wrong with a request', async () => {
+  it('reports the errors in an invalid request', async () => {
     const { code, stderr } = await curl(
       node.clientAddress,
       'fencepost.v1.LeaseService/Acquire',
@@ -88,7 +88,7 @@ describe('buf curl and a node', () => {
     expect(stderr).toContain('domain must be segments');
   });
 
-  it('show the node', async () => {
+  it('returns its status', async () => {
     expect(await call('ClusterService/GetStatus', {})).toMatchObject({
       cluster: 'test',
       nodeId: 'n1',
@@ -98,7 +98,7 @@ describe('buf curl and a node', () => {
     });
   });
 
-  it('leave a node that stops when it is told to, also while somebody watches its health', async () => {
+  it('stops on SIGTERM, even while a client watches its health', async () => {
     const { seen, ended } = watchHealth(clientOf(node.clientAddress), '');
     await until('the first status', () => seen.length > 0);
     cluster.signal(node, 'SIGTERM');

@@ -40,7 +40,7 @@ async function stop(node: ProcessNode, what: string): Promise<number> {
   return ms;
 }
 
-/** A follower whose process is gone. */
+/** Kills a follower and returns it. */
 async function killedFollower(): Promise<ProcessNode> {
   const [node] = cluster.others(await cluster.untilLeader());
   if (node === undefined) throw new Error('three nodes expected');
@@ -61,8 +61,8 @@ async function waiterAt(node: ProcessNode, domain: string) {
   return { told };
 }
 
-describe('a node that is told to stop', () => {
-  it('costs clients of all three no error and no lease in a rolling restart under load', async () => {
+describe('a node that gets SIGTERM', () => {
+  it('causes no client error and no lost lease in a rolling restart under load', async () => {
     await using work = await Work.on(cluster.nodes);
     const first = await cluster.untilLeader();
     for (const node of [first, ...cluster.others(first)]) {
@@ -74,7 +74,7 @@ describe('a node that is told to stop', () => {
     await work.expectHealthy();
   });
 
-  it('hands over, and tells a call that still waits to go to another node', async () => {
+  it('transfers leadership, and fails a waiting call with SHUTTING_DOWN', async () => {
     const leader = await cluster.untilLeader();
     const { told } = await waiterAt(leader, 'handed-over');
     await stop(leader, 'leader with a waiter');
@@ -83,7 +83,7 @@ describe('a node that is told to stop', () => {
     expect(leader.log).toMatch(new RegExp(`"leader":"(?!${leader.name})n\\d","message":"not serving"`));
   });
 
-  it('answers and ends without a quorum, too, and with silent connections on all its ports', async () => {
+  it('responds and exits even without a quorum and with idle connections on all its ports', async () => {
     const leader = await cluster.untilLeader();
     const { told } = await waiterAt(leader, 'no-quorum');
     const silent = [leader.clientAddress, leader.peerAddress, leader.httpAddress].map((address) =>
@@ -103,14 +103,14 @@ describe('a node that is told to stop', () => {
     expect(await told).toMatch(/^(SHUTTING_DOWN|NO_LEADER)$/);
   });
 
-  it('ends in order when drainMs is over, not before', async () => {
+  it('exits cleanly after drainMs, and not before', async () => {
     const node = await killedFollower();
     cluster.start(node, '--drain-ms', '1000');
     await untilReadyz(node);
     expect(await stop(node, 'follower with drainMs 1000')).toBeGreaterThan(950);
   });
 
-  it('is live, serves and is not ready while it drains; a second signal of either kind ends it at once', async () => {
+  it('is live and serving but not ready while it drains, and exits at once on a SIGINT', async () => {
     const node = await killedFollower();
     cluster.start(node, ...ENDLESS_DRAIN);
     await untilReadyz(node);
@@ -124,7 +124,7 @@ describe('a node that is told to stop', () => {
     expect(await node.exited).toBe('SIGINT');
   });
 
-  it('ends at the second signal as process 1 of a container, which the kernel does not end for it', async (context) => {
+  it('exits on a second signal even as process 1, which the kernel does not terminate', async (context) => {
     const asProcess1 = ['--pid', '--kill-child'];
     if (spawnSync('unshare', [...asProcess1, 'true']).status !== 0)
       context.skip('no PID namespace: needs unshare and root');

@@ -66,7 +66,7 @@ function count(ends: Ends, reply: Reply): void {
   ends.failed.set(why, (ends.failed.get(why) ?? 0) + 1);
 }
 
-it('holders keep their leases through it, and a release frees its domain for who waits', async () => {
+it('holders keep their leases during a flood of acquires, and a release still reaches the next waiter', async () => {
   await using cluster = await ProcessCluster.started();
   await using stage = await HolderTestbed.create();
   const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);

@@ -60,7 +60,7 @@ async function send(address: string, tls: TlsOptions | undefined, call: Call, op
   }
 }
 
-/** Waits until all three name the same leader. */
+/** Waits until all three nodes name the same leader. */
 async function roles(): Promise<{ leader: ProcessNode; follower: ProcessNode }> {
   let named: (string | undefined)[] = [];
   const agree = async (): Promise<boolean> => {
@@ -129,7 +129,7 @@ describe('a cluster with mutual TLS', () => {
     ['leader', 'pipeline', openPipelineChannel],
     ['follower', 'calls', openGrpcChannel],
     ['follower', 'pipeline', openPipelineChannel],
-  ] as const)('keeps lease and request id for their subject: at the %s, by %s', async (role, way, open) => {
+  ] as const)('binds a lease and its request id to their subject at the %s, over %s', async (role, way, open) => {
     const { clientAddress } = (await roles())[role];
     const as = (name: string, call: Call) => send(clientAddress, filesOf(name), call, open);
     const acquire = acquireOf(`${role}/${way}`, { requestId: randomUUID() as RequestId, ttlMs: 600_000 });
@@ -156,14 +156,14 @@ describe('a cluster with mutual TLS', () => {
       'presented no certificate',
     ],
     ['a foreign certificate', () => filesOf('bob', 'new'), 'rejects this certificate', 'not from a trusted CA'],
-  ])('refuses a client with %s, and both ends say why', async (_, tls, why, line) => {
+  ])('rejects a client with %s, and both ends report the reason', async (_, tls, why, line) => {
     const { follower } = await roles();
     const reply = await send(follower.clientAddress, tls(), { type: 'getStatus' });
     expect(reply).toEqual({ type: 'noResponse', reached: false, why: expect.stringMatching(why) as string });
     await logged(follower, `"port":"client","remote":"127.0.0.1","reason":"[^"]*${line}`);
   });
 
-  it('serves on when a key is deleted, and says so in log and metrics', async () => {
+  it('keeps serving when a key file is deleted, and reports it in the log and metrics', async () => {
     const { follower } = await roles();
     const key = (set: string): string => join(home, set, follower.name, 'server-key.pem');
     await rm(key('live'));
@@ -176,7 +176,7 @@ describe('a cluster with mutual TLS', () => {
     await logged(follower, 'certificates reloaded');
   });
 
-  it('changes its authorities and every certificate under a holder, who keeps its lease', async () => {
+  it('rotates its CAs and every certificate while a holder keeps its lease', async () => {
     const client = clientOf({ tls: filesOf('alice') });
     const lease = await client.acquire('rotation', { ttlMs: 60_000 });
     const put = async (name: string, files: readonly string[], sets: readonly string[]): Promise<void> => {
@@ -203,7 +203,7 @@ describe('a cluster with mutual TLS', () => {
       type: 'noResponse',
     });
 
-    // New connections: the holder's, and those of a member that has only ever seen the new files.
+    // The restart forces new connections from the holder, and from a process that has only seen the new files.
     cluster.signal(leader, 'SIGTERM');
     expect(await leader.exited).toBe(0);
     cluster.start(leader);
@@ -213,7 +213,7 @@ describe('a cluster with mutual TLS', () => {
     await lease.release();
   });
 
-  it('does not start a node with bad files, and lets a member with a new disk in', async () => {
+  it('does not start a node with bad certificate files, and admits a member with a new disk', async () => {
     const { follower: node } = await roles();
     await cluster.kill(node);
     cluster.start(node, '--client-key-file', join(home, 'none.pem'), '--peer-cert-file', filesOf('bob').certFile);

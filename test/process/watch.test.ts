@@ -76,7 +76,7 @@ function follow(client: Client, from?: bigint): Followed {
   return followed;
 }
 
-/** A change in one line. */
+/** Formats a change as one line. */
 function line(change: DomainChange): string {
   switch (change.type) {
     case 'granted':
@@ -103,7 +103,7 @@ function violationsOf({ told, changes }: Followed, load: Load): string[] {
 }
 
 describe('an observer', () => {
-  it('sees every acknowledged grant and release once and in order, while one node after the other is killed', async () => {
+  it('sees every acknowledged grant and release once and in order, while each node is killed in turn', async () => {
     await using cluster = await ProcessCluster.started();
     const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
     await using client = connect({ endpoints });
@@ -199,8 +199,8 @@ function read(stream: ClientReadableStream<StockMessage>): Stock {
   return stock;
 }
 
-describe('a stock client with nothing but lease.proto', () => {
-  it('goes on at another node behind the last revision it saw, and is told when its node has lost the others', async () => {
+describe('a stock client generated from lease.proto', () => {
+  it('resumes at another node after its last revision, and gets NO_LEADER when that node has no quorum', async () => {
     await using cluster = await ProcessCluster.started();
     const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
     await using client = connect({ endpoints });
@@ -228,7 +228,7 @@ describe('a stock client with nothing but lease.proto', () => {
 });
 
 describe('fencepost watch', () => {
-  it('prints changes as they come, ends quietly when nobody reads, and with code 3 when no node serves', async () => {
+  it('prints changes, exits with 0 when its reader closes, and exits with 3 when no node responds', async () => {
     await using cluster = await ProcessCluster.started();
     const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
     await using client = connect({ endpoints });

@@ -21,6 +21,6 @@ async function startDynamo(): Promise<RunningResource> {
 if (DYNAMODB.isHere) describeStaleHolder(DYNAMODB.name, startDynamo);
 else {
   describe('DynamoDB', () => {
-    it.skip(`a worker that was stopped past its TTL: ${DYNAMODB.name}`);
+    it.skip(`a worker that was paused past its TTL: ${DYNAMODB.name}`);
   });
 }

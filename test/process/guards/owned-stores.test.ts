@@ -10,6 +10,6 @@ const [driver] = SQLITE;
 if (driver?.open !== undefined) describeStaleHolder('SQLite', startStore('SQLite'));
 else {
   describe('SQLite', () => {
-    it.skip(`a worker that was stopped past its TTL: ${driver?.name ?? ''}`);
+    it.skip(`a worker that was paused past its TTL: ${driver?.name ?? ''}`);
   });
 }

@@ -7,7 +7,7 @@ for (const driver of REDIS_DRIVERS) {
   const name = `Redis through ${driver.name}`;
   if (REDIS_MISSING !== undefined) {
     describe(name, () => {
-      it.skip(`a worker that was stopped past its TTL (${REDIS_MISSING})`);
+      it.skip(`a worker that was paused past its TTL (${REDIS_MISSING})`);
     });
     continue;
   }

@@ -26,7 +26,7 @@ async function startS3(kind: S3Kind, open: NonNullable<typeof openS3>): Promise<
 const open = openS3;
 if (open === undefined) {
   describe('S3', () => {
-    it.skip('a worker that was stopped past its TTL (missing: npm ci --prefix test/servers)');
+    it.skip('a worker that was paused past its TTL (missing: npm ci --prefix test/servers)');
   });
 } else {
   for (const kind of S3_STORES) describeStaleHolder(kind.name, () => startS3(kind, open));

@@ -98,7 +98,7 @@ describe('when the leader is killed', () => {
   beforeAll(async () => {
     if (postgres === undefined) return;
     const leader = await cluster.untilLeader();
-    // All wait in a queue first, so that they begin together however long each takes to start.
+    // All workers wait in a queue first, so that they begin together however long each takes to start.
     const gates = await Promise.all(
       EXAMPLES.filter(({ runs }) => runs).map(async (example) => {
         const gate = await client.acquire(`held/${example.name}`);
@@ -141,9 +141,9 @@ describe('when the leader is killed', () => {
   );
 });
 
-describe.concurrent('stopped past its TTL', () => {
+describe.concurrent('when paused past its TTL', () => {
   it.for(EXAMPLES)(
-    '$name is refused by the database, and knows by its own clock that it has lost',
+    '$name is rejected by the database, and detects the loss by its own clock',
     async (example, context) => {
       need(context, example);
       const domain = `stopped/${example.name}`;
@@ -171,7 +171,7 @@ describe.concurrent('stopped past its TTL', () => {
     },
   );
 
-  it('Python gives way to TypeScript under a new leader, as in the tutorial', async (context) => {
+  it('Python loses its lease to TypeScript under a new leader, as in the tutorial', async (context) => {
     need(context, PYTHON);
     const readme = readFileSync('docs/tutorial.md', 'utf8').replace(/^ {4}/gm, '');
     for (const command of [SET_UP, PYTHON.build, TYPESCRIPT.build, PYTHON.command, TYPESCRIPT.command]) {
@@ -191,7 +191,7 @@ describe.concurrent('stopped past its TTL', () => {
   });
 });
 
-// The package's own client has its tests of these in test/client.
+// The tests in test/client cover these rules for the package's own client.
 describe.concurrent('the five rules', () => {
   const BY_HAND = [PYTHON, JAVA, SHELL];
   const live = (ttlMs: number): object => ({ results: [{ live: { ttlMs } }] });
@@ -200,7 +200,7 @@ describe.concurrent('the five rules', () => {
     renewals.some(({ node }, at) => node === renewals[at - 1]?.node);
 
   it.for(BY_HAND)(
-    '$name repeats an acquire under one id, uses no late grant, and takes "ended" as final',
+    '$name retries an acquire with the same id, ignores a late grant, and treats "ended" as final',
     async (example, context) => {
       need(context, example);
       const domain = `acquire/${example.name}`;
@@ -225,7 +225,7 @@ describe.concurrent('the five rules', () => {
   );
 
   it.for(BY_HAND)(
-    '$name renews at the next node after silence and errors, and counts from before the call',
+    '$name renews at the next node after a timeout or an error, and counts the TTL from the send',
     async (example, context) => {
       need(context, example);
       const domain = `renew/${example.name}`;
@@ -241,7 +241,7 @@ describe.concurrent('the five rules', () => {
     },
   );
 
-  it.for(BY_HAND)('$name ignores a renewal that is answered after the deadline', async (example, context) => {
+  it.for(BY_HAND)('$name ignores a renewal response that arrives after the deadline', async (example, context) => {
     need(context, example);
     const domain = `late/${example.name}`;
     using nodes = await scriptedNodes({
@@ -257,7 +257,7 @@ describe.concurrent('the five rules', () => {
     { answeredAt: 5_879, deadline: 7_880 },
     { answeredAt: 5_880, deadline: 5_880 },
   ])(
-    'a shell renewal answered at $answeredAt ms leaves the deadline at $deadline',
+    'a shell renewal response at $answeredAt ms leaves the deadline at $deadline',
     async ({ answeredAt, deadline }, context) => {
       need(context, SHELL);
       const script = `source shell/lease.sh
@@ -270,7 +270,7 @@ describe.concurrent('the five rules', () => {
     },
   );
 
-  it.for(BY_HAND)('$name reads an unknown outcome as not granted, and withdraws', async (example, context) => {
+  it.for(BY_HAND)('$name treats an unknown outcome as not granted, and withdraws', async (example, context) => {
     need(context, example);
     using nodes = await scriptedNodes({ Withdraw: [noLeader, respond({})] });
     await using worker = start(example, 'unknown', 1, nodes.endpoints);
@@ -280,7 +280,7 @@ describe.concurrent('the five rules', () => {
     expect(nodes.received.Withdraw.at(-1)).toMatchObject({ line: 1, requestId: nodes.received.Acquire[0]?.requestId });
   });
 
-  it.for(BY_HAND)('$name does not repeat a wrong request, and says what is wrong', async (example, context) => {
+  it.for(BY_HAND)('$name gives up on an invalid request, and prints the reason', async (example, context) => {
     need(context, example);
     await using worker = start(example, 'a//b', 1);
     const { code, errors } = await worker.ended();
