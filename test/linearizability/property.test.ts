@@ -18,13 +18,13 @@ const SHAPE: Shape = {
 const shapes: Record<string, Shape> = {
   'one domain': SHAPE,
   'three domains': { ...SHAPE, domains: 3 },
-  'many at once': { ...SHAPE, delayMs: 2_000 },
-  'many without an answer': { ...SHAPE, lostPercent: 40 },
+  'many concurrent calls': { ...SHAPE, delayMs: 2_000 },
+  'many lost responses': { ...SHAPE, lostPercent: 40 },
   'requests that are forgotten soon': { ...SHAPE, keep: 2, lostPercent: 20 },
-  'nothing at once': { ...SHAPE, delayMs: 0, lostPercent: 0 },
+  'no concurrent calls': { ...SHAPE, delayMs: 0, lostPercent: 0 },
 };
 
-describe('histories that hold', () => {
+describe('the checker accepts valid random histories with', () => {
   it.each(Object.entries(shapes))('%s', (_, shape) => {
     for (let seed = 1; seed <= 25; seed++) {
       const { operations, granted } = randomHistory(seed, shape);
@@ -33,7 +33,7 @@ describe('histories that hold', () => {
     }
   });
 
-  it('a long one', () => {
+  it('20,000 operations', () => {
     const { operations, granted } = randomHistory(7, { ...SHAPE, operations: 20_000, domains: 4 });
     expect(judge(operations, { granted })).toEqual({ type: 'holds' });
   });
@@ -47,7 +47,7 @@ const LOWER_DETECTION_RATES: Partial<Record<Corruption, number>> = {
   'a domain shown held': 0.85,
 };
 
-describe('one thing wrong', () => {
+describe('the checker usually detects', () => {
   const histories = Array.from({ length: 40 }, (_, seed) => ({ seed, ...randomHistory(seed, SHAPE) }));
 
   it.each(Object.keys(CORRUPTIONS) as Corruption[])('%s', (how) => {

@@ -148,7 +148,7 @@ describe('unread responses', () => {
     expect(await call(sessionAt(served, MIB, scheme), 'get')).toBe('sent');
   });
 
-  it('of a pipeline fail single operations, and the stream goes on', async () => {
+  it('of a pipeline fail single operations, and the stream continues', async () => {
     const served = await limited();
     const session = sessionAt(served);
     const stream = open(session, PIPELINE_METHOD.path);
@@ -234,7 +234,7 @@ describe('unfinished requests', () => {
   });
 });
 
-it('calls that end leave nothing behind, whatever their method', async () => {
+it('finished calls leave no backlog, whatever their method', async () => {
   const served = await limited(LARGE, { ...LIMITS, nodeCalls: 10 });
   const session = sessionAt(served, MIB);
   for (let round = 0; round < 15; round++) {
@@ -247,7 +247,7 @@ it('calls that end leave nothing behind, whatever their method', async () => {
   expect(session.destroyed).toBe(false);
 });
 
-it('a client that reads may have more pages in flight than the limits of a real node hold', async () => {
+it('200 concurrent large pages fail only with OVERLOADED under the default limits, and leave no backlog', async () => {
   const served = await limited(LARGE, BACKLOG_LIMITS);
   const client = clientOf(served.address);
   const ends = await Promise.all(Array.from({ length: 200 }, () => sendCall(client, CALLS.list)));

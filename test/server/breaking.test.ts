@@ -48,13 +48,13 @@ describe('a client that was built from proto-v1', () => {
       'NOT_GRANTED_REASON_HELD = 1;',
       'reserved 1; reserved "NOT_GRANTED_REASON_HELD";',
     ],
-    ['a method is gone', 'rpc Verify(', 'rpc Check('],
-    ['a service is gone', 'service LeaseService {', 'service LeasesService {'],
+    ['a method is removed', 'rpc Verify(', 'rpc Check('],
+    ['a service is removed', 'service LeaseService {', 'service LeasesService {'],
   ])('breaks when %s', async (_what, before, after) => {
     expect(await breaks(before, after)).toBe(true);
   });
 
-  it('does not when a field is added', async () => {
+  it('does not break when a field is added', async () => {
     expect(await breaks('uint32 wait_ms = 5;', 'uint32 wait_ms = 5; uint32 more = 1500;')).toBe(false);
   });
 });

@@ -1,4 +1,4 @@
-/** A stock tool that is strict about descriptors, against the running server. */
+/** Runs `buf curl`, a standard tool that is strict about descriptors, against the server. */
 import { readFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ describe('buf curl', () => {
     expect(methods).toContain('fencepost.v1.ClusterService/GetStatus');
   });
 
-  it('calls with what it learnt; 64-bit integers are text', async () => {
+  it('makes a call through reflection, and shows 64-bit integers as strings', async () => {
     const { address, events } = await serve(ANSWERING);
     expect(await curlCall(address, 'fencepost.v1.LeaseService/Get', { domain: 'd' })).toEqual({
       header: {
@@ -47,7 +47,7 @@ describe('buf curl', () => {
           domain: 'orders/eu',
           token: String(TOKEN),
           holder: LEASE.holder,
-          // Made by a parser: a literal would set the prototype.
+          // The value is parsed because an object literal would set the prototype.
           metadata: JSON.parse('{"__proto__":"kept","zone":"eu"}') as unknown,
           ttlMs: 15_000,
           grantedAtUnixMs: '1796083200000',
@@ -80,7 +80,7 @@ describe('buf curl', () => {
     ]);
   });
 
-  it('is told what is not there', async () => {
+  it('reports a method that does not exist', async () => {
     const { address } = await serve(ANSWERING);
     const { code, stderr } = await curl(address, 'fencepost.v1.ClusterService/AddMember', '-d', '{}');
     expect(code).not.toBe(0);
@@ -89,7 +89,7 @@ describe('buf curl', () => {
 });
 
 describe('the descriptor set', () => {
-  it('is what buf makes of the files now; `npm run fix:descriptor` rewrites it', async () => {
+  it('matches the current proto files; `npm run fix:descriptor` rewrites it', async () => {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-descriptor-'));
     try {
       const made = join(home, 'made.binpb');

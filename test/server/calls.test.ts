@@ -1,4 +1,4 @@
-/** Every method, from the bytes of a stock client to the replica and back. */
+/** Tests every method, from the bytes of a standard gRPC client to the replica and back. */
 import type { ClientUnaryCall } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
 import { failure, type Reason } from '../../src/base/errors.js';
@@ -23,11 +23,11 @@ import {
 
 afterEach(endAll);
 
-/** Answers of the cluster service that carry no header. */
+/** These responses of the cluster service have no header. */
 const BARE = new Set<CallType>(['forceRelease', 'transferLeadership', 'changeLimits', 'changeMembers', 'getStateHash']);
 
 describe('a call', () => {
-  it.each(Object.values(CALLS))('$type reaches the replica as the client made it', async (call) => {
+  it.each(Object.values(CALLS))('of type $type reaches the replica unchanged', async (call) => {
     const { address, events } = await serve(ANSWERING);
     await sendCall(clientOf(address), call);
     expect(events[0]).toEqual({
@@ -40,7 +40,7 @@ describe('a call', () => {
   });
 
   it.each(ANSWERS.map((answer, at) => [`${answer.type} ${at}`, answer] as const))(
-    'brings back %s',
+    'returns the response %s',
     async (_, answer) => {
       const { address } = await serve(({ id }, calls) => {
         calls.answer(id, HEADER, { type: 'answer', answer, revision: HEADER.revision });
@@ -51,7 +51,7 @@ describe('a call', () => {
     },
   );
 
-  it('of Acquire without an id gets one, another each time', async () => {
+  it('of Acquire without a request id gets a new one each time', async () => {
     const { address, events } = await serve(ANSWERING);
     const client = clientOf(address);
     // domain = 1 "d", holder = 3 "h"
@@ -65,9 +65,9 @@ describe('a call', () => {
     expect(ids).not.toContain(REQUEST_ID);
   });
 
-  it('is one of a thousand at once, each with its own answer', async () => {
+  it('gets its own response among a thousand concurrent calls', async () => {
     const { address, calls } = await serve(({ id, call }, table) => {
-      // The last call answers all, the newest first.
+      // When the last call arrives, the script responds to all calls in reverse order.
       if (id < 1_000) return;
       for (let open = id; open >= 1; open--) {
         const answer = domainAnswer(`d/${open}` as Domain, undefined, open);
@@ -84,7 +84,7 @@ describe('a call', () => {
     expect(calls.size).toBe(0);
   });
 
-  it('answered twice is answered once', async () => {
+  it('ignores a second response', async () => {
     const { address, calls, reported } = await serve((event, table) => {
       ANSWERING(event, table);
       ANSWERING(event, table);
@@ -97,8 +97,8 @@ describe('a call', () => {
   });
 });
 
-describe('a client that goes away', () => {
-  it('is told to the replica as a cancel; what is answered later goes nowhere', async () => {
+describe('a departing client', () => {
+  it('causes a cancel event at the replica, and a later response is dropped', async () => {
     const { address, calls, events, reported } = await serve(SILENT);
     const client = clientOf(address);
     const sent: ClientUnaryCall[] = [];
@@ -113,7 +113,7 @@ describe('a client that goes away', () => {
     expect(reported).toEqual([]);
   });
 
-  it('with its connection takes all its calls along', async () => {
+  it('has all its calls cancelled when it closes its connection', async () => {
     const { address, calls, events } = await serve(SILENT);
     const client = clientOf(address);
     const ended = Promise.all([1, 2, 3].map(() => sendCall(client, CALLS.get)));
@@ -124,7 +124,7 @@ describe('a client that goes away', () => {
     expect(events.slice(3).map((event) => (event.type === 'cancel' ? event.id : 0))).toEqual([1, 2, 3]);
   });
 
-  it('after its answer is nobody’s business', async () => {
+  it('causes no cancel event for a call that has its response', async () => {
     const { address, events } = await serve(ANSWERING);
     const client = clientOf(address);
     await sendCall(client, CALLS.get);
@@ -142,18 +142,18 @@ describe('the deadline of a call', () => {
     return event?.type === 'call' ? event.timeoutMs : 0;
   }
 
-  it('is handed on as what is left of it', async () => {
+  it('reaches the replica as the remaining time', async () => {
     const left = await timeoutOf(Date.now() + 60_000);
     expect(left).toBeGreaterThan(30_000);
     expect(left).toBeLessThanOrEqual(60_000);
   });
 
-  it('is 30 s when there is none, and an hour when it is farther', async () => {
+  it('defaults to 30 s and is capped at an hour', async () => {
     expect(await timeoutOf(undefined)).toBe(30_000);
     expect(await timeoutOf(Date.now() + 86_400_000)).toBe(3_600_000);
   });
 
-  it('ends the call when the replica does not, and cancels it there', async () => {
+  it('ends the call if the replica does not respond, and cancels it at the replica', async () => {
     const { address, calls, events } = await serve(SILENT);
     const ended = sendCall(clientOf(address), CALLS.get, { deadline: Date.now() + 300 });
     await until('the call is open', () => events.length > 0);
@@ -162,7 +162,7 @@ describe('the deadline of a call', () => {
     expect(events.map(({ type }) => type)).toEqual(['call', 'cancel']);
   });
 
-  it('that is over ends the call, and opens nothing for longer than that', async () => {
+  it('ends the call and leaves nothing open if it has already passed', async () => {
     const { address, calls } = await serve(SILENT);
     expect(await sendCall(clientOf(address), CALLS.get, { deadline: Date.now() - 1 })).toMatchObject({
       error: { code: 4 },
@@ -193,7 +193,7 @@ describe('a failure', () => {
     expect(ended.error.metadata.get('grpc-status-details-bin')).toHaveLength(1);
   });
 
-  it('REQUEST_TOO_OLD brings a revision', async () => {
+  it('REQUEST_TOO_OLD carries a revision', async () => {
     const { address } = await serve(({ id }, calls) => {
       calls.answer(id, HEADER, { type: 'failure', failure: failure('REQUEST_TOO_OLD', 'old', { revision: 77 }) });
     });
@@ -201,7 +201,7 @@ describe('a failure', () => {
     expect('error' in ended && ended.error.metadata.get('fencepost-revision')).toEqual(['77']);
   });
 
-  it('between nodes never reaches a client as an answer', async () => {
+  it('that is meant only for other nodes reaches a client as INTERNAL', async () => {
     const { address } = await serve(({ id }, calls) => {
       calls.answer(id, HEADER, { type: 'notLeader', outcome: 'not-done' });
     });
@@ -211,8 +211,8 @@ describe('a failure', () => {
   });
 });
 
-describe('a defect', () => {
-  it('while a call is handed over is answered INTERNAL and reported; no call stays open', async () => {
+describe('an internal error', () => {
+  it('in dispatching a call is reported and returns INTERNAL, and no call stays open', async () => {
     const { address, calls, reported } = await serve(() => {
       throw new Error('boom');
     });
@@ -224,7 +224,7 @@ describe('a defect', () => {
     expect(calls.size).toBe(0);
   });
 
-  it('in the text of an answer is answered INTERNAL and reported, and does not reach the replica', async () => {
+  it('in encoding a response is reported and returns INTERNAL, and does not reach the replica', async () => {
     const thrown: unknown[] = [];
     const { address, reported } = await serve(({ id }, calls) => {
       setImmediate(() => {
@@ -241,7 +241,7 @@ describe('a defect', () => {
     expect(thrown).toEqual([]);
   });
 
-  it('of the replica that answers another call than was made is an assertion, never a response', async () => {
+  it('that gives a call the wrong type of response fails an assertion, and nothing is sent', async () => {
     const thrown: unknown[] = [];
     const { address, calls } = await serve(SILENT);
     const ended = sendCall(clientOf(address), CALLS.release, { deadline: Date.now() + 1_000 });
@@ -258,7 +258,7 @@ describe('a defect', () => {
   });
 });
 
-describe('a node that belongs to no history', () => {
+describe('a node before bootstrap', () => {
   it('shows what it waits for', async () => {
     const { address } = await serve();
     const ended = await sendCall(clientOf(address), CALLS.getStatus);
@@ -278,7 +278,7 @@ describe('a node that belongs to no history', () => {
   });
 
   it.each(Object.values(CALLS).filter(({ type }) => type !== 'getStatus'))(
-    'answers NOT_FORMED to $type',
+    'rejects $type with NOT_FORMED',
     async (call) => {
       const { address } = await serve();
       const ended = await sendCall(clientOf(address), call);

@@ -1,4 +1,4 @@
-/** A server that closes ends: whatever clients do, and not before open calls had their time. */
+/** Closing a server always finishes, whatever clients do, but open calls first get a grace period. */
 import { connect as connectTcp } from 'node:net';
 import { connect as connectHttp2 } from 'node:http2';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -24,16 +24,16 @@ import { openReflection } from './reflection-client.js';
 
 afterEach(endAll);
 
-/** Longer than a test may take: what ends before it did not wait for it. */
+/** This grace period exceeds the test timeout, so a close that finishes did not wait for it. */
 const NEVER_MS = 3_600_000;
 
-/** A server that does not listen yet. */
+/** Creates a server that does not listen yet. */
 function serverAt(address: string): ClientServer {
   return createClientServer(address, poolOf('client'), contextOf(new CallTable()), () => undefined);
 }
 
-describe('close', () => {
-  it('of a server without connections ends at once, and frees the port', async () => {
+describe('closing a server', () => {
+  it('without connections finishes at once and frees the port', async () => {
     const served = await serve(ANSWERING);
     await served.close(NEVER_MS);
     const again = await serve(ANSWERING, served.address);
@@ -41,7 +41,7 @@ describe('close', () => {
     expect(await sendCall(clientOf(again.address), CALLS.get)).toHaveProperty('response');
   });
 
-  it('does not wait for idle connections: of gRPC, of HTTP/2 and of nothing yet', async () => {
+  it('does not wait for idle gRPC, HTTP/2 or bare TCP connections', async () => {
     const served = await serve(ANSWERING);
     await sendCall(clientOf(served.address), CALLS.get);
     const session = connectHttp2(`http://${served.address}`);
@@ -59,13 +59,13 @@ describe('close', () => {
       new Promise((resolve) => session.once('remoteSettings', resolve)),
       new Promise((resolve) => socket.once('connect', resolve)),
     ]);
-    // One more round trip: the server has taken what came before it.
+    // After one more round trip, the server has accepted the earlier connections.
     await sendCall(clientOf(served.address), CALLS.get);
     await served.close(NEVER_MS);
     await until('both connections are closed', () => closed === 2);
   });
 
-  it('lets an open call end, takes no new connection, and waits no longer than the call', async () => {
+  it('lets an open call finish, accepts no new connection, and waits no longer than the call', async () => {
     const served = await serve(SILENT);
     const ended = sendCall(clientOf(served.address), CALLS.get);
     await until('the call is open', () => served.calls.size === 1);
@@ -81,7 +81,7 @@ describe('close', () => {
     await closing;
   });
 
-  it('ends a call that does not end, after its time, and cancels it at the replica', async () => {
+  it('ends an open call after the grace period, and cancels it at the replica', async () => {
     const served = await serve(SILENT);
     const ended = sendCall(clientOf(served.address), CALLS.get);
     await until('the call is open', () => served.calls.size === 1);
@@ -91,7 +91,7 @@ describe('close', () => {
     expect(served.events.map(({ type }) => type)).toEqual(['call', 'cancel']);
   });
 
-  it('ends streams of health and reflection after its time', async () => {
+  it('ends health and reflection streams after the grace period', async () => {
     const served = await serve(ANSWERING);
     const watched = watchHealth(clientOf(served.address), '');
     const reflection = openReflection(clientOf(served.address), 'v1');
@@ -102,7 +102,7 @@ describe('close', () => {
     await expect(reflection.ask({ listServices: '' })).rejects.toThrow();
   });
 
-  it('ends a client that never ends its request', async () => {
+  it('disconnects a client that never finishes its request', async () => {
     const served = await serve(ANSWERING);
     const session = connectHttp2(`http://${served.address}`);
     session.on('error', () => undefined);
@@ -121,7 +121,7 @@ describe('close', () => {
     await until('the connection is closed', () => session.closed || session.destroyed);
   });
 
-  it('of a server that never listened, or could not, ends', async () => {
+  it('finishes if the server never listened or failed to listen', async () => {
     const served = await serve(ANSWERING);
     const never = serverAt('127.0.0.1:0');
     await never.close(NEVER_MS);
@@ -130,7 +130,7 @@ describe('close', () => {
     await refused.close(NEVER_MS);
   });
 
-  it('that overtakes listening leaves no port held', async () => {
+  it('while it starts to listen frees the port', async () => {
     const served = await serve(ANSWERING);
     await served.close(NEVER_MS);
     const server = serverAt(served.address);
@@ -140,7 +140,7 @@ describe('close', () => {
     expect((await serve(ANSWERING, served.address)).port).toBe(served.port);
   });
 
-  it('leaves nothing for health to stumble over', async () => {
+  it('makes later health changes harmless', async () => {
     const served = await serve(ANSWERING);
     const watched = watchHealth(clientOf(served.address), '');
     await until('the first status', () => watched.seen.length === 1);

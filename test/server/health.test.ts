@@ -1,4 +1,4 @@
-/** `grpc.health.v1`: the node and its lease service are serving while there is a leader; the cluster service always is. */
+/** In `grpc.health.v1`, the node and its lease service need a leader to be SERVING. The cluster service does not. */
 import { afterEach, describe, expect, it } from 'vitest';
 import { until } from '../support/until.js';
 import { ANSWERING, checkHealth, clientOf, endAll, serve, watchHealth } from './kit.js';
@@ -6,7 +6,7 @@ import { ANSWERING, checkHealth, clientOf, endAll, serve, watchHealth } from './
 afterEach(endAll);
 
 describe('health', () => {
-  it.each(['', 'fencepost.v1.LeaseService'])('of "%s" follows the leader', async (service) => {
+  it.each(['', 'fencepost.v1.LeaseService'])('of "%s" follows setServing', async (service) => {
     const { address, server } = await serve(ANSWERING);
     expect(await checkHealth(clientOf(address), service)).toBe('NOT_SERVING');
     server.setServing(true);
@@ -15,7 +15,7 @@ describe('health', () => {
     expect(await checkHealth(clientOf(address), service)).toBe('NOT_SERVING');
   });
 
-  it('of a node that has not formed says so', async () => {
+  it('of a node before bootstrap is NOT_SERVING, except for the cluster service', async () => {
     const { address } = await serve();
     expect(await checkHealth(clientOf(address), '')).toBe('NOT_SERVING');
     expect(await checkHealth(clientOf(address), 'fencepost.v1.ClusterService')).toBe('SERVING');
@@ -41,7 +41,7 @@ describe('health', () => {
     ['fencepost.v1.LeaseService', ['NOT_SERVING', 'SERVING', 'NOT_SERVING']],
     ['fencepost.v1.ClusterService', ['SERVING']],
     ['somebody', ['SERVICE_UNKNOWN']],
-  ])('watched of "%s" brings each change', async (service, expected) => {
+  ])('of "%s" is streamed to a watcher at each change', async (service, expected) => {
     const { address, server } = await serve(ANSWERING);
     const { stream, seen } = watchHealth(clientOf(address), service);
     await until('the first status', () => seen.length > 0);

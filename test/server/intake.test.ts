@@ -7,7 +7,7 @@ const LARGE = 512 * 1024;
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
 
-/** An intake in which decoding a request takes this long. */
+/** Creates an intake in which decoding a request takes `decodeMs`. */
 function slowIntake(decodeMs = 50) {
   let workedMs = 0;
   const intake = new Intake(() => Date.now() + workedMs);
@@ -42,7 +42,7 @@ it('a full intake has room for all but the flood', () => {
   expect(intake.hasRoom('flood', LARGE)).toBe(true);
 });
 
-it('a freeze of the process delays the next request by a second at most', () => {
+it('a pause of the process delays the next request by a second at most', () => {
   const { decoded, submit } = slowIntake(60_000);
   submit('first');
   submit('second');

@@ -1,4 +1,4 @@
-/** What is refused at the door: by a stock client's bytes, with everything that is wrong. */
+/** The server rejects invalid requests before they reach the replica, and lists all their errors. */
 import { connect } from 'node:http2';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ServiceError } from '@grpc/grpc-js';
@@ -20,10 +20,10 @@ import {
 
 afterEach(endAll);
 
-/** Bytes that a header block may have with the strictest of the usual clients (8 KiB). */
+/** The size limit of a header block in the strictest common gRPC client (8 KiB). */
 const HEADER_BYTES = 8_192;
 
-/** An Acquire of nothing but a domain and a holder. */
+/** An Acquire with only a domain and a holder. */
 const MINIMAL = {
   domain: DOMAIN as string,
   requestId: '',
@@ -52,8 +52,8 @@ function faultOf(served: Served, ended: Awaited<ReturnType<typeof sendBytes>>): 
   return ended.error;
 }
 
-describe('a request outside the limits', () => {
-  it('of Acquire is told every fault at once, by field and limit', async () => {
+describe('the server rejects', () => {
+  it('an invalid Acquire, and lists every error with its field and limit', async () => {
     const { details } = await refused('acquire', {
       domain: 'a//b',
       requestId: 'mine',
@@ -86,14 +86,14 @@ describe('a request outside the limits', () => {
   });
 
   it.each<[string, () => Promise<ServiceError>, readonly string[]]>([
-    ['Renew of none', () => refused('renew', { leases: [] }), ['leases has 0 elements; it must have 1 to 1000']],
+    ['an empty Renew', () => refused('renew', { leases: [] }), ['leases has 0 elements; it must have 1 to 1000']],
     [
-      'Renew of 1 001',
+      'a Renew with 1,001 leases',
       () => refused('renew', { leases: Array.from({ length: 1_001 }, () => ({ domain: 'd', token: 1n })) }),
       ['leases has 1001 elements; it must have 1 to 1000'],
     ],
     [
-      'Renew with two bad leases',
+      'a Renew with two invalid leases',
       () =>
         refused('renew', {
           leases: [
@@ -104,34 +104,34 @@ describe('a request outside the limits', () => {
         }),
       ['leases[0].token is 0; it must be from 1 to 2^53 - 1', 'leases[2].domain must not be empty'],
     ],
-    ['Release of nothing', () => refused('release', { lease: null }), ['lease is missing']],
+    ['a Release without a lease', () => refused('release', { lease: null }), ['lease is missing']],
     [
-      'Verify of nothing',
+      'a Verify without a lease',
       () => refused('verify', { lease: null, freshness: 9 }),
       ['lease is missing', 'freshness 9 is not known'],
     ],
     [
-      'Withdraw',
+      'an invalid Withdraw',
       () => refused('withdraw', { domain: '', requestId: '' }),
       ['domain must not be empty', 'request_id must be a UUID'],
     ],
     [
-      'List',
+      'an invalid List',
       () => refused('list', { prefix: '\u{fffd}', pageSize: 1_001, pageToken: 'x y', freshness: 9 }),
       ['prefix is not', 'page_size is 1001', 'page_token is not valid', 'freshness 9 is not known'],
     ],
     [
-      'Acquire of slots of a long name',
+      'an Acquire of a semaphore whose name is too long',
       () => refused('acquire', { ...MINIMAL, domain: 'd'.repeat(248), slots: 2 }),
       ['domain has 248 bytes; a name with slots has at most 247'],
     ],
     [
-      'Get',
+      'an invalid Get',
       () => refused('get', { domain: 'd'.repeat(256), freshness: 0 }),
       ['domain has 256 bytes; at most 255 are allowed'],
     ],
     [
-      'ForceRelease',
+      'an invalid ForceRelease',
       () => refused('forceRelease', { domain: '/', token: 2n ** 53n, note: '' }),
       [
         'domain must be segments',
@@ -140,12 +140,12 @@ describe('a request outside the limits', () => {
       ],
     ],
     [
-      'ChangeLimits',
+      'an invalid ChangeLimits',
       () => refused('changeLimits', { queueLimit: 1_000_000_001, leasesPerPrincipal: 0, prefixQuotas: null }),
       ['queue_limit is 1000000001; it must be from 0', 'leases_per_principal is 0; it must be from 1'],
     ],
     [
-      'TransferLeadership',
+      'an invalid TransferLeadership',
       () => refused('transferLeadership', { toNodeId: 'a b' }),
       ['to_node_id must be 1 to 63 characters'],
     ],
@@ -154,7 +154,7 @@ describe('a request outside the limits', () => {
     for (const fault of faults) expect(details).toContain(fault);
   });
 
-  it('with a thousand faults is answered in fewer bytes than any client takes', async () => {
+  it('a request with 2,000 errors, in a response that fits the header limit of common clients', async () => {
     const leases = Array.from({ length: 1_000 }, () => ({ domain: '#', token: -(2n ** 63n) }));
     const { details, metadata } = await refused('renew', { leases });
     expect(details).toContain('1980 more errors');
@@ -165,19 +165,19 @@ describe('a request outside the limits', () => {
   });
 
   it.each<[string, Uint8Array]>([
-    ['that are no message', Uint8Array.of(0xff, 0xff, 0xff)],
+    ['that are not a message', Uint8Array.of(0xff, 0xff, 0xff)],
     ['that end too early', Uint8Array.of(0x0a, 50, 0x64)],
-    ['of which the text is no UTF-8', Uint8Array.of(0x0a, 1, 0xff)],
-  ])('has bytes %s', async (_, bytes) => {
+    ['with a string that is not UTF-8', Uint8Array.of(0x0a, 1, 0xff)],
+  ])('bytes %s', async (_, bytes) => {
     const served = await serve(ANSWERING);
     const client = clientOf(served.address);
     for (const type of ['acquire', 'release', 'get'] as const)
       faultOf(served, await sendBytes(client, pathOf(type), bytes));
-    // The connection and the server live on.
+    // The connection and the server still work.
     expect(await sendCall(client, CALLS.get)).toHaveProperty('response');
   });
 
-  it('has more than a megabyte', async () => {
+  it('a request of more than 1 MiB', async () => {
     const served = await serve(ANSWERING);
     const client = clientOf(served.address);
     const ended = await sendBytes(client, pathOf('get'), new Uint8Array(1024 * 1024 + 1));
@@ -188,7 +188,7 @@ describe('a request outside the limits', () => {
 });
 
 describe('a request at the limits', () => {
-  it('of Renew with a thousand of the longest names is taken', async () => {
+  it('is accepted: a Renew with a thousand of the longest domains', async () => {
     const { address, events } = await serve(({ id, call }, calls) => {
       const results = call.type === 'renew' ? call.leases.map(() => ({ type: 'live', ttlMs: 1 }) as const) : [];
       const header = { cluster: 'c', incarnation: '', revision: 1, node: 'n1', leader: undefined } as never;
@@ -204,16 +204,16 @@ describe('a request at the limits', () => {
     expect(event?.type === 'call' && event.call.type === 'renew' && event.call.leases.length).toBe(1_000);
   });
 
-  it('of Acquire without TTL and slots gets the defaults', async () => {
+  it('gets the defaults: an Acquire without TTL and slots', async () => {
     const { address, events } = await serve(ANSWERING);
     await sendBytes(clientOf(address), pathOf('acquire'), encodeRequest('acquire', MINIMAL));
     expect(events[0]).toMatchObject({ call: { ttlMs: 15_000, waitMs: 0, coolDownMs: 0, slots: 1 } });
   });
 });
 
-describe('a method that is not there', () => {
+describe('an unknown method', () => {
   it.each(['LeaseService/Nothing', 'ClusterService/AddMember', 'Other/Get'])(
-    '%s answers UNIMPLEMENTED',
+    '%s returns UNIMPLEMENTED',
     async (method) => {
       const { address } = await serve(ANSWERING);
       expect(await sendBytes(clientOf(address), `/fencepost.v1.${method}`, new Uint8Array())).toMatchObject({
@@ -223,8 +223,8 @@ describe('a method that is not there', () => {
   );
 });
 
-describe('what is no gRPC', () => {
-  it('is refused by its content type, and the server lives on', async () => {
+describe('a request that is not gRPC', () => {
+  it('is rejected for its content type, and the server still works', async () => {
     const { address } = await serve(ANSWERING);
     const session = connect(`http://${address}`);
     atEnd(() => {
@@ -244,7 +244,7 @@ describe('what is no gRPC', () => {
 });
 
 describe('listening', () => {
-  it('says which address cannot be had', async () => {
+  it('fails with an error that names the address in use', async () => {
     const port = await takenPort();
     await expect(serve(ANSWERING, `127.0.0.1:${port}`)).rejects.toThrow(`client listener: 127.0.0.1:${port} is in use`);
   });

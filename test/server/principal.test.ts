@@ -17,7 +17,7 @@ describe('a principal', () => {
     expect(principalOf(peer)).toEqual({ name, authenticated: false });
   });
 
-  it('of IPv4 is the same on a listener for both kinds; of IPv6 it is the address', async (context) => {
+  it('on a dual-stack listener is the plain IPv4 or IPv6 address', async (context) => {
     const probe = await new Promise<boolean>((resolve) => {
       const socket = connect({ host: '::1', port: 1 }).on('error', (error: NodeJS.ErrnoException) => {
         resolve(error.code === 'ECONNREFUSED');

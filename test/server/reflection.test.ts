@@ -1,4 +1,4 @@
-/** Reflection, by a client that knows its messages and nothing of ours. */
+/** Tests reflection with a client that knows only the reflection messages. */
 import { createHash } from 'node:crypto';
 import { Duplex } from 'node:stream';
 import type { Server } from '@grpc/grpc-js';
@@ -52,7 +52,7 @@ describe.each(['v1', 'v1alpha'] as const)('reflection %s', (version) => {
     expect(await reflection.end()).toBe(0);
   });
 
-  it.each([LEASE_FILE, CLUSTER_FILE])('gives %s by its name, with full type names', async (name) => {
+  it.each([LEASE_FILE, CLUSTER_FILE])('returns %s by its name, with fully qualified type names', async (name) => {
     const [file, ...others] = filesOf(await (await open(version)).ask({ fileByFilename: name }));
     expect(others).toEqual([]);
     expect(file).toMatchObject({ name, package: 'fencepost.v1', syntax: 'proto3' });
@@ -75,13 +75,13 @@ describe.each(['v1', 'v1alpha'] as const)('reflection %s', (version) => {
     ['a method', 'fencepost.v1.LeaseService.Acquire', LEASE_FILE],
     ['a message of the other file', 'fencepost.v1.Member', CLUSTER_FILE],
     ['a method of the other file', 'fencepost.v1.ClusterService.GetStatus', CLUSTER_FILE],
-  ])('gives the file of %s', async (_, symbol, file) => {
+  ])('returns the file of %s', async (_, symbol, file) => {
     expect(filesOf(await (await open(version)).ask({ fileContainingSymbol: symbol })).map(({ name }) => name)).toEqual([
       file,
     ]);
   });
 
-  it('answers every question of one stream in order, also after one that it cannot answer', async () => {
+  it('responds to every request of a stream in order, also after an error', async () => {
     const reflection = await open(version);
     const replies = await Promise.all([
       reflection.ask({ fileContainingSymbol: 'fencepost.v1.Nothing' }),
@@ -111,8 +111,8 @@ describe.each(['v1', 'v1alpha'] as const)('reflection %s', (version) => {
   });
 });
 
-describe('what reflection gives', () => {
-  it('is enough to make a call: its own bytes, unchanged by a decoder', async () => {
+describe('reflection', () => {
+  it('returns the same loadable descriptor by file name and by symbol', async () => {
     const reflection = await open('v1');
     const byName = await reflection.ask({ fileByFilename: LEASE_FILE });
     const bySymbol = await reflection.ask({ fileContainingSymbol: 'fencepost.v1.LeaseService' });
@@ -127,7 +127,7 @@ describe('what reflection gives', () => {
     expect(root.lookupService('fencepost.v1.LeaseService').methodsArray.map(({ name }) => name)).toContain('Acquire');
   });
 
-  it('to a client that does not read stays small: it is not read either, until it does', async () => {
+  it('stops reading requests while the client does not read the responses', async () => {
     const handlers: ((stream: Duplex) => void)[] = [];
     const server = {
       addService: (_: object, { ServerReflectionInfo }: { ServerReflectionInfo: (stream: Duplex) => void }) =>

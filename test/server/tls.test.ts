@@ -37,7 +37,7 @@ async function secured(files = writeCertificateFiles(NODE)) {
   return { ...served, lines, reload, principals };
 }
 
-/** `answer`, or why there was none, over a new connection. */
+/** Makes a call over a new connection. Returns `answer`, or the reason why no response came. */
 async function ask(address: string, security: Security): Promise<string> {
   const channel = openGrpcChannel(address, security);
   const reply = await new Promise<Reply>((done) => channel.send(CALLS.get, 20_000, done));
@@ -46,14 +46,14 @@ async function ask(address: string, security: Security): Promise<string> {
 }
 
 describe('the client port', () => {
-  it('without authorities serves everybody, as an address, whatever certificate they have', async () => {
+  it('without a CA identifies every client by its address, whatever its certificate', async () => {
     const { address, principals } = await secured({ ...writeCertificateFiles(NODE), caFile: '' });
     await ask(address, securityOf({ caFile: writeCertificateFiles(ALICE).caFile }));
     await ask(address, securityOf(writeCertificateFiles(ALICE)));
     expect(principals()).toEqual(Array(2).fill({ name: 'addr:127.0.0.1', authenticated: false }));
   });
 
-  it("takes OpenSSL's RSA certificates below an intermediate, and tells their subjects apart", async (context) => {
+  it("accepts OpenSSL's RSA certificates below an intermediate, and tells their subjects apart", async (context) => {
     if (spawnSync('openssl', ['version']).status !== 0) context.skip('no openssl');
     const cwd = temporaryFolder();
     const openssl = (line: string) => execFileSync('openssl', line.split(' '), { cwd, stdio: 'pipe' });
@@ -85,7 +85,7 @@ describe('the client port', () => {
     expect(principals().map(({ name }) => wellFormed(name, 'principal'))).toEqual(['CN=M\\EF\\BF\\BDller']);
   });
 
-  it('speaks TLS 1.2, nothing older, and resumes no session', async () => {
+  it('accepts TLS 1.2, rejects older versions, and resumes no session', async () => {
     const { port } = await secured();
     const dial = async (more: ConnectionOptions) => {
       const socket = connectTls({
@@ -107,7 +107,7 @@ describe('the client port', () => {
     );
   });
 
-  it('keeps open connections through a reload, and judges new ones by the new authorities', async () => {
+  it('keeps open connections through a reload, and verifies new ones against the new CAs', async () => {
     const files = writeCertificateFiles(NODE);
     const { address, reload } = await secured(files);
     const channel = openGrpcChannel(address, securityOf(writeCertificateFiles(ALICE)));
@@ -123,7 +123,7 @@ describe('the client port', () => {
     channel.close();
   });
 
-  it('that authenticates serves no call whose certificate is not to be had', async () => {
+  it('with authentication serves no call whose certificate is unavailable', async () => {
     const { address, events } = await serve(ANSWERING, undefined, undefined, {
       authenticates: true,
       acceptor: (on) => on,
@@ -132,7 +132,7 @@ describe('the client port', () => {
     expect(events).toEqual([]);
   });
 
-  it('closes a connection that HTTP/2 has forgotten, and none that answers pings', async () => {
+  it('closes a silent connection, but not one that keeps sending data', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     atEnd(() => void vi.useRealTimers());
     const accept = tlsOf('client', writeCertificateFiles(NODE)).client?.acceptor((socket) =>
@@ -157,7 +157,7 @@ describe('the client port', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  it('closes although a handshake never ends', async () => {
+  it('closes even if a handshake never finishes', async () => {
     const { address, port, close } = await secured();
     const socket = connectTcp(port, '127.0.0.1').resume();
     await ask(address, securityOf(writeCertificateFiles(ALICE)));
@@ -168,9 +168,9 @@ describe('the client port', () => {
 
 describe('a client with TLS', () => {
   it.each<[string, Promise<CertifiedKey> | undefined, RegExp]>([
-    ['of another authority', issue(UNTRUSTED_CA, SERVER), /^TLS handshake failed: .*not from a trusted CA/],
+    ['of an untrusted CA', issue(UNTRUSTED_CA, SERVER), /^TLS handshake failed: .*not from a trusted CA/],
     [
-      'of another host',
+      'with the certificate of another host',
       issue(TEST_CA, asClient('n1')),
       /^TLS handshake failed: .*does not match the host that was dialled .*127.0.0.1.*; issue one/,
     ],
@@ -199,7 +199,7 @@ describe('a client with TLS', () => {
   it.each([
     ['before', createServer],
     ['after', (take: (socket: Socket) => void) => createTlsServer(NODE, take)],
-  ])('leaves no socket behind at a node that stands still %s the handshake', async (_, create) => {
+  ])('leaves no socket open to a node that stalls %s the handshake', async (_, create) => {
     const sockets: Socket[] = [];
     const silent = create((socket: Socket) => sockets.push(socket.resume())).listen(0, '127.0.0.1');
     atEnd(() => void silent.close());
@@ -208,7 +208,7 @@ describe('a client with TLS', () => {
     await until('the connection is closed', () => sockets.length > 0 && sockets.every(({ closed }) => closed));
   });
 
-  it('is told every fault of the option, and never a key', async () => {
+  it('reports every error in the tls option, and does not echo a key', async () => {
     const using = (tls: unknown) => () => connect({ endpoints: ['127.0.0.1:1'], tls: tls as TlsOptions });
     const files = writeCertificateFiles({ ...(await issuedIn(-400, asClient('old'))), key: ALICE.key }, 'text');
     expect(using({ ...files, ca: '' })).toThrow(

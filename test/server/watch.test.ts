@@ -1,4 +1,4 @@
-/** Watches over a scripted replica, read by a stock client: in order, as fast as it reads, ended as they should be. */
+/** Tests the order, backpressure and end of watches, with a scripted replica and a standard gRPC client. */
 import { type Client, type ClientReadableStream, Metadata, type StatusObject } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
 import { failure } from '../../src/base/errors.js';
@@ -47,7 +47,7 @@ function watch(client: Client, call: WatchCall = FROM_NOW, deadline = Infinity):
   return reader;
 }
 
-/** The number of the one watch that is open, and what happened to it. */
+/** Waits until a watch reaches the replica, and returns its id. */
 async function opened({ events }: Served): Promise<number> {
   let found: Extract<Event, { type: 'watch' }> | undefined;
   await until('the watch to reach the replica', () => {
@@ -62,7 +62,7 @@ function count({ events }: Served, type: Event['type']): number {
 }
 
 describe('a watch', () => {
-  it('reaches the replica with its principal, and its news the client, one after the other', async () => {
+  it('reaches the replica with its principal, and delivers updates to the client in order', async () => {
     const served = await serve(ANSWERING);
     const reader = watch(clientOf(served.address), { prefix: 'orders/', startRevision: 7 as Revision });
     const id = await opened(served);
@@ -96,7 +96,7 @@ describe('a watch', () => {
     expect(reader.ended).toBeUndefined();
   });
 
-  it('is closed once when its client goes, and nothing is sent any more', async () => {
+  it('is closed once when its client cancels, and later updates are dropped', async () => {
     const served = await serve(ANSWERING);
     const reader = watch(clientOf(served.address));
     const id = await opened(served);
@@ -124,7 +124,7 @@ describe('a watch', () => {
     expect(served.watches.size).toBe(0);
   });
 
-  it('that is compacted ends well behind that word', async () => {
+  it('that is compacted ends with OK after the compacted message', async () => {
     const served = await serve(ANSWERING);
     const reader = watch(clientOf(served.address));
     const id = await opened(served);
@@ -135,7 +135,7 @@ describe('a watch', () => {
     expect(reader.messages).toEqual([{ header: HEADER, update }]);
   });
 
-  it('that fails ends behind what was sent, with the trailers of every error', async () => {
+  it('that fails ends after the messages already sent, with the usual error trailers', async () => {
     const served = await serve(ANSWERING);
     const reader = watch(clientOf(served.address));
     const id = await opened(served);
@@ -152,7 +152,7 @@ describe('a watch', () => {
     await until('it to be closed', () => count(served, 'watchClosed') === 1);
   });
 
-  it('with faults, or at a node of no history, is refused', async () => {
+  it('is rejected if it is invalid or the node has not bootstrapped', async () => {
     const served = await serve(ANSWERING);
     const wrong = watch(clientOf(served.address), { prefix: '\ufffd', startRevision: -1 as Revision });
     await until('the refusal', () => wrong.ended !== undefined);
@@ -169,7 +169,7 @@ describe('a watch', () => {
 });
 
 describe('a client that does not read', () => {
-  it('holds up one message and itself, nobody else; the rest comes when it reads', async () => {
+  it('stalls only its own watch, with one message pending, and gets the rest when it reads', async () => {
     const served = await serve(ANSWERING);
     const slow = watch(clientOf(served.address));
     const id = await opened(served);
@@ -178,7 +178,7 @@ describe('a client that does not read', () => {
     const events = Array.from({ length: 8 }, () => ({ revision: LEASE.token, type: 'granted' as const, lease }));
     slow.stream.pause();
     let sent = 0;
-    // Sends whenever one more is taken, until none is any more.
+    // This sends a message only if the previous one was accepted.
     const feed = (): boolean => {
       if (sent > count(served, 'watchReady')) return false;
       served.watches.perform({ type: 'watchUpdate', id, header: HEADER, update: { type: 'events', events } });
@@ -190,7 +190,7 @@ describe('a client that does not read', () => {
       still = feed() ? 0 : still + 1;
       await sendCall(other, CALLS.get);
     }
-    // What the windows and buffers of both ends take; the table waits for one message, whatever comes.
+    // The flow-control windows and buffers of both ends bound this count. The table has only one message pending.
     expect(sent).toBeLessThan(60);
     expect(count(served, 'watchReady')).toBe(sent - 1);
     slow.stream.resume();
@@ -201,7 +201,7 @@ describe('a client that does not read', () => {
     await until('all', () => slow.messages.length === sent);
   });
 
-  it('and goes leaves nothing behind', async () => {
+  it('leaves no watch open after it cancels', async () => {
     const served = await serve(ANSWERING);
     const readers = Array.from({ length: 20 }, () => watch(clientOf(served.address)));
     await until('all to be open', () => served.watches.size === 20);
@@ -220,8 +220,8 @@ describe('a client that does not read', () => {
   });
 });
 
-describe('close', () => {
-  it('of a server whose watches the replica ended does not wait for its grace', async () => {
+describe('closing a server', () => {
+  it('does not wait for the grace period if the replica has ended its watches', async () => {
     const served = await serve(ANSWERING);
     const reader = watch(clientOf(served.address));
     const id = await opened(served);

@@ -28,7 +28,7 @@ describe('the simulated cluster', () => {
 
   // Seed 11 runs a scripted scenario. The last three fail if a checker demands more than the product guarantees.
   it.each([1, 2, 3, 11, 6460, 8746, 23179])(
-    'does the same again in seed %i',
+    'is deterministic for seed %i',
     async (seed) => {
       const text = await simulate('--seed', String(seed));
       expect(text).toMatch(/digest [0-9a-f]{16}, twice/);

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { runSeed } from './run.js';
 
-/** `FENCEPOST_TIGHT_SEEDS` asks for a longer run. */
+/** `FENCEPOST_TIGHT_SEEDS` sets the number of seeds for a longer run. */
 const SEEDS = Number(process.env['FENCEPOST_TIGHT_SEEDS'] ?? 16);
 const TIGHT = { maxPageBytes: 400, memoryQuotaBytes: 12_000, stepBudget: 8 };
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { expect, it, vi } from 'vitest';
 import { freePort, freePorts } from './ports.js';
 
-it('gives no port twice, also to a second copy of the module, as another test process has', async () => {
+it('returns no port twice, even across two copies of the module, as in two test processes', async () => {
   vi.resetModules();
   const other = await import('./ports.js');
   expect(other.freePorts).not.toBe(freePorts);

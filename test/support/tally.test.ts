@@ -29,8 +29,8 @@ function run(files: Readonly<Record<string, string>>, environment: Readonly<Reco
 const PASSES = "test('passes', () => {});";
 const FAILS = "test('fails', () => expect(1).toBe(2));";
 
-describe('the closing line', { timeout: 120_000 }, () => {
-  it('counts what passed', () => {
+describe('the summary line', { timeout: 120_000 }, () => {
+  it('counts passed tests', () => {
     expect(run({ 'a.test.js': PASSES, 'b.test.js': PASSES })).toMatchObject({
       status: 0,
       last: '2 passed, 0 failed, 0 skipped',
@@ -44,7 +44,7 @@ describe('the closing line', { timeout: 120_000 }, () => {
     });
   });
 
-  it('names what was skipped and why, and passes where that is allowed', () => {
+  it('follows the skipped tests and their reasons, and the run passes if skips are allowed', () => {
     const { status, last, lines } = run({
       'a.test.js': `${PASSES} test('late', (context) => context.skip('no disk')); test.skip('never', () => {});`,
     });
@@ -53,7 +53,7 @@ describe('the closing line', { timeout: 120_000 }, () => {
     expect(lines).toContain('skipped: a.test.js > never (no reason given)');
   });
 
-  it('comes with a failure when something was skipped where nothing may be', () => {
+  it('counts a failure if a test is skipped while skips are forbidden', () => {
     const { status, last, lines } = run(
       { 'a.test.js': "test.skip('never', () => {});" },
       { FENCEPOST_FORBID_SKIPS: '1' },
@@ -87,7 +87,7 @@ describe('the closing line', { timeout: 120_000 }, () => {
     });
   });
 
-  it('counts a run that failed before any test, as with a global set-up', () => {
+  it('counts a run that fails before any test, such as in a global setup', () => {
     const config = "export default { test: { globalSetup: ['./setup.js'] } };";
     const setup = "export default () => { throw new Error('no'); };";
     expect(run({ 'vitest.config.js': config, 'setup.js': setup, 'a.test.js': PASSES })).toMatchObject({

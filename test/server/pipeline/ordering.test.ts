@@ -6,7 +6,7 @@ interface Piece extends Ordered {
   readonly at: number;
 }
 
-it('whatever ends when: those of one domain begin in the order they came, one at a time, and all of them begin', () => {
+it('all operations start, one at a time per domain and in arrival order, whenever the others finish', () => {
   const names = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'), { minLength: 1, maxLength: 4 });
   fc.assert(
     fc.property(fc.array(names, { maxLength: 12 }), fc.infiniteStream(fc.nat()), (pieces, picks) => {
@@ -37,7 +37,7 @@ it('whatever ends when: those of one domain begin in the order they came, one at
   );
 });
 
-it('one that gives up its place in the middle frees nobody who waits for another', () => {
+it('an operation that leaves the middle of a queue does not unblock those behind it', () => {
   const order = new DomainOrder<Piece>();
   const [first, second, third] = [0, 1, 2].map((at) => ({ at, names: ['a'], blockers: 0 }));
   if (first === undefined || second === undefined || third === undefined) throw new Error('three are made');

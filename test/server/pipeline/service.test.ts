@@ -1,4 +1,4 @@
-/** Streams of operations over a real connection, to a scripted replica. */
+/** Tests pipeline streams over a real connection to a scripted replica. */
 import protobuf from 'protobufjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
@@ -34,9 +34,9 @@ const domainOf = (call: Call): string =>
         : '';
 
 describe('a stream', () => {
-  it('carries every kind of operation, and answers many in one message with one header', async () => {
+  it('carries every kind of operation, and returns the results with the header', async () => {
     const served = await serve((event, calls) => {
-      // As the replica does: all that came in one turn is answered in one turn.
+      // Like the replica, the script responds to all calls of one event loop turn in one turn.
       setImmediate(() => {
         calls.answer(event.id, HEADER, { type: 'answer', answer: answerTo(event.call), revision: HEADER.revision });
       });
@@ -56,7 +56,7 @@ describe('a stream', () => {
     expect((await stream.ended()).code).toBe(0);
   });
 
-  it('answers what came in one turn with one message, under the newest header and its greatest revision', async () => {
+  it('sends the results of one turn in one message, with the header that has the highest revision', async () => {
     const served = await serve(SILENT);
     const stream = new StockStream(served.address);
     stream.send([1, acquireOf('a')], [2, acquireOf('b')], [3, acquireOf('c')]);
@@ -83,7 +83,7 @@ describe('a stream', () => {
     expect(stream.headers).toEqual([later]);
   });
 
-  it('answers a fault of an operation alone, with all that is wrong, and by the table as a call', async () => {
+  it('rejects only the invalid operations, and lists their errors as for a unary call', async () => {
     const served = await serve(ANSWERING);
     const stream = new StockStream(served.address);
     const acquire = acquireOf('a//b');
@@ -110,7 +110,7 @@ describe('a stream', () => {
     expect(callsOf(served)).toHaveLength(1);
   });
 
-  it('tells a failure with its outcome, its delay and its revision', async () => {
+  it('reports a failure with its outcome, retry delay and revision', async () => {
     const served = await serve(SILENT);
     const stream = new StockStream(served.address);
     stream.send([1, acquireOf('a')]);
@@ -120,7 +120,7 @@ describe('a stream', () => {
     expect(await stream.until(1)).toEqual([{ id: 1, type: 'failure', failure, retryDelayMs: 0 }]);
   });
 
-  it('makes the request id that an acquire lacks, and passes deadlines on: ten seconds when there is none', async () => {
+  it('generates a missing request id, and forwards deadlines with a default of ten seconds', async () => {
     const served = await serve(SILENT);
     const stream = new StockStream(served.address);
     const acquire = acquireOf('a');
@@ -134,7 +134,7 @@ describe('a stream', () => {
     expect(first?.principal).toEqual({ name: 'addr:127.0.0.1', authenticated: false });
   });
 
-  it('of a node that has not formed says what the node waits for', async () => {
+  it('to a node before bootstrap reports what the node waits for', async () => {
     const served = await serve();
     const stream = new StockStream(served.address);
     stream.send([1, acquireOf('a')]);
@@ -146,9 +146,9 @@ describe('a stream', () => {
 
 describe('a stream is ended by', () => {
   it.each([
-    ['bytes that are no message', Buffer.from([0xff]), 'the bytes are not a valid PipelineRequest'],
+    ['bytes that are not a message', Buffer.from([0xff]), 'the bytes are not a valid PipelineRequest'],
     ['a message without operations', Buffer.alloc(0), 'operations has 0 elements; it must have 1 to 1000'],
-    ['a message with too many', tooMany(), 'operations has 1001 elements; it must have 1 to 1000'],
+    ['a message with too many operations', tooMany(), 'operations has 1001 elements; it must have 1 to 1000'],
     ['an id twice in a message', twice(), 'the ids 4 belong to operations of this stream that are still open'],
   ])('%s', async (_, bytes, details) => {
     const served = await serve(SILENT);
@@ -159,7 +159,7 @@ describe('a stream is ended by', () => {
     const status = await stream.ended();
     expect([status.code, status.details]).toEqual([3, details]);
     expect(status.metadata.get('fencepost-reason')).toEqual(['INVALID_REQUEST']);
-    // Its operations are gone, as calls whose client has gone.
+    // The stream's operations are cancelled, like the calls of a disconnected client.
     await until('the end of the call', () => served.calls.size === 0);
     expect(callsOf(served)).toHaveLength(1);
   });
@@ -172,7 +172,7 @@ describe('a stream is ended by', () => {
     expect((await stream.ended()).details).toBe('the ids 1 belong to operations of this stream that are still open');
   });
 
-  it('the end of its client, and abandons what is open, under way or not', async () => {
+  it('a cancel by its client, which drops both running and queued operations', async () => {
     const served = await serve(SILENT);
     const stream = new StockStream(served.address);
     stream.send([1, acquireOf('a')], [2, releaseOf('a')], [3, acquireOf('b')]);
@@ -183,7 +183,7 @@ describe('a stream is ended by', () => {
     expect(callsOf(served)).toHaveLength(2);
   });
 
-  it('the end of its node, after its last result', async () => {
+  it('the shutdown of its node, after its last result', async () => {
     const served = await serve(SILENT);
     const idle = new StockStream(served.address);
     const busy = new StockStream(served.address);
@@ -203,7 +203,7 @@ describe('a stream is ended by', () => {
 });
 
 describe('operations on one domain', () => {
-  it('begin one after the other, those on others at once', async () => {
+  it('start one at a time, while those on other domains start at once', async () => {
     const served = await serve(SILENT);
     const stream = new StockStream(served.address);
     stream.send(
@@ -226,7 +226,7 @@ describe('operations on one domain', () => {
     expect(domainOf(callsOf(served)[4]?.call ?? renewOf())).toBe('b');
   });
 
-  it('a slot and its counting name are one', async () => {
+  it('include those on a semaphore and on its slots', async () => {
     const served = await serve(SILENT);
     const stream = new StockStream(served.address);
     stream.send([1, releaseOf('gpu#2')], [2, acquireOf('gpu')], [3, releaseOf('gpu#3')]);
@@ -257,7 +257,7 @@ describe('operations on one domain', () => {
     expect(stream.ids).toEqual([2, 1, 3]);
   });
 
-  it('that cannot begin before their deadline are not begun, and say so', async () => {
+  it('time out as not-done if they cannot start before their deadline', async () => {
     const served = await serve(SILENT);
     const stream = new StockStream(served.address);
     stream.send([1, releaseOf('a')], [2, acquireOf('a'), 40], [3, withdrawOf('a')]);
@@ -278,8 +278,8 @@ describe('operations on one domain', () => {
   });
 });
 
-describe('a stream with more than the node can do', () => {
-  it('has a share under way, is not read beyond its window, and is answered in full', async () => {
+describe('a stream that overloads the node', () => {
+  it('has at most its share in flight, lets another stream run, and gets every result', async () => {
     const open: CallEvent[] = [];
     const served = await serve((event) => open.push(event));
     const stream = new StockStream(served.address);
@@ -290,7 +290,7 @@ describe('a stream with more than the node can do', () => {
       stream.raw.write(batch.finish());
     }
     await until('its share', () => open.length >= MAX_STREAM_RUNNING);
-    // Others have their turn while it waits for room.
+    // Other streams run while this one waits for capacity.
     const other = new StockStream(served.address);
     other.send([1, acquireOf('other')]);
     await until('the other', () => open.some(({ call }) => domainOf(call) === 'other'));
@@ -299,7 +299,7 @@ describe('a stream with more than the node can do', () => {
     let answered = 0;
     while (answered < total + 1) {
       await until('the next', () => open.length > answered);
-      // What is known of it at a time is bounded: by the window, and a message.
+      // The number of operations in flight stays bounded.
       expect(open.length - answered).toBeLessThanOrEqual(MAX_STREAM_RUNNING + 1);
       for (; answered < open.length; answered++) answer(served, open[answered]);
     }
@@ -308,7 +308,7 @@ describe('a stream with more than the node can do', () => {
     expect(stream.results.every(({ type }) => type === 'answer')).toBe(true);
   });
 
-  it('refuses acquires that may wait beyond a number, and reads what comes behind them', async () => {
+  it('has waiting acquires beyond the limit rejected, and later operations still run', async () => {
     const served = await serve(
       (event, calls) => {
         if (event.call.type === 'acquire') return;
@@ -345,7 +345,7 @@ function twice(): Buffer {
   return batch.finish();
 }
 
-it('an operation of a newer kind is refused alone', async () => {
+it('an operation of an unknown kind fails with INVALID_REQUEST', async () => {
   const served = await serve(ANSWERING);
   const stream = new StockStream(served.address);
   const bytes = protobuf.Writer.create();

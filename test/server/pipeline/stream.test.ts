@@ -1,4 +1,4 @@
-/** One stream without a connection: what it reads, when it stops reading, who gets a turn. */
+/** Tests the backpressure and scheduling of pipeline streams, without a connection. */
 import { describe, expect, it } from 'vitest';
 import type { Call, Header } from '../../../src/base/api.js';
 import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, StreamScheduler } from '../../../src/server/pipeline/scheduler.js';
@@ -17,7 +17,7 @@ class Bench {
   readonly under: { readonly call: Call; readonly answered: (header: Header, outcome: OperationOutcome) => void }[] =
     [];
   readonly written: Buffer[] = [];
-  /** Whether the stream takes more after a write. */
+  /** Whether the connection accepts more data after a write. */
   room = true;
   paused = false;
   ended = false;
@@ -56,7 +56,7 @@ class Bench {
     });
   }
 
-  /** Sends so many acquires, each of a domain of its own. */
+  /** Sends `count` acquires, each for a different domain. */
   async send(count: number): Promise<void> {
     for (let left = count; left > 0; left -= 1_000) {
       const batch = new RequestBatch();
@@ -99,7 +99,7 @@ it('acquires are rejected while the operations of all streams fill their share o
 });
 
 describe('reading', () => {
-  it('stops at the window and goes on at half of it', async () => {
+  it('pauses when the window is full and resumes below half of it', async () => {
     const bench = new Bench();
     await bench.send(STREAM_WINDOW - 1);
     expect(bench.paused).toBe(false);
@@ -113,7 +113,7 @@ describe('reading', () => {
     expect(bench.results).toBe(STREAM_WINDOW);
   });
 
-  it('stops for results that the client does not take, and goes on when it does', async () => {
+  it('pauses while the client does not read its results, and resumes when it does', async () => {
     const bench = new Bench();
     bench.room = false;
     await bench.send(1);
@@ -133,8 +133,8 @@ describe('reading', () => {
   });
 });
 
-describe('turns', () => {
-  it('one stream has its share under way, and others begin beside it', async () => {
+describe('the stream scheduler', () => {
+  it('limits a stream to its share of operations in flight, and lets other streams start', async () => {
     const shares = new StreamScheduler();
     const greedy = new Bench(shares);
     const modest = new Bench(shares);
@@ -143,7 +143,7 @@ describe('turns', () => {
     expect([greedy.under.length, modest.under.length]).toEqual([MAX_STREAM_RUNNING, 1]);
   });
 
-  it('when the node is full, streams take turns for what comes free', async () => {
+  it('gives freed capacity to the streams in turn when the node is full', async () => {
     const shares = new StreamScheduler();
     const greedy = Array.from({ length: 5 }, () => new Bench(shares));
     for (const bench of greedy) await bench.send(10_000);
@@ -153,14 +153,14 @@ describe('turns', () => {
     const starved = greedy.findIndex((bench) => bench.under.length === 0);
     expect(starved).toBe(4);
     expect(modest.under).toHaveLength(0);
-    // One turn for the stream that waited longest, the next one for the newcomer.
+    // The stream that waited longest gets one turn, and the new stream gets the next.
     await greedy[0]?.answer(67);
     expect(greedy[4]?.under).toHaveLength(64);
     expect(modest.under).toHaveLength(3);
     expect(shares.running).toBe(MAX_NODE_RUNNING);
   });
 
-  it('a stream that is gone leaves its share to the others', async () => {
+  it('gives the share of a dropped stream to the others', async () => {
     const shares = new StreamScheduler();
     const greedy = Array.from({ length: 5 }, () => new Bench(shares));
     for (const bench of greedy) await bench.send(3_000);

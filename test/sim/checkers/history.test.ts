@@ -18,7 +18,7 @@ const WAIT_OVER: AcquireAnswer['outcome'] = {
 };
 const SLOT = { domain: 'd#1' as Domain, token: 7 as Revision };
 
-/** The verdict on one call that was answered so, where the log says that its request was granted a slot. */
+/** Returns the verdict on one call with this outcome, given that the log granted a slot to its request. */
 function verdict(outcome: AcquireAnswer['outcome'] | undefined): string {
   const attempts = new Attempts([]);
   if (outcome !== undefined) {
@@ -40,6 +40,6 @@ it('lets a request hold a slot for a while without any response saying so', () =
   expect(verdict(WAIT_OVER)).toBe('holds');
 });
 
-it('rejects a grant of a slot that nobody asked for', () => {
+it('rejects a grant of a slot that no client requested', () => {
   expect(verdict(undefined)).toContain('PHANTOM');
 });

@@ -18,8 +18,8 @@ function claim(holds: HolderChecker, client: string, token: number, at: number, 
   holds.claimed({ client, incarnation: INCARNATION, domain: DOMAIN, token, at, slackMs });
 }
 
-describe('holds', () => {
-  it('accept one holder after the other', () => {
+describe('the holder checker', () => {
+  it('accepts one holder after another', () => {
     const { codes, holds } = judging();
     grant(holds, 1, 10, 0, 5);
     renewal(holds, 10, 300, 305);
@@ -30,7 +30,7 @@ describe('holds', () => {
     expect(codes).toEqual([]);
   });
 
-  it('refuse a second holder before the first one has to stop', () => {
+  it('rejects a second holder before the safe deadline of the first', () => {
     const { codes, holds } = judging();
     grant(holds, 1, 10, 0, 5);
     grant(holds, 2, 11, 930, 935, { client: 'c2' });
@@ -40,7 +40,7 @@ describe('holds', () => {
   it.each([
     [1_020, ['OVERLAP']],
     [1_019, []],
-  ])('judge the holder of an earlier history only where the hold covers its TTL: %i ms', (holdMs, expected) => {
+  ])('checks a holder of an earlier incarnation only if the grant freeze covers its TTL: %i ms', (holdMs, expected) => {
     const { codes, holds } = judging();
     const incarnation = 'b'.repeat(32) as Incarnation;
     grant(holds, 1, 10, 0, 5);
@@ -49,7 +49,7 @@ describe('holds', () => {
     expect(codes).toEqual(expected);
   });
 
-  it('reckon with the rate of the holder’s clock', () => {
+  it("allows for the rate of the holder's clock", () => {
     const fast = judging();
     grant(fast.holds, 1, 10, 0, 5, { rate: 1.01 });
     grant(fast.holds, 2, 11, 932, 935, { client: 'c2' });
@@ -60,7 +60,7 @@ describe('holds', () => {
     expect(slow.codes).toEqual(['OVERLAP']);
   });
 
-  it('let another hold what was released, withdrawn or ended by force', () => {
+  it('accepts a new holder after a release, a withdrawal or a force-release', () => {
     const { codes, holds } = judging();
     grant(holds, 1, 10, 0, 5);
     holds.sent(attempt({ type: 'release', lease: ref(10) }, 100));
@@ -74,7 +74,7 @@ describe('holds', () => {
     expect(codes).toEqual([]);
   });
 
-  it('take no notice of a grant that was given back before it was told', () => {
+  it('ignores a grant that was withdrawn before its response arrived', () => {
     const { codes, holds } = judging();
     holds.sent(attempt({ type: 'withdraw', domain: DOMAIN, requestId: requestId(1) }, 1));
     grant(holds, 1, 10, 0, 5);
@@ -82,7 +82,7 @@ describe('holds', () => {
     expect(codes).toEqual([]);
   });
 
-  it('refuse an expiry before the safe deadline, whichever is seen first', () => {
+  it('rejects an expiry before the safe deadline, whether it sees the expiry or the response first', () => {
     const told = judging();
     grant(told.holds, 1, 10, 0, 5);
     renewal(told.holds, 10, 500, 505);
@@ -98,7 +98,7 @@ describe('holds', () => {
     expect(later.codes).toEqual(['EARLY']);
   });
 
-  it('do not count an answer that comes after the deadline', () => {
+  it('does not count a response that arrives after the deadline', () => {
     const { codes, coverage, holds } = judging();
     grant(holds, 1, 10, 0, 5);
     renewal(holds, 10, 900, 945);
@@ -110,7 +110,7 @@ describe('holds', () => {
     expect(codes).toEqual(['DEADLINE', 'OVERLAP']);
   });
 
-  it('refuse a claim past the deadline, and one of a lease that nobody granted', () => {
+  it('rejects a claim past the deadline, and a claim of a lease that was never granted', () => {
     const { codes, holds } = judging();
     grant(holds, 1, 10, 0, 5);
     claim(holds, 'c1', 10, 939);
@@ -121,7 +121,7 @@ describe('holds', () => {
     expect(codes).toEqual(['DEADLINE', 'DEADLINE']);
   });
 
-  it('refuse a claim while another holds the domain', () => {
+  it('rejects a claim while another client holds the domain', () => {
     const { codes, holds } = judging();
     grant(holds, 1, 10, 0, 5);
     renewal(holds, 10, 100, 105, 'ended');

@@ -21,7 +21,7 @@ function setUp(): { library: LibraryChecker; faults: Violation[]; send: (n: numb
 }
 
 describe('the client library checker', () => {
-  it('demands the revision that the client has seen', () => {
+  it('requires an acquire to carry a seen revision', () => {
     const { faults, send } = setUp();
     send(1, 5);
     expect(faults).toEqual([]);
@@ -29,14 +29,14 @@ describe('the client library checker', () => {
     expect(faults).toMatchObject([{ code: 'SEEN' }]);
   });
 
-  it('demands that a request of unknown outcome is withdrawn', () => {
+  it('requires the withdrawal of a request of unknown outcome', () => {
     const { library, faults, send } = setUp();
     library.dropped(send(1), true);
     library.finish();
     expect(faults).toMatchObject([{ code: 'ORPHAN' }]);
   });
 
-  it('does not take it for settled that another holds the domain', () => {
+  it('still requires the withdrawal after a retry returns held', () => {
     const { library, faults, send } = setUp();
     library.dropped(send(1), true);
     const { requestId } = acquireOf(1);
@@ -52,7 +52,7 @@ describe('the client library checker', () => {
     expect(faults).toMatchObject([{ code: 'ORPHAN' }]);
   });
 
-  it('is content with a withdrawal, an answer, or a call that never left', () => {
+  it('accepts a withdrawal, a response, or a call that was never sent', () => {
     const { library, faults, send } = setUp();
     library.dropped(send(1), true);
     library.sent(attempt({ type: 'withdraw', domain: DOMAIN, requestId: acquireOf(1).requestId }, 20));
@@ -64,7 +64,7 @@ describe('the client library checker', () => {
     expect(faults).toEqual([]);
   });
 
-  it('asks nothing of a process that was killed, nor of who speaks for itself', () => {
+  it('requires nothing of a killed process or of a client that does not use the library', () => {
     const { library, faults, send } = setUp();
     library.dropped(send(1), true);
     library.killed('c1.1');

@@ -7,22 +7,22 @@ import { QueueChecker } from './queues.js';
 
 const PROCESS = { run: 1, genesis: { incarnation: INCARNATION, history: { base: 0, start: 0 } } } as unknown as Process;
 
-/** The leader's process, of which a test says what it is handed and what its tables are after it. */
+/** A fake leader process. A test sets its events and its tables after each step. */
 class Leader {
   readonly faults: string[] = [];
   readonly judge = new QueueChecker(({ code }) => {
     this.faults.push(code);
   }, new Coverage());
-  /** The nth requests that wait, in the order queued. */
+  /** The numbers of the waiting requests, in queue order. */
   waiting: number[] = [];
   /** Token by domain or slot. */
   readonly leases = new Map<string, { token: number }>();
   readonly granted = new Map<number, string>();
   readonly slots = new Map<string, { semaphore: { slots: number } }>();
   readonly coolDowns = new Map<string, unknown>();
-  /** The nth requests that an EndWait on its way is about. */
+  /** The numbers of the requests that an EndWait in flight names. */
   ending: number[] = [];
-  /** Where the log ends; all of it is committed unless `behind`. */
+  /** The last log index. All but the last `behind` entries are committed. */
   end = 1;
   behind = 0;
   readonly #waiters = new Map<number, object>();
@@ -55,12 +55,12 @@ class Leader {
     this.judge.stepped({ process: PROCESS, at, time: { nowMs: at }, events, effects: [], context } as unknown as Step);
   }
 
-  /** A call for the nth request comes, and is held. */
+  /** Opens a long poll for the nth request. */
   called(n: number, at: number): void {
     this.step(at, [{ type: 'call', id: n, call: acquireOf(n) }]);
   }
 
-  /** The entry that frees the domain for the nth request is proposed, and then applied. */
+  /** Proposes and then applies the entry that hands the domain to the nth request. */
   grant(n: number, at: number): void {
     this.end++;
     this.behind = 1;
@@ -79,7 +79,7 @@ class Leader {
   }
 }
 
-/** Two wait for a held domain; calls are held for those that are named. */
+/** Returns a leader with two waiters for a held domain. Only the waiters in `called` are connected. */
 function two(...called: readonly number[]): Leader {
   const leader = new Leader();
   leader.leases.set(DOMAIN, { token: 1 });
@@ -89,20 +89,20 @@ function two(...called: readonly number[]): Leader {
   return leader;
 }
 
-describe('FAIR', () => {
-  it('the first of two is granted', () => {
+describe('the FAIR check', () => {
+  it('accepts a grant to the first of two waiters', () => {
     const leader = two(1, 2);
     leader.grant(1, 10);
     expect(leader.faults).toEqual([]);
   });
 
-  it('the second is granted, and the first is called for', () => {
+  it('rejects a grant to the second waiter while the first is connected', () => {
     const leader = two(1, 2);
     leader.grant(2, 10);
     expect(leader.faults).toEqual(['FAIR']);
   });
 
-  it('the second is granted, and nobody calls for the first, or does no more', () => {
+  it('accepts a grant to the second waiter if the first never connected or has disconnected', () => {
     const never = two(2);
     never.grant(2, 10);
     const cancelled = two(1, 2);
@@ -111,7 +111,7 @@ describe('FAIR', () => {
     expect([...never.faults, ...cancelled.faults]).toEqual([]);
   });
 
-  it('the second is granted, and the wait of the first is being ended', () => {
+  it('accepts a grant to the second waiter while an EndWait for the first is in flight', () => {
     const leader = two(1, 2);
     leader.ending = [1];
     leader.grant(2, 10);
@@ -119,7 +119,7 @@ describe('FAIR', () => {
   });
 });
 
-describe('FREE', () => {
+describe('the FREE check', () => {
   it.each<[string, (leader: Leader) => void, string[]]>([
     [
       'free',
@@ -137,7 +137,7 @@ describe('FREE', () => {
       },
       [],
     ],
-  ])('a domain that is %s, with a call held', (_, change, codes) => {
+  ])('classifies a domain that is %s and has a connected waiter', (_, change, codes) => {
     const leader = two(1);
     change(leader);
     leader.step(100);
@@ -148,7 +148,7 @@ describe('FREE', () => {
     expect(leader.faults).toEqual(codes);
   });
 
-  it('a free domain, with no call held', () => {
+  it('accepts a free domain without a connected waiter', () => {
     const leader = two();
     leader.leases.clear();
     leader.step(100);
@@ -157,15 +157,15 @@ describe('FREE', () => {
   });
 });
 
-describe('SLOTS', () => {
+describe('the SLOTS check', () => {
   const counts = (slots: number) => ({ semaphore: { slots } });
 
   it.each<[string, (leader: Leader) => void, string[]]>([
-    ['all slots held', (leader) => leader.leases.set('d#1', { token: 2 }), []],
-    ['a slot beyond the last', (leader) => leader.leases.set('d#2', { token: 2 }), ['SLOTS']],
-    ['held as a whole', (leader) => leader.leases.set('d', { token: 2 }), ['SLOTS']],
-    ['another number of slots', (leader) => leader.slots.set('d', counts(3)), ['SLOTS']],
-    ['a slot of a name that does not count', (leader) => leader.leases.set('e#0', { token: 2 }), ['SLOTS']],
+    ['accepts a semaphore with all slots held', (leader) => leader.leases.set('d#1', { token: 2 }), []],
+    ['rejects a slot beyond the last', (leader) => leader.leases.set('d#2', { token: 2 }), ['SLOTS']],
+    ['rejects a lease on the semaphore itself', (leader) => leader.leases.set('d', { token: 2 }), ['SLOTS']],
+    ['rejects a changed number of slots', (leader) => leader.slots.set('d', counts(3)), ['SLOTS']],
+    ['rejects a slot without a semaphore', (leader) => leader.leases.set('e#0', { token: 2 }), ['SLOTS']],
   ])('%s', (_, change, codes) => {
     const leader = new Leader();
     leader.slots.set('d', counts(2));

@@ -15,7 +15,7 @@ const FIRST = {
   records: [],
 } as unknown as Loaded;
 
-/** Token 102 lives at 102 and 103. */
+/** The lease with token 102 is live at revisions 102 and 103. */
 const LOG: readonly (Command | undefined)[] = [
   undefined,
   { ...acquireOf(1, 101), owner: '', principal: '', atUnixMs: 1 },
@@ -31,33 +31,33 @@ function faults(log: typeof LOG, ...attempts: readonly Attempt[]): string[] {
   return found;
 }
 
-/** A client was told at `revision` that token 102 lives. */
+/** Returns a renewal whose response at `revision` says that token 102 is live. */
 function lives(revision: number, incarnation: string = INCARNATION): Attempt {
   const reply = { type: 'answer', answer: { type: 'renew', results: [{ type: 'live', ttlMs: TTL_MS }] } };
   const sent = attempt({ type: 'renew', leases: [ref(102)] }, 0);
   return { ...sent, reply, respondedWith: { incarnation, revision } } as unknown as Attempt;
 }
 
-describe('REPLAY', () => {
-  it('holds each answer against the table at its revision, in whatever order they came', () => {
+describe('the replay checker', () => {
+  it('compares each response with the table at its revision, whatever the order of the responses', () => {
     expect(faults(LOG, lives(104), lives(103), lives(102), lives(101))).toEqual([
       'REPLAY: the response to c1 at revision 101 says that d 102 is live',
       'REPLAY: the response to c1 at revision 104 says that d 102 is live',
     ]);
   });
 
-  it('an answer from beyond the committed log', () => {
+  it('rejects a response with a revision beyond the committed log', () => {
     expect(faults(LOG.slice(0, 3), lives(103))).toEqual([]);
     expect(faults(LOG.slice(0, 2), lives(103))).toEqual([
       'REPLAY: the response to c1 at revision 103 reflects an entry that no member applied',
     ]);
   });
 
-  it('leaves out answers of another history, and those that reached nobody', () => {
+  it('skips responses of another incarnation, and those that reached no client', () => {
     expect(faults(LOG, lives(104, 'b'.repeat(32)), { ...lives(104), reply: undefined })).toEqual([]);
   });
 
-  it('a change of the limits is one that was asked for, answered or not', () => {
+  it('accepts a change of limits only if a client requested it, even without a response', () => {
     const log = [{ type: 'limits', change: { queue: 3 }, by: '' }] as const;
     const asks = (queueLimit: number): Attempt => attempt({ type: 'changeLimits', change: { queueLimit } }, 0);
     expect(faults(log, asks(4), asks(3))).toEqual([]);

@@ -26,7 +26,7 @@ const LEASE: Lease = {
   checkpointLeftMs: undefined,
 };
 
-/** Two members' processes, of which a test says what they are handed and what they show. */
+/** Two fake member processes. A test sets their events and their state. */
 class Members {
   readonly codes: string[] = [];
   readonly texts: string[] = [];
@@ -62,7 +62,7 @@ class Members {
     }
   }
 
-  /** The leader `run` of `term` commits something every 100 ms until `at`. */
+  /** Makes process `run` commit an entry every 100 ms until `at`, as the leader of `term`. */
   lead(run: number, term: number, at: number): void {
     while (this.at < at) {
       this.at = Math.min(at, this.at + 100);
@@ -83,7 +83,7 @@ class Members {
     this.step(run, term, []);
   }
 
-  /** A renewal comes to a process, which answers it or does not. */
+  /** Delivers a renewal to a process, which responds only if `answered` is set. */
   renew(run: number, term: number | undefined, answered: boolean): void {
     this.#calls++;
     const id = this.#calls;
@@ -104,7 +104,7 @@ class Members {
     return {
       applied: this.#applied,
       leadership: term === undefined ? undefined : { term, ready: { since: 0 } },
-      // Whatever is appended is committed at once.
+      // Every appended entry is committed at once.
       raft: { commit: this.#applied, log: { compactionPoint: { index: this.#applied, term: 1 }, entries: [] } },
       lease: {
         leases: new Map(this.#leases),
@@ -115,8 +115,8 @@ class Members {
   }
 }
 
-describe('takeover', () => {
-  it('is in time when a lease ends within its TTL and a second', () => {
+describe('the takeover checker', () => {
+  it('accepts a lease that ends within its TTL plus a second', () => {
     const members = new Members();
     members.lead(1, 1, 100);
     members.grant(1, 1);
@@ -127,7 +127,7 @@ describe('takeover', () => {
     expect(members.coverage.counts.get('takeover judged')).toBe(1);
   });
 
-  it('is late when a leader that serves still shows the lease', () => {
+  it('reports an overdue lease that a serving leader still has', () => {
     const members = new Members();
     members.lead(1, 1, 100);
     members.grant(1, 1);
@@ -137,7 +137,7 @@ describe('takeover', () => {
     expect(members.codes).toEqual(['TAKEOVER']);
   });
 
-  it('counts from the last renewal, at whatever process, and waits for open ones', () => {
+  it('counts from the last renewal at any process, and waits for renewals in flight', () => {
     const members = new Members();
     members.lead(1, 1, 100);
     members.grant(1, 1);
@@ -149,19 +149,19 @@ describe('takeover', () => {
     expect(members.codes).toEqual([]);
   });
 
-  it('is given more time by a leader change, and by the time without leader', () => {
+  it('allows extra time for a leader change and for the time without a leader', () => {
     const members = new Members();
     members.lead(1, 1, 100);
     members.grant(1, 1);
     members.at = 1_000;
-    // 900 ms without leader, one change: 2 030 + 1 520 + 900 after the grant.
+    // With one leader change and 900 ms without a leader, the limit is 2,030 + 1,520 + 900 ms after the grant.
     members.lead(2, 2, 4_500);
     expect(members.codes).toEqual([]);
     members.lead(2, 2, 4_900);
     expect(members.codes[0]).toBe('TAKEOVER');
   });
 
-  it('is judged of the end, too', () => {
+  it('also reports a lease in the step that ends it too late', () => {
     const members = new Members();
     members.lead(1, 1, 100);
     members.grant(1, 1);

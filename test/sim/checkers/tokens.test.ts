@@ -23,7 +23,7 @@ function judging(): { readonly codes: string[]; readonly coverage: Coverage; rea
 }
 
 describe('tokens', () => {
-  it('may rise, be told again, and be told in another order than they were granted in', () => {
+  it('may increase, be returned again, and arrive out of grant order', () => {
     const { codes, tokens } = judging();
     grant(tokens, 1, 10, 0, 5);
     grant(tokens, 1, 10, 6, 9);
@@ -34,14 +34,14 @@ describe('tokens', () => {
     expect(codes).toEqual([]);
   });
 
-  it('must not fall', () => {
+  it('must not decrease', () => {
     const { codes, tokens } = judging();
     grant(tokens, 1, 10, 0, 5);
     grant(tokens, 2, 9, 6, 8);
     expect(codes).toEqual(['TOKEN']);
   });
 
-  it('must not fall when a cluster is formed again, unless its base is behind', () => {
+  it('must not decrease after a new bootstrap, unless the new base is behind', () => {
     const ahead = judging();
     grant(ahead.tokens, 1, 10, 0, 5);
     ahead.tokens.incarnationStarted(LATER, true);
@@ -56,7 +56,7 @@ describe('tokens', () => {
     expect(behind.coverage.counts.get('token fell behind an older history')).toBe(2);
   });
 
-  it('must not be refused by the resource while they are held', () => {
+  it('must not be rejected by the resource while they are held', () => {
     const { codes, tokens } = judging();
     tokens.rejected(INCARNATION, DOMAIN, 10, 11, 5);
     expect(codes).toEqual(['TOKEN']);
@@ -69,7 +69,7 @@ describe('tokens', () => {
     expect(codes).toEqual(['SHARED']);
   });
 
-  it('are one for each request that knew a revision', () => {
+  it('are granted once to a request that has a seen revision', () => {
     const { codes, coverage, tokens } = judging();
     grant(tokens, 1, 10, 0, 5);
     tokens.granted(INCARNATION, DOMAIN, 12, requestId(1), 6);
@@ -88,7 +88,7 @@ describe('tokens', () => {
     expect(codes).toEqual(['ONCE']);
   });
 
-  it('are not granted to a request that was withdrawn before', () => {
+  it('are not granted to a request after its withdrawal', () => {
     const { codes, tokens } = judging();
     const withdraw = { type: 'withdraw', domain: DOMAIN, requestId: requestId(1) } as const;
     exchange(tokens, withdraw, 0, 5, { type: 'withdraw' }, { revision: 20 });
@@ -98,7 +98,7 @@ describe('tokens', () => {
     expect(codes).toEqual(['ONCE', 'ONCE']);
   });
 
-  it('are not live again once they were said to be over', () => {
+  it('are not live again after a response has reported their end', () => {
     const { codes, tokens } = judging();
     renewal(tokens, 10, 0, 5, 'ended');
     renewal(tokens, 10, 4, 8);
@@ -114,7 +114,7 @@ describe('tokens', () => {
     expect(codes).toEqual(['REVIVED', 'REVIVED']);
   });
 
-  it('come with answers that belong to their calls', () => {
+  it('must come in responses that match their calls, without internal errors', () => {
     const { codes, tokens } = judging();
     rejection(tokens, acquireOf(1), 5, 'NO_LEADER');
     expect(codes).toEqual([]);
@@ -125,7 +125,7 @@ describe('tokens', () => {
 });
 
 describe('the resource', () => {
-  it('refuses tokens below the greatest that it accepted', () => {
+  it('rejects tokens below the highest that it has accepted', () => {
     const coverage = new Coverage();
     const resource = new Resource(coverage);
     const write = { domain: 'd', client: 'c1', incarnation: INCARNATION, kind: 'write' } as const;
@@ -137,7 +137,7 @@ describe('the resource', () => {
     expect(checkWrites(resource.written)).toEqual([]);
   });
 
-  it('is found out when it accepts what it must not', () => {
+  it('fails the write check if it accepts a stale or shared token', () => {
     const write = { domain: 'd', incarnation: INCARNATION, kind: 'write', accepted: true, fence: 0 } as const;
     const fell = [
       { ...write, client: 'c1', token: 11, at: 1 },

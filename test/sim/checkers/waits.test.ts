@@ -17,7 +17,7 @@ function judging() {
   return { faults, judge };
 }
 
-/** The first request, sent at 0 to wait for {@link WAIT_MS}, is told at `at`, in revision 5, that its wait is over. */
+/** Sends the first request at time 0 with {@link WAIT_MS}. It gets `wait_over` at time `at` and revision 5. */
 function over(judge: WaitChecker, at: number): void {
   const call = { ...acquireOf(1), waitMs: WAIT_MS };
   const outcome = { type: 'notGranted', reason: 'wait_over' } as const;
@@ -26,7 +26,7 @@ function over(judge: WaitChecker, at: number): void {
 }
 
 describe('a wait', () => {
-  it('that is over when it was asked to be is fine, by a clock that runs fast within the bound too', () => {
+  it('may time out on time or later, also by a clock that is fast within the drift bound', () => {
     for (const at of [WAIT_MS, WAIT_MS / (1 + CLOCK_DRIFT), 10 * WAIT_MS]) {
       const { faults, judge } = judging();
       over(judge, at);
@@ -34,27 +34,27 @@ describe('a wait', () => {
     }
   });
 
-  it('that is over too early is a fault', () => {
+  it('must not time out early', () => {
     const { faults, judge } = judging();
     over(judge, WAIT_MS / (1 + CLOCK_DRIFT) - 1);
     expect(faults).toEqual(['WAIT']);
   });
 
-  it('is as long as the shortest of its calls asked for', () => {
+  it('may be as short as the shortest wait among its calls', () => {
     const { faults, judge } = judging();
     judge.sent(attempt({ ...acquireOf(1), waitMs: WAIT_MS / 2 }, 0));
     over(judge, WAIT_MS / 2);
     expect(faults).toEqual([]);
   });
 
-  it('that is over is granted nothing any more', () => {
+  it('must not be granted after it has timed out', () => {
     const { faults, judge } = judging();
     over(judge, WAIT_MS);
     grant(judge, 1, 6, WAIT_MS, WAIT_MS + 10);
     expect(faults).toEqual(['WAIT']);
   });
 
-  it('that is over may hear late of an earlier grant, or be asked anew elsewhere or without a revision', () => {
+  it('that timed out may get an earlier grant, or a new one in another incarnation or without a seen revision', () => {
     const { faults, judge } = judging();
     over(judge, WAIT_MS);
     grant(judge, 1, 5, 0, WAIT_MS + 10);
@@ -70,8 +70,8 @@ describe('a cool-down', () => {
   const OPEN_AT = 1_000 + 500 / (1 + CLOCK_DRIFT);
 
   it.each([
-    ['in which the domain is granted', OPEN_AT - 1, ['COOL']],
-    ['after which it is granted, by a fast clock', OPEN_AT, []],
+    ['forbids a grant before its end', OPEN_AT - 1, ['COOL']],
+    ['allows a grant at its end, measured by a fast clock', OPEN_AT, []],
   ])('%s', (_, at, codes) => {
     const { faults, judge } = judging();
     judge.granted(INCARNATION, first, 0);
@@ -80,7 +80,7 @@ describe('a cool-down', () => {
     expect(faults).toEqual(codes);
   });
 
-  it('follows on an expiry of a lease that asked for it alone, and in its own incarnation', () => {
+  it('applies only after the expiry of a lease that requested it, and only in the same incarnation', () => {
     const { faults, judge } = judging();
     judge.granted(INCARNATION, first, 0);
     judge.granted(INCARNATION, next, 1_000);

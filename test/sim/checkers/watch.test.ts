@@ -8,7 +8,7 @@ function queue(revision: number, domain: string, queueLength = 1): ChangeView {
   return { revision: revision as Revision, type: 'queueChanged', domain: domain as Domain, queueLength };
 }
 
-/** What was applied: 1 to 20; several changes at 5 and 9, none at even revisions. */
+/** The applied revisions 1 to 20. Revisions 5 and 9 have several changes, and even revisions have none. */
 const HISTORY = new Map<number, readonly ChangeView[]>(
   Array.from({ length: 20 }, (_, at): [number, ChangeView[]] => {
     const revision = at + 1;
@@ -40,8 +40,8 @@ function between(from: number, to: number, prefix = ''): ChangeView[] {
 const events = (...list: readonly ChangeView[]): WatchUpdate => ({ type: 'events', events: list });
 const PROGRESS: WatchUpdate = { type: 'progress' };
 
-describe('a watcher', () => {
-  it('that is told everything in order is fine, in whatever batches, below any prefix, from now on too', () => {
+describe('the watch stream checker', () => {
+  it('accepts all changes in order, for any batch size, prefix and start', () => {
     for (const prefix of ['', 'a/', 'b/', 'none']) {
       for (const size of [1, 2, 3, 7, 18]) {
         for (const from of [0, 3]) {
@@ -59,7 +59,7 @@ describe('a watcher', () => {
     }
   });
 
-  it('may be told of a revision in parts', () => {
+  it('accepts a revision that arrives in parts', () => {
     const { faults, judge } = judging(5);
     const [first, second, third, fourth] = between(5, 5) as [ChangeView, ChangeView, ChangeView, ChangeView];
     judge.received(1, 4, events(first));
@@ -71,7 +71,7 @@ describe('a watcher', () => {
     expect(faults).toEqual([]);
   });
 
-  it('from now on may begin with a change', () => {
+  it('accepts a change as the first message of a watch without a start revision', () => {
     const { faults, judge } = judging(0);
     judge.received(1, 8, events(...between(7, 8)));
     judge.received(1, 11, events(...between(9, 11)));
@@ -173,7 +173,7 @@ describe('a watcher', () => {
         told(2, 20, PROGRESS);
       },
     ],
-  ])('is wronged: %s from %d on', (code, from, tell) => {
+  ])('reports %s for a watch from revision %d', (code, from, tell) => {
     const { faults, judge } = judging(from);
     tell(
       (at, revision, update) => {
@@ -184,7 +184,7 @@ describe('a watcher', () => {
     expect(faults[0]).toBe(`WATCH_${code}`);
   });
 
-  it('is wronged when two changes change places, or one is told that its prefix leaves out', () => {
+  it('rejects two swapped changes, and a change outside the prefix', () => {
     const all = between(3, 20);
     for (let at = 0; at + 1 < all.length; at++) {
       const { faults, judge } = judging(3);
@@ -197,7 +197,7 @@ describe('a watcher', () => {
     expect(faults[0]).toMatch(/WATCH_(EXTRA|GAP)/);
   });
 
-  it('is wronged when nothing is said for longer than ten seconds', () => {
+  it('rejects a silence of more than ten seconds', () => {
     const { faults, judge } = judging(3);
     judge.checkSilence(10_000);
     judge.received(10_000, 2, PROGRESS);
@@ -207,7 +207,7 @@ describe('a watcher', () => {
     expect(faults).toEqual(['WATCH_SILENT']);
   });
 
-  it('that is told of being compacted is fine when its start is older', () => {
+  it('accepts a compacted message if the start revision is older than the oldest one kept', () => {
     const { faults, judge } = judging(3);
     judge.received(1, 20, { type: 'compacted', oldest: 9 as Revision });
     judge.checkSilence(60_000);

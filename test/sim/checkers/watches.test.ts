@@ -17,7 +17,7 @@ const PROCESS = {
 } as unknown as Process;
 const TICK_MS = 10;
 const ELECTION_MS = 1_000;
-/** Whose queue each revision changed; 4 changed none, and 6 both. */
+/** The domains whose queues each revision changed. Revision 4 changed none, and revision 6 changed both. */
 const CHANGED = [['a1'], ['b1'], ['a1'], [], ['b1'], ['a1', 'b1'], ['a1'], ['b1']] as const;
 
 function change(revision: number, domain: string): ChangeView {
@@ -53,13 +53,13 @@ const ready = (id: number): unknown => ({ type: 'watchReady', id });
 const failed = (id: number): unknown => ({ type: 'watchFailed', id, failure: { reason: 'NO_LEADER' } });
 const TICK = { type: 'tick' };
 
-/** A process of which a test says what it is handed, what it sends and what it keeps. */
+/** A fake process. A test sets its events, its effects and its state. */
 class Node {
   readonly faults: string[] = [];
   readonly judge = new WatchChecker(({ code }) => {
     this.faults.push(code);
   }, new Coverage());
-  /** The watchers that it has. */
+  /** The number of its watchers. */
   has = 0;
   leader: string | undefined = 'n1';
   applied: number = CHANGED.length;
@@ -87,7 +87,7 @@ class Node {
   }
 }
 
-/** One watches from `from` on. */
+/** Returns a node with one watch that starts at revision `from`. */
 function watched(from: number, prefix = ''): Node {
   const node = new Node();
   node.has = 1;
@@ -95,8 +95,8 @@ function watched(from: number, prefix = ''): Node {
   return node;
 }
 
-describe('what a node does for its watchers', () => {
-  it('is right when each is told everything in turn, some in parts, until it ends', () => {
+describe('the watch checker', () => {
+  it('accepts watches that get every change in order, some in parts, until they end', () => {
     const node = watched(1);
     node.step(1, [], [told(1, 3, ...changes(1, 3))]);
     node.step(2, [ready(1)], [told(1, 5, ...changes(4, 5), change(6, 'a1'))]);
@@ -114,7 +114,7 @@ describe('what a node does for its watchers', () => {
     expect(node.faults).toEqual([]);
   });
 
-  it('is right when one is refused, or closes in the step in which it opens', () => {
+  it('accepts a watch that is rejected, or that closes in the step in which it opens', () => {
     const node = new Node();
     node.step(1, [watch(1, 0)], [failed(1)]);
     node.step(2, [watch(2, 0), closed(2)]);
@@ -207,14 +207,14 @@ describe('what a node does for its watchers', () => {
         for (let at = 10; at <= 10 + ELECTION_MS + 4 * TICK_MS; at += TICK_MS) node.step(at, [TICK]);
       },
     ],
-  ])('is wrong: %s', (code, wrong) => {
+  ])('reports %s', (code, wrong) => {
     const node = watched(1);
     wrong(node);
     expect(node.faults.length).toBeGreaterThan(0);
     expect(node.faults[0]).toBe(code);
   });
 
-  it('is not wrong for silence while its reader leaves a message unread, it knows no leader, or the start is to come', () => {
+  it('accepts silence while a message is unread, no leader is known, or the start revision is in the future', () => {
     const unread = watched(1);
     unread.step(1, [TICK], [told(1, 3, ...changes(1, 3))]);
     unread.step(20_000, [TICK]);
@@ -230,7 +230,7 @@ describe('what a node does for its watchers', () => {
     expect([...unread.faults, ...leaderless.faults, ...ahead.faults]).toEqual([]);
   });
 
-  it('is not wrong without a leader for an election time-out, and counts anew when one is known', () => {
+  it('accepts a watch without a leader for one election timeout, and restarts the count at a new leader', () => {
     const node = watched(1);
     for (const from of [10, 3_000]) {
       node.leader = undefined;
@@ -241,7 +241,7 @@ describe('what a node does for its watchers', () => {
     expect(node.faults).toEqual([]);
   });
 
-  it('ends with its process', () => {
+  it('stops checking a process that has ended', () => {
     const node = watched(1);
     node.judge.ended(PROCESS);
     node.step(1, [], [told(1, 8)]);
@@ -249,15 +249,15 @@ describe('what a node does for its watchers', () => {
   });
 });
 
-/** What an observer of `prefix` that knows everything up to `known` is told. */
+/** Returns the violations when an observer of `prefix`, up to date at revision `known`, receives `list`. */
 function observed(known: number | undefined, revision: number, list: readonly ChangeView[], prefix = 'a'): string[] {
   const { judge, faults } = new Node();
   judge.observed('o1', INCARNATION, prefix, known, { revision: BigInt(revision), changes: list.map(domainChange) });
   return faults;
 }
 
-describe('what an observer is told', () => {
-  it('is every change of its prefix', () => {
+describe('the observer check', () => {
+  it('accepts a complete list of the changes under the prefix', () => {
     expect(observed(0, 8, changes(1, 8, 'a'))).toEqual([]);
     expect(observed(3, 8, changes(4, 8, 'a'))).toEqual([]);
     expect(observed(3, 5, [])).toEqual([]);
@@ -267,19 +267,19 @@ describe('what an observer is told', () => {
   });
 
   it.each([
-    ['without the first', changes(3, 8, 'a')],
-    ['without the last', changes(1, 6, 'a')],
-    ['without one between', changes(1, 8, 'a').filter(({ revision }) => revision !== 3)],
-    ['nothing', []],
-    ['one twice', [...changes(1, 3, 'a'), ...changes(3, 8, 'a')]],
-    ['two in the wrong order', [...changes(3, 3, 'a'), ...changes(1, 1, 'a'), ...changes(6, 8, 'a')]],
-    ['one of another prefix', changes(1, 8)],
-    ['one that never happened', [...changes(1, 8, 'a'), change(8, 'a1')]],
-  ])('is wrong: %s', (_, list) => {
+    ['lacks the first change', changes(3, 8, 'a')],
+    ['lacks the last change', changes(1, 6, 'a')],
+    ['lacks a change in the middle', changes(1, 8, 'a').filter(({ revision }) => revision !== 3)],
+    ['is empty', []],
+    ['has a change twice', [...changes(1, 3, 'a'), ...changes(3, 8, 'a')]],
+    ['has two changes in the wrong order', [...changes(3, 3, 'a'), ...changes(1, 1, 'a'), ...changes(6, 8, 'a')]],
+    ['has changes of another prefix', changes(1, 8)],
+    ['has a change that never happened', [...changes(1, 8, 'a'), change(8, 'a1')]],
+  ])('rejects a list that %s', (_, list) => {
     expect(observed(0, 8, list)).toEqual(['WATCH_OBSERVED']);
   });
 
-  it('is compacted when it knows too little, and never otherwise', () => {
+  it('accepts a compaction only if the observer is too far behind', () => {
     const { judge, faults } = new Node();
     judge.compacted('o1', 3, 5);
     judge.compacted('o1', undefined, 5);
@@ -288,7 +288,7 @@ describe('what an observer is told', () => {
     expect(faults).toEqual(['WATCH_COMPACTED']);
   });
 
-  it('is all when nothing of its prefix was applied behind it', () => {
+  it('counts an observer as caught up if no later change under its prefix was applied', () => {
     const { judge } = new Node();
     const all = (prefix: string, known: number): boolean => judge.isCaughtUp(INCARNATION, prefix, known);
     expect([all('', 8), all('', 7), all('a', 7), all('a', 6), all('b', 7), all('none', 0)]).toEqual([
@@ -302,8 +302,8 @@ describe('what an observer is told', () => {
   });
 });
 
-describe('without the reference tables', () => {
-  it('nothing is judged, and nothing waited for', () => {
+describe('without the reference model', () => {
+  it('the watch checker reports nothing, and counts every observer as caught up', () => {
     const node = watched(1);
     node.judge.referenceEnded();
     node.step(1, [], [told(1, 8, ...changes(2, 8)), told(7, 8)]);

@@ -95,7 +95,7 @@ const WRONG: readonly (readonly [InjectedBug, readonly string[]])[] = [
   ['repeats tokens', ['SHARED', 'REVIVED']],
   ['tokens fall', ['TOKEN']],
   ['renews what is over', ['REVIVED', 'OVERLAP', 'EARLY']],
-  // WAIT: a request whose wait was over is granted when it comes again.
+  // WAIT occurs when a request whose wait timed out is granted on a retry.
   ['forgets requests', ['ONCE', 'LEASE', 'WAIT']],
   ['fails inside', ['INTERNAL']],
 ];
@@ -104,7 +104,7 @@ describe('clients against one lease table', () => {
   it.each([
     [1, false],
     [2, true],
-  ])('find nothing wrong with a right one (seed %i, codecs %s)', async (seed, codecs) => {
+  ])('find no violation in a correct table (seed %i, codecs %s)', async (seed, codecs) => {
     const { faults, coverage, clients, served } = await run(seed, 'nothing', codecs);
     expect(faults).toEqual([]);
     expect(served).toBe(true);
@@ -128,7 +128,7 @@ describe('clients against one lease table', () => {
     }
   });
 
-  it.each(WRONG)('find out one that %s', async (wrong, codes) => {
+  it.each(WRONG)('detect the injected bug: %s', async (wrong, codes) => {
     for (let seed = 1; seed <= 10; seed++) {
       const [first] = (await run(seed, wrong, false)).faults;
       if (first === undefined) continue;
@@ -138,7 +138,7 @@ describe('clients against one lease table', () => {
     expect.unreachable('ten seeds found nothing');
   });
 
-  it('do the same for the same seed', async () => {
+  it('behave the same for the same seed', async () => {
     const first = await run(5, 'nothing', true);
     const second = await run(5, 'nothing', true);
     expect([...second.coverage.counts]).toEqual([...first.coverage.counts]);

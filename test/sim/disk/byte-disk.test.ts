@@ -8,7 +8,7 @@ import { DiskWorld } from './fixtures.js';
 describe('store on a simulated disk', () => {
   const worlds: DiskWorld[] = [];
   let running = true;
-  // The suite waits for promises only: time passes by itself.
+  // The suite only awaits promises, so this loop advances virtual time.
   beforeAll(() => {
     const pump = () => {
       for (const { scheduler } of worlds) scheduler.runNext(Infinity);

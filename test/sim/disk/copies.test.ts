@@ -18,7 +18,7 @@ import { ByteDisk } from './byte-disk.js';
 import { DiskWorld, KINDS } from './fixtures.js';
 import { ObjectDisk } from './object-disk.js';
 
-/** A little of everything: votes, a superseded tail, a cut, an installed snapshot, and a table that is being swept. */
+/** Writes votes, a truncated tail, saved and installed snapshots, and a table that is being swept. */
 async function fill(world: DiskWorld, store: Store): Promise<void> {
   const reports = new Reports();
   store.listen(reports);
@@ -49,7 +49,7 @@ async function loadedOf(world: DiskWorld, disk = world.disk): Promise<Loaded> {
 }
 
 describe.each(KINDS)('%s', (_, kind) => {
-  it('is brought back exactly, as often as one likes, and on another disk', async () => {
+  it('is restored exactly from a copy, repeatedly and on another disk', async () => {
     const { world, loaded } = await filled(kind);
     const { disk } = world;
     expect(loaded.entries).toHaveLength(7);
@@ -65,7 +65,7 @@ describe.each(KINDS)('%s', (_, kind) => {
       disk.crash({ lose: 'unsynced', inFlight: 'lost' });
       expect((await loadedOf(world)).hard).toEqual(hard(5));
       disk.restore(copy);
-      // What is brought back is on the medium.
+      // The restored data is durable.
       disk.crash({ lose: 'unsynced', inFlight: 'lost' });
       expect(await loadedOf(world)).toEqual(loaded);
     }
@@ -74,7 +74,7 @@ describe.each(KINDS)('%s', (_, kind) => {
     expect(await loadedOf(world, clone)).toEqual(loaded);
   });
 
-  it('is empty after it was wiped, and gets another identity', async () => {
+  it('is empty after a wipe, and gets a new identity', async () => {
     const { world, loaded } = await filled(kind);
     const { disk } = world;
     disk.wipe();
@@ -85,7 +85,7 @@ describe.each(KINDS)('%s', (_, kind) => {
     await expect(world.open()).rejects.toThrow('holds no member');
   });
 
-  it('takes no copy of another kind', () => {
+  it('rejects a copy of another kind of disk', () => {
     const [one, two] = [new DiskWorld(ByteDisk, 1), new DiskWorld(ObjectDisk, 1)];
     expect(() => {
       one.disk.restore(two.disk.copy());
@@ -97,7 +97,7 @@ describe.each(KINDS)('%s', (_, kind) => {
 });
 
 describe('ByteDisk', () => {
-  it('with a flipped byte is refused, or gives what it gave', async () => {
+  it('with a flipped byte either is rejected or loads the same data', async () => {
     const { world, loaded } = await filled(ByteDisk, 3);
     const { disk } = world;
     const copy = disk.copy();
@@ -117,7 +117,7 @@ describe('ByteDisk', () => {
       }
       disk.crash({ lose: 'none', inFlight: 'lost' });
     }
-    // Every kind of record was hit: hard state, Genesis, log, pointer, meta and state; the mark has two slots.
+    // The flips hit every kind of record: hard state, Genesis, log, pointer, meta and state. The mark has two slots.
     expect([...places].map((place) => place.replace(/^(record 0\d).*/, '$1')).sort()).toEqual(
       expect.arrayContaining(['IDENTITY', 'record 01', 'record 02', 'record 03', 'record 04', 'record 05']),
     );
@@ -126,7 +126,7 @@ describe('ByteDisk', () => {
     expect(world.coverage.counts.get('byte flipped')).toBe(800);
   });
 
-  it('has no bytes while it is empty', () => {
+  it('has no byte to corrupt while it is empty', () => {
     expect(new DiskWorld(ByteDisk, 1).disk.corruptByte()).toBe(false);
   });
 });

@@ -2,11 +2,11 @@
 import { expect, it } from 'vitest';
 import { KINDS, DiskWorld } from './fixtures.js';
 
-it.each(KINDS)('%s loses power at the operation that was asked for, once', async (_, kind) => {
+it.each(KINDS)('%s loses power once, at the chosen operation', async (_, kind) => {
   const world = new DiskWorld(kind, 1);
   const { disk } = world;
   let lost = 0;
-  // The second one gives the directory its identity: without it there is none.
+  // The second operation gives the directory its identity. Without it, the disk counts as empty.
   disk.atOperation(2, () => {
     lost++;
     disk.crash({ lose: 'unsynced', inFlight: 'lost' });
@@ -21,7 +21,7 @@ it.each(KINDS)('%s loses power at the operation that was asked for, once', async
   expect(lost).toBe(1);
 });
 
-it('is called off', async () => {
+it('a cancelled countdown does not fire', async () => {
   const world = new DiskWorld(KINDS[0][1], 1);
   world.disk.atOperation(1, () => {
     throw new Error('was called off');

@@ -8,7 +8,7 @@ import { DiskWorld, KINDS } from './fixtures.js';
 import { StoreWorkload } from './workload.js';
 
 describe.each(KINDS)('%s', (_, kind) => {
-  it('gives back what was reported after any crash at any time, failures and stalls included', async () => {
+  it('keeps every write reported as durable through any crash, write failure or stall', async () => {
     const coverage = new Coverage();
     for (let seed = 0; seed < 25; seed++) await runCrashLoop(kind, seed, coverage);
     const wanted = [
@@ -23,7 +23,7 @@ describe.each(KINDS)('%s', (_, kind) => {
     expect(coverage.counts.has('open refused')).toBe(false);
   });
 
-  it('is empty, new or a member after a crash at any step of its first start, and goes on from there', async () => {
+  it('is empty, new or a member after a crash at any step of its first start, and can continue', async () => {
     const coverage = new Coverage();
     const found = new Set<string>();
     for (const how of CRASH_KINDS) {
@@ -52,7 +52,7 @@ describe.each(KINDS)('%s', (_, kind) => {
           if (prepared !== undefined) expect(left).toMatchObject({ directory: prepared });
           if (left.type !== 'member') await world.bootstrap();
           await world.open();
-          // What a member promises from its first start on must not be forgotten by a power loss.
+          // A power loss must not undo anything that the first start has stored.
           disk.crash({ lose: 'unsynced', inFlight: 'lost' });
           const store = await world.open();
           expect(store.loaded.entries).toEqual([]);
@@ -67,7 +67,7 @@ describe.each(KINDS)('%s', (_, kind) => {
     expect(coverage.counts.has('open refused')).toBe(false);
   });
 
-  it('tells the old process nothing more', async () => {
+  it('reports nothing to a process after its crash', async () => {
     const world = new DiskWorld(kind, 1);
     const { disk } = world;
     await world.bootstrap();

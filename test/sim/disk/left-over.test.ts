@@ -29,8 +29,8 @@ async function currentRecords(compactionPoint: number): Promise<Map<string, Uint
   return view;
 }
 
-describe('what a start leaves', () => {
-  it('is nothing when all belongs to the table and the log in force', async () => {
+describe('the check for obsolete records', () => {
+  it('finds nothing if all records belong to the current table and log', async () => {
     const view = await currentRecords(5);
     view.set(textOf(tableKey(1, VALUE)), VALUE).set(textOf(blockKey(6)), VALUE);
     expect(leftOver(view)).toBeUndefined();
@@ -38,15 +38,15 @@ describe('what a start leaves', () => {
 
   it.each([
     ['a record of an older table', tableKey(0, VALUE)],
-    ['a record of a table that was staged', tableKey(2, VALUE)],
-    ['a log block that begins at the anchor', blockKey(5)],
-  ])('is %s', async (_, key) => {
+    ['a record of a staged table', tableKey(2, VALUE)],
+    ['a log block that begins at the compaction point', blockKey(5)],
+  ])('finds %s', async (_, key) => {
     const view = await currentRecords(5);
     view.set(textOf(key), VALUE);
     expect(leftOver(view)).toMatch(/records of obsolete tables/);
   });
 
-  it('says when the pointer leads nowhere', async () => {
+  it('reports a pointer to a missing table', async () => {
     const view = await currentRecords(5);
     view.set(textOf(POINTER_KEY), encodePointer(9));
     expect(leftOver(view)).toBe('the current table has no meta record');

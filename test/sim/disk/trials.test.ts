@@ -27,7 +27,7 @@ import { simulatedDatabases } from './sim-database.js';
 import { find, simulatedFiles } from './sim-files.js';
 import type { TrialOutcome, TrialOptions } from './trials.js';
 
-/** A disk of which every operation is tried. */
+/** Creates a disk that runs a trial start at every operation. */
 function tried(judge: TrialOptions['afterPowerLoss'] = () => undefined) {
   const world = new DiskWorld(ByteDisk, 1);
   const coverage = new Coverage();
@@ -51,7 +51,7 @@ async function form(world: DiskWorld, disk: Disk): Promise<Store> {
   return world.until(disk.open());
 }
 
-/** Two terms, a block cut in its middle, two cuts. */
+/** Writes entries of several terms, truncates a block in the middle, and saves two snapshots. */
 async function fill(world: DiskWorld, store: Store): Promise<void> {
   const reports = new Reports();
   store.listen(reports);
@@ -68,8 +68,8 @@ async function fill(world: DiskWorld, store: Store): Promise<void> {
   await world.until(reports.until('written 4'));
 }
 
-describe('trials', () => {
-  it('show every state between two operations, and leave the disk as it is', async () => {
+describe('trial starts', () => {
+  it('see every state between two operations, and leave the disk unchanged', async () => {
     const seen = new Set<string>();
     const note = (outcome: TrialOutcome) => {
       seen.add(outcome.type === 'found' ? `${outcome.type} ${outcome.loaded.entries.length}` : outcome.type);
@@ -87,7 +87,7 @@ describe('trials', () => {
     }
   });
 
-  it('tell what their judge finds wrong', async () => {
+  it('report the violations that their checker finds', async () => {
     const { world, disk, faults } = tried((outcome) =>
       outcome.type === 'found' ? { code: 'DUR', text: 'too little' } : undefined,
     );
@@ -97,12 +97,12 @@ describe('trials', () => {
 });
 
 describe('damage', () => {
-  it('of every kind is refused, or harmless', async () => {
+  it('of every kind is either rejected or harmless', async () => {
     const world = new DiskWorld(ByteDisk, 1);
     await fill(world, await form(world, world.disk));
     const { disk } = world;
     disk.crash({ lose: 'none', inFlight: 'lost' });
-    // Its last writes cannot be taken back: what is exchanged and what flips is judged here.
+    // The last writes of this copy cannot be undone, so the test covers only swapped blocks and flipped bytes.
     const root = disk.copy() as DirectoryNode;
     const { loaded } = await world.until(disk.open());
     const device = new Device(EXPECTED.node, world.runtime, LATENCY);

@@ -5,7 +5,7 @@ import { StepTriggers } from './triggers.js';
 
 const step = (at: number): Step => ({ at }) as Step;
 
-it('meets the first step that passes, once, and nothing that comes too late', () => {
+it('a trigger fires once, at the first matching step, and not after its time limit', () => {
   const scheduler = new Scheduler();
   const stepTriggers = new StepTriggers(scheduler);
   const met: string[] = [];

@@ -23,7 +23,7 @@ describe('the mutants', () => {
     expect(compileErrors(MUTANTS.map(patchesOf))).toEqual([]);
   }, 120_000);
 
-  it('lie in functions that a stack trace can name', () => {
+  it('patch functions that a stack trace can name', () => {
     const nowhere = MUTANTS.filter((each) => patchedFunctions(each).size === 0).map(({ name }) => name);
     expect(nowhere).toEqual([]);
   });

@@ -38,7 +38,7 @@ function forward(from: TestProcess, id: number, call: ForwardableCall, to = 'n2'
     call,
   });
 }
-/** The number under which the nth call came; itself for a call that never came. */
+/** Returns the id under which the nth call arrived, or `nth` if it never arrived. */
 function numberOf(by: TestProcess, nth: number): number {
   return by.all('forwarded')[nth - 1]?.id ?? nth;
 }
@@ -47,7 +47,7 @@ function answer(by: TestProcess, nth: number, result: CallResult): void {
 }
 
 describe.each([true, false])('with codecs: %s', (codecs) => {
-  test('a call arrives with its principal and time, and each kind of result comes back, once, in order', async () => {
+  test('a call arrives with its principal and timeouts, and each kind of result returns once, in order', async () => {
     const world = new TestWorld(['n1', 'n2'], { codecs });
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     forward(n1, 7, acquire);
@@ -91,7 +91,7 @@ describe.each([true, false])('with codecs: %s', (codecs) => {
   });
 });
 
-test('calls come in order and whole, whatever becomes of core messages', async () => {
+test('all calls arrive in order, despite the random faults of Raft messages', async () => {
   const noise = { loss: 300, duplicate: 500, replay: 500, reorder: true, latencyMs: [1, 50] as const };
   const world = new TestWorld(['n1', 'n2'], noise);
   const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
@@ -100,7 +100,7 @@ test('calls come in order and whole, whatever becomes of core messages', async (
   expect(n2.all('forwarded').map(({ call }) => call)).toEqual(upTo(200).map(get));
 });
 
-test('a cancelled call is told once, and its result goes nowhere', async () => {
+test('a cancellation is reported once, and the result of the call is dropped', async () => {
   const world = new TestWorld(['n1', 'n2']);
   const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
   forward(n1, 1, get(1));
@@ -116,7 +116,7 @@ test('a cancelled call is told once, and its result goes nowhere', async () => {
   expect(n2.all('forwardCancelled')).toEqual([{ type: 'forwardCancelled', from: 'n1', id: numberOf(n2, 1) }]);
 });
 
-test('both ends are told when the stream between them ends; an answer of the old one goes nowhere', async () => {
+test('both nodes learn that their stream has ended, and a response on the old stream is dropped', async () => {
   const world = new TestWorld(['n1', 'n2']);
   const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
   forward(n1, 1, get(1));
@@ -126,7 +126,7 @@ test('both ends are told when the stream between them ends; an answer of the old
   expect(n1.all('forwardLost')).toEqual([{ type: 'forwardLost', node: 'n2' }]);
   expect(n2.all('forwarderLost')).toEqual([{ type: 'forwarderLost', node: 'n1' }]);
   expect(n1.count('forwardResult')).toBe(0);
-  // It waits for the next dial and is lost with it.
+  // This call waits for the next dial, and is lost when that dial fails.
   forward(n1, 2, get(2));
   await world.run(1_500);
   expect(n1.count('forwardLost')).toBe(2);
@@ -141,7 +141,7 @@ test('both ends are told when the stream between them ends; an answer of the old
   expect(n2.count('forwarded')).toBe(2);
 });
 
-test('calls that find no room are answered as not done, after the effect', async () => {
+test('calls that overflow the buffer fail asynchronously with OVERLOADED and not-done', async () => {
   const world = new TestWorld(['n1', 'n2'], { room: 3 });
   const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
   for (const id of upTo(8)) forward(n1, id, get(id));
@@ -155,7 +155,7 @@ test('calls that find no room are answered as not done, after the effect', async
   expect(n1.count('forwardLost')).toBe(0);
 });
 
-test('a leader that the history does not list is named', async () => {
+test('a call forwarded to an unknown node fails with NO_LEADER', async () => {
   const world = new TestWorld(['n1', 'n2']);
   const [n1] = (await world.cluster('n1', 'n2')) as Two;
   forward(n1, 1, get(1), 'n9');

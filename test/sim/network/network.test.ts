@@ -20,7 +20,7 @@ async function thousand(parameters: Partial<NetworkParameters>, calm = false): P
       n1.beat(n2, round);
     });
   }
-  // No promises are about: tasks alone.
+  // No promises are pending, so running the scheduler's tasks is enough.
   const end = world.scheduler.now + 2_000;
   while (world.scheduler.runNext(end));
   return [world, rounds(n2)];
@@ -29,13 +29,13 @@ async function thousand(parameters: Partial<NetworkParameters>, calm = false): P
 const isSorted = (numbers: readonly number[]): boolean =>
   numbers.every((n, at) => at === 0 || n >= (numbers[at - 1] ?? 0));
 
-describe('what becomes of core messages', () => {
-  test('nothing, when no chance is given', async () => {
+describe('Raft messages', () => {
+  test('all arrive in order when only latency spikes are enabled', async () => {
     const [, got] = await thousand({ spikeChance: 50 });
     expect(got).toEqual(upTo(1_000));
   });
 
-  test('loss', async () => {
+  test('can be lost', async () => {
     const [world, got] = await thousand({ loss: 300 });
     expect(got.length).toBe(1_000 - (world.coverage.counts.get('message lost') ?? 0));
     expect(got.length).toBeGreaterThan(600);
@@ -43,14 +43,14 @@ describe('what becomes of core messages', () => {
     expect(isSorted(got)).toBe(true);
   });
 
-  test('duplicates', async () => {
+  test('can be duplicated', async () => {
     const [world, got] = await thousand({ duplicate: 500 });
     expect(new Set(got).size).toBe(1_000);
     expect(got.length).toBe(1_000 + (world.coverage.counts.get('message duplicated') ?? 0));
     expect(got.length).toBeGreaterThan(1_400);
   });
 
-  test('old ones come again', async () => {
+  test('can be replayed much later', async () => {
     const [world, got] = await thousand({ replay: 100 });
     expect(new Set(got).size).toBe(1_000);
     expect(got.length).toBe(1_000 + (world.coverage.counts.get('message replayed') ?? 0));
@@ -63,19 +63,19 @@ describe('what becomes of core messages', () => {
     expect(oldest).toBeGreaterThan(300);
   });
 
-  test('one overtakes another', async () => {
+  test('can be reordered', async () => {
     const [world, got] = await thousand({ reorder: true });
     expect(got.toSorted((a, b) => a - b)).toEqual(upTo(1_000));
     expect(isSorted(got)).toBe(false);
     expect(world.coverage.counts.get('message reordered')).toBeGreaterThan(100);
   });
 
-  test('calm: nothing of that any more', async () => {
+  test('all arrive in order after random faults have ended', async () => {
     const [, got] = await thousand({ loss: 300, duplicate: 500, replay: 200, reorder: true, spikeChance: 500 }, true);
     expect(got).toEqual(upTo(1_000));
   });
 
-  test('one of an earlier life of the sender comes over its new streams only, and not to another history', async () => {
+  test('of an earlier process are replayed only on new streams, and never to another incarnation', async () => {
     const world = new TestWorld(['n1', 'n2'], { replay: 1_000 });
     const [n1, n2] = (await world.cluster('n1', 'n2')) as [TestProcess, TestProcess];
     for (const round of upTo(100)) n1.beat(n2, round);
@@ -108,8 +108,8 @@ describe('what becomes of core messages', () => {
   });
 });
 
-describe('shapes of partitions', () => {
-  /** Who hears whom, after `shape`: each node sends to each other one. */
+describe('partitions', () => {
+  /** Applies `shape`, makes each node send to every other, and returns the links that delivered. */
   async function heard(
     names: readonly string[],
     shape: (faults: NetworkFaults) => void,
@@ -130,7 +130,7 @@ describe('shapes of partitions', () => {
   }
   const FIVE = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
-  test('halves, one node, the leader', async () => {
+  test('can split the cluster in two, isolate a node, or isolate the leader', async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const got = await heard(
         FIVE,
@@ -152,7 +152,7 @@ describe('shapes of partitions', () => {
     expect(three).toEqual(new Set(['n1>n2', 'n2>n1']));
   });
 
-  test('a bridge hears both groups, which do not hear each other', async () => {
+  test('can leave a bridge node between two groups that cannot reach each other', async () => {
     const got = await heard(FIVE, (faults) => {
       faults.bridge();
     });
@@ -165,7 +165,7 @@ describe('shapes of partitions', () => {
     expect(three.size).toBe(4);
   });
 
-  test('a ring: neighbours only; of three nodes, one way round', async () => {
+  test('can form a ring of neighbours, which is one-way for three nodes', async () => {
     const got = await heard(FIVE, (faults) => {
       faults.ring();
     });
@@ -177,7 +177,7 @@ describe('shapes of partitions', () => {
     expect(new Set([...three].map((link) => link.slice(0, 2))).size).toBe(3);
   });
 
-  test('a random graph, one way, and links that deliver later', async () => {
+  test('can form a random graph, block one direction, or stall a link', async () => {
     const got = await heard(FIVE, (faults) => {
       faults.randomGraph(500);
     });
@@ -193,7 +193,7 @@ describe('shapes of partitions', () => {
     expect(clogged.size).toBe(1);
   });
 
-  test('swizzle: the links of one node go one after another and come back one after another', async () => {
+  test('can swizzle: the links of one node fail one by one, and then recover one by one', async () => {
     const world = new TestWorld(FIVE);
     const processes = await world.cluster(...FIVE);
     const [n1, ...others] = processes;
@@ -216,7 +216,7 @@ describe('shapes of partitions', () => {
   });
 });
 
-describe.each([true, false])('questions while forming, with codecs %s', (codecs) => {
+describe.each([true, false])('during bootstrap, with codecs %s', (codecs) => {
   const boot = '7'.repeat(32) as never;
   const request = (world: TestWorld): FormRequest => ({
     hello: { cluster: 'test', incarnation: '', ...member('n1'), boot, format: 1 },
@@ -227,7 +227,7 @@ describe.each([true, false])('questions while forming, with codecs %s', (codecs)
     listedDirectory: '',
   });
 
-  test('one that listens answers; and after it has formed; nobody, or no machine, does not', async () => {
+  test('a request gets a response only from a node that is listening and reachable', async () => {
     const world = new TestWorld(['n1', 'n2'], { codecs });
     const asked: FormRequest[] = [];
     const answers: (FormResponse | undefined)[] = [];
@@ -279,7 +279,7 @@ describe.each([true, false])('questions while forming, with codecs %s', (codecs)
     expect(answers.slice(4)).toEqual([undefined]);
   });
 
-  test('before it has a history its streams are refused, and what waits for them is lost', async () => {
+  test('a node rejects peer streams, and the messages queued for them are lost', async () => {
     const world = new TestWorld(['n1', 'n2'], { codecs });
     world.network.listen('n2' as NodeId, boot, { answer: () => undefined });
     const n1 = world.start('n1');
@@ -291,7 +291,7 @@ describe.each([true, false])('questions while forming, with codecs %s', (codecs)
   });
 });
 
-test('equal seeds give equal runs, others give others', async () => {
+test('the same seed gives the same run, and another seed gives a different one', async () => {
   const wild = { loss: 100, duplicate: 100, replay: 50, reorder: true, spikeChance: 20, latencyMs: [1, 20] as const };
   const story = async (seed: number): Promise<string> => {
     const world = new TestWorld(['n1', 'n2', 'n3'], wild, seed);

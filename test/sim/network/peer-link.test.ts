@@ -9,7 +9,7 @@ const rounds = (process: TestProcess): number[] =>
   process.messages.flatMap((message) => (message.type === 'heartbeat' ? [message.round] : []));
 const upTo = (n: number): number[] => Array.from({ length: n }, (_, at) => at + 1);
 const sorted = (types: readonly string[]): string[] => types.toSorted();
-/** What a member is told when every stream between it and another one ends. */
+/** The events that a member gets when all its streams to and from another member end. */
 const ALL_ENDED = ['forwardLost', 'forwarderLost', 'streamEnded', 'streamEnded', 'unreachable', 'unreachable'];
 
 async function probe(world: TestWorld, from: TestProcess, to: TestProcess): Promise<string | undefined> {
@@ -21,7 +21,7 @@ async function probe(world: TestWorld, from: TestProcess, to: TestProcess): Prom
 }
 
 describe('streams', () => {
-  test('the hello of each lane is told, and nothing else', async () => {
+  test('each report one hello, and nothing else', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     const { member, boot } = n1;
@@ -29,7 +29,7 @@ describe('streams', () => {
     expect(n1.count('hello')).toBe(3);
   });
 
-  test('messages arrive in order, whatever was sent before the connection stood', async () => {
+  test('deliver messages in order, including those sent before the connection was established', async () => {
     const world = new TestWorld(['n1', 'n2'], { latencyMs: [1, 30] });
     const n1 = world.start('n1');
     const n2 = world.start('n2');
@@ -41,24 +41,24 @@ describe('streams', () => {
     expect(n1.count('unreachable')).toBe(0);
   });
 
-  test('what is sent during a dial is lost with it, and that is told; between two it waits for the next', async () => {
+  test('report the loss of a message sent during a failed dial, and queue one sent between dials', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const n1 = world.start('n1');
     const n2 = { member: { ...n1.member, node: 'n2' as typeof n1.member.node } };
     n1.peers.perform({ type: 'send', message: n1.heartbeat(n2.member, 1) });
     await world.run(500);
     expect(n1.events).toEqual([{ type: 'unreachable', node: 'n2' }]);
-    // Between two dials: this one waits for the next.
+    // This message is sent between two dials, and waits for the next.
     n1.peers.perform({ type: 'send', message: n1.heartbeat(n2.member, 2) });
     const late = world.start('n2');
     await world.run(500);
     expect(rounds(late)).toEqual([2]);
     expect(n1.count('hello')).toBe(3);
-    // n2 said hello, so n1 dialled at once though its pause was longer.
+    // The hello from n2 made n1 dial at once, before its backoff had ended.
     expect(late.count('hello')).toBe(3);
   });
 
-  test('what finds no room is dropped, and that is told once there is room again', async () => {
+  test('drop messages when the buffer is full, and report the loss once it has room again', async () => {
     const world = new TestWorld(['n1', 'n2'], { room: 10 });
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     world.network.stall(n1.member.node, n2.member.node, 100);
@@ -72,8 +72,8 @@ describe('streams', () => {
   });
 });
 
-describe('a process that ends', () => {
-  test('killed: every stream ends at the others, no message comes after, a connect is refused; back, its boot is told', async () => {
+describe('a process', () => {
+  test('that is killed ends its streams and refuses connections, and announces a new boot id on restart', async () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new TestWorld(['n1', 'n2', 'n3'], {}, seed);
       const [n1, n2, n3] = (await world.cluster('n1', 'n2', 'n3')) as Three;
@@ -85,7 +85,7 @@ describe('a process that ends', () => {
       const first = n1.events.findIndex(({ type }) => type === 'streamEnded');
       const control = n1.events.findLastIndex(({ type }) => type === 'message');
       if (control > first) {
-        // The append lane ended first.
+        // The append stream ended first.
         expect(n1.events.slice(control).some(({ type }) => type === 'streamEnded')).toBe(true);
       }
       expect(rounds(n1)).toEqual(upTo(rounds(n1).length));
@@ -104,7 +104,7 @@ describe('a process that ends', () => {
     }
   });
 
-  test('a message under way may or may not arrive when a process is killed; it does when the process stops', async () => {
+  test('may lose a message in flight when it is killed, but not when it stops cleanly', async () => {
     const arrived = new Set<string>();
     for (let seed = 1; seed <= 30; seed++) {
       for (const how of ['closed', 'stopped'] as const) {
@@ -119,7 +119,7 @@ describe('a process that ends', () => {
     expect(sorted([...arrived])).toEqual(['closed 0', 'closed 1', 'stopped 1']);
   });
 
-  test('without power: silence until each end has waited long enough, a connect is not refused; then as after a kill', async () => {
+  test('that loses power refuses no connection, and its streams end only at the keep-alive timeout', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     const before = n1.events.length;
@@ -131,7 +131,7 @@ describe('a process that ends', () => {
     expect(sorted(n1.typesSince(before))).toEqual(sorted([...ALL_ENDED, 'probed']));
     expect(world.coverage.counts.get('stream ended by keep-alive')).toBe(6);
     expect(await probe(world, n1, n2)).toBe('other');
-    // Nothing comes back from a dial: each is given up after two seconds only, with what waited for it.
+    // A dial gets no response. Each one times out after two seconds, and its queued messages are lost.
     const lost = n1.count('unreachable');
     for (let step = 0; step < 200; step++) {
       n1.beat(n2, step);
@@ -140,7 +140,7 @@ describe('a process that ends', () => {
     expect([9, 10, 11]).toContain(n1.count('unreachable') - lost);
   });
 
-  test('a machine that has power again resets the streams of its last life', async () => {
+  test('that starts after a power loss resets the streams of its predecessor', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     world.network.detach(n2.member.node, n2.boot, 'power');
@@ -150,14 +150,14 @@ describe('a process that ends', () => {
     await world.run(300);
     const types = n1.typesSince(before);
     expect(sorted(types)).toEqual(sorted([...ALL_ENDED, 'hello', 'hello', 'hello']));
-    // The streams of the last life are over before the new one is announced.
+    // The old streams end before the new process is announced.
     expect(types.lastIndexOf('streamEnded')).toBeLessThan(types.indexOf('hello'));
     n1.beat(again, 1);
     await world.run(10);
     expect(rounds(again)).toEqual([1]);
   });
 
-  test('stopped without a word: neither ended nor refused, until it has been silent for too long', async () => {
+  test('that is paused refuses no connection, and keeps its streams until the keep-alive timeout', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     const before = n1.events.length;
@@ -184,8 +184,8 @@ describe('a process that ends', () => {
   });
 });
 
-describe('links that are cut', () => {
-  test('a short cut delays, and nothing is told', async () => {
+describe('a partition', () => {
+  test('that is short delays messages and causes no event', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     world.network.partition(n1.member.node, n2.member.node);
@@ -203,7 +203,7 @@ describe('links that are cut', () => {
   test.each([
     ['both ways', true],
     ['one way', false],
-  ])('a long one, %s, is noticed by both ends and left when it heals', async (_name, both) => {
+  ])('that is long (%s) is noticed at both ends, which reconnect when it heals', async (_name, both) => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     world.network.partition(n1.member.node, n2.member.node);
@@ -222,18 +222,18 @@ describe('links that are cut', () => {
     expect([rounds(n2), rounds(n1)]).toEqual([[1], [2]]);
   });
 
-  test('a newer stream of a kind replaces the older one without an ending being told', async () => {
+  test('can make a new stream replace the old one of its kind without an end event', async () => {
     let replaced = 0;
     for (let seed = 1; seed <= 20; seed++) {
       const world = new TestWorld(['n1', 'n2'], {}, seed);
       const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
       world.network.partition(n1.member.node, n2.member.node);
-      // n1 has given its streams up and dials again; n2 has not noticed.
+      // n1 has abandoned its streams and dials again, but n2 has not noticed.
       while (n1.count('unreachable') === 0) await world.run(10);
       await world.run(100);
       world.network.heal();
       await world.run(1_000);
-      // Every stream that was announced is open, or its end was told, or a newer one of its kind took its place.
+      // Every announced stream is open, was reported as ended, or was replaced by a newer one of its kind.
       const silent = [n1, n2].map((n) => n.count('hello') - 3 - n.count('streamEnded') - n.count('forwarderLost'));
       const { counts } = world.coverage;
       const now = (counts.get('control stream replaced') ?? 0) + (counts.get('append stream replaced') ?? 0);
@@ -246,7 +246,7 @@ describe('links that are cut', () => {
     expect(replaced).toBeGreaterThan(0);
   });
 
-  test('killed behind a cut: told when it heals', async () => {
+  test('hides the kill of a process until it heals', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     world.network.partition(n2.member.node, n1.member.node);
@@ -258,7 +258,7 @@ describe('links that are cut', () => {
     expect(sorted(n1.typesSince(3))).toEqual(ALL_ENDED);
   });
 
-  test('refused but alive: streams end at both ends, a connect is refused, its own dials get through', async () => {
+  test('that refuses connections to a live node ends its streams, but lets its own dials through', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     world.network.refuse(n2.member.node, true);
@@ -279,7 +279,7 @@ describe('links that are cut', () => {
 });
 
 describe('two processes of one node', () => {
-  test('while the first is alive the second is refused and cannot be reached; then it takes the place', async () => {
+  test('the second is rejected and unreachable while the first is alive, and then replaces it', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     const second = world.start('n2');
@@ -297,7 +297,7 @@ describe('two processes of one node', () => {
     expect(n1.all('hello').at(-1)?.boot).toBe(second.boot);
   });
 
-  test('a first process that fell silent makes way before the second is announced', async () => {
+  test('the streams of a paused first process end before the second is announced', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     world.network.pause(n2.member.node, n2.boot);
@@ -311,8 +311,8 @@ describe('two processes of one node', () => {
   });
 });
 
-describe('a history of its own', () => {
-  test('members of another history are not spoken with', async () => {
+describe('a member', () => {
+  test('of another incarnation exchanges no messages', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const n1 = world.start('n1');
     const stranger = world.start('n2', 1, { ...world.genesis, incarnation: 'b'.repeat(32) as never });
@@ -322,7 +322,7 @@ describe('a history of its own', () => {
     expect(stranger.events).toEqual([]);
   });
 
-  test('a member with another directory is spoken with: whom it counts, the core decides', async () => {
+  test('with another directory id exchanges messages, because the Raft core decides whether it counts', async () => {
     const world = new TestWorld(['n1', 'n2']);
     const n1 = world.start('n1');
     const other = world.start('n2', 9);

@@ -65,7 +65,7 @@ interface Transfer {
   readonly chunks: () => SnapshotChunk[];
 }
 
-/** n1 sends, n2 receives; a chunk is durable at n2 5 ms after it came, if `stages` says so. */
+/** Sets up a transfer from n1 to n2. A chunk that `stages` accepts is durable at n2 5 ms after it arrives. */
 async function transfer(
   snapshot: () => SnapshotReader,
   stages: (chunk: SnapshotChunk) => boolean = () => true,
@@ -89,7 +89,7 @@ const send = (n1: TestProcess, request: number, to = member('n2')): void => {
 };
 
 test.each([true, false])(
-  'with codecs %s a snapshot arrives whole, and ends when the receiver has decided',
+  'with codecs %s, a snapshot arrives whole, and the transfer ends when the receiver confirms it',
   async (codecs) => {
     const snapshot = new Snapshot(20);
     const { world, n1, n2, chunks } = await transfer(() => snapshot, undefined, codecs);
@@ -132,7 +132,7 @@ test('the sender does not run ahead of a receiver that stages slowly', async () 
   expect(chunks()).toHaveLength(2);
 });
 
-test('a chunk may come twice, the last one never does', async () => {
+test('any chunk but the last may arrive twice', async () => {
   const { world, n1, chunks } = await transfer(() => new Snapshot(5));
   const { wire } = world.network;
   wire.parameters = { ...wire.parameters, chunkTwice: 1_000 };
@@ -142,7 +142,7 @@ test('a chunk may come twice, the last one never does', async () => {
   expect(world.coverage.counts.get('chunk doubled')).toBe(4);
 });
 
-test('severed connections lose what is under way, and both ends are told at once', async () => {
+test('a severed connection loses the chunks in flight, and both ends are notified at once', async () => {
   const { world, n1, n2, chunks } = await transfer(() => new Snapshot(2_000));
   send(n1, 1);
   await world.run(100);
@@ -154,7 +154,7 @@ test('severed connections lose what is under way, and both ends are told at once
   expect(chunks()).toHaveLength(before);
 });
 
-test('an abort ends the transfer without a report; the receiver is told', async () => {
+test('an abort notifies the receiver, but reports nothing to the sender', async () => {
   const snapshot = new Snapshot(200);
   const { world, n1, n2, chunks } = await transfer(
     () => snapshot,
@@ -170,7 +170,7 @@ test('an abort ends the transfer without a report; the receiver is told', async 
   expect(n1.count('snapshotSent')).toBe(0);
 });
 
-test('a new transfer to a follower takes the place of the one under way', async () => {
+test('a new transfer to a follower replaces the one in flight', async () => {
   const { world, n1, n2 } = await transfer(
     () => new Snapshot(5),
     ({ request }) => request === 2,
@@ -190,7 +190,7 @@ test('a new transfer to a follower takes the place of the one under way', async 
   expect(n1.all('snapshotSent').map(({ ok }) => ok)).toEqual([true]);
 });
 
-test('a refusal ends it at the sender, and nothing is told at the receiver', async () => {
+test('a rejection fails the transfer at the sender, and causes no event at the receiver', async () => {
   const snapshot = new Snapshot(50);
   const { world, n1, n2 } = await transfer(
     () => snapshot,
@@ -208,8 +208,8 @@ test('a refusal ends it at the sender, and nothing is told at the receiver', asy
   expect(n2.count('chunksEnded')).toBe(0);
 });
 
-describe('transfers that fail', () => {
-  test('the receiver is killed', async () => {
+describe('a transfer', () => {
+  test('fails when the receiver is killed', async () => {
     const snapshot = new Snapshot(200);
     const { world, n1, n2 } = await transfer(() => snapshot);
     send(n1, 1);
@@ -220,7 +220,7 @@ describe('transfers that fail', () => {
     expect(snapshot.closed).toBe(1);
   });
 
-  test('the sender is killed: its reader is left as it was, and the receiver is told', async () => {
+  test('ends at the receiver when the sender is killed, and the reader is not used again', async () => {
     const snapshot = new Snapshot(200);
     const { world, n1, n2 } = await transfer(() => snapshot);
     send(n1, 1);
@@ -234,7 +234,7 @@ describe('transfers that fail', () => {
     expect(world.coverage.counts.get('snapshot transfer broken off')).toBe(1);
   });
 
-  test('the sender is killed when the last chunk has come: what is there may still be installed', async () => {
+  test('is not aborted at the receiver if the sender is killed after the last chunk has arrived', async () => {
     const { world, n1, n2, chunks } = await transfer(() => new Snapshot(3));
     send(n1, 1);
     await world.run(100);
@@ -245,7 +245,7 @@ describe('transfers that fail', () => {
     expect(n2.count('chunksEnded')).toBe(0);
   });
 
-  test('the connection is reset, or silent for too long', async () => {
+  test('fails when the connection is reset or silent for too long', async () => {
     for (const break_ of ['refuse', 'cut'] as const) {
       const snapshot = new Snapshot(2_000);
       const { world, n1, n2 } = await transfer(() => snapshot);
@@ -260,7 +260,7 @@ describe('transfers that fail', () => {
     }
   });
 
-  test('nobody listens; nobody answers; another directory; the snapshot has no end; it cannot be opened', async () => {
+  test('fails for a wrong, unknown, paused or dead receiver, or an incomplete or unreadable snapshot', async () => {
     let reader: Snapshot | undefined = new Snapshot(3);
     const { world, n1, n2 } = await transfer(() => {
       if (reader === undefined) throw new Error('the disk refuses');
@@ -288,7 +288,7 @@ describe('transfers that fail', () => {
     send(n1, 4);
     await world.run(100);
     expect(sent().at(-1)).toEqual([4_711, false]);
-    // Each stream that was admitted told the receiver of its end, as none had its last chunk.
+    // Each accepted stream reported its end to the receiver, because none delivered a last chunk.
     expect(n2.count('chunksEnded')).toBe(3);
     world.network.pause(n2.member.node, n2.boot);
     send(n1, 5);

@@ -4,9 +4,9 @@ import type { Violation } from '../observation.js';
 import { ObservedCluster } from './observed-cluster.js';
 import { RefinementChecker } from './refinement.js';
 
-describe('the clock of the relation', () => {
-  // A time-out drawn and over within one step is not to be seen in the core after it: another was drawn since.
-  it('accepts a lone leader that stands still, and campaigns with the first tick', async () => {
+describe('the clock of the refinement check', () => {
+  // A timeout that is drawn and expires within one step is not visible afterwards, because a new one has replaced it.
+  it('accepts a single-node leader that is paused and then campaigns at the first tick', async () => {
     const faults: Violation[] = [];
     const relation = new RefinementChecker((fault) => faults.push(fault));
     const options = { heartbeatMs: TICK_MS, electionMinMs: 3 * TICK_MS, electionMaxMs: 6 * TICK_MS };

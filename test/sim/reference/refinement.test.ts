@@ -10,7 +10,7 @@ import { core, effects, events, type Tamper, Tampering } from './tampering.js';
 
 type Message = Extract<Effect, { readonly type: 'send' }>['message'];
 
-/** A message that leaves is shown as `change` says; undefined leaves it as it is. */
+/** Shows the checker outgoing messages as `change` rewrites them. Undefined leaves a message unchanged. */
 function sent<T extends Message['type']>(
   type: T,
   change: (message: Extract<Message, { readonly type: T }>) => Message | undefined,
@@ -27,14 +27,14 @@ function unheard(hidden: (message: Message) => boolean): Tamper {
   return events((event) => (event.type === 'message' && hidden(event.message) ? [] : undefined));
 }
 
-/** An answer to a client is shown as `change` says. */
+/** Shows the checker responses to clients as `change` rewrites them. */
 function answered(
   change: (effect: Extract<Effect, { readonly type: 'answer' }>) => readonly Effect[] | undefined,
 ): Tamper {
   return effects((effect) => (effect.type === 'answer' ? change(effect) : undefined));
 }
 
-/** As {@link answered}, at a node that leads: no other has answered the same call before. */
+/** Like {@link answered}, but only at a leader, where no other node has responded to the call before. */
 function ledAnswer(
   change: (effect: Extract<Effect, { readonly type: 'answer' }>) => readonly Effect[] | undefined,
 ): Tamper {
@@ -47,7 +47,7 @@ function isForeign(event: Event): boolean {
   return event.type === 'forwarded';
 }
 
-/** A read at a leader is shown as if it had come when it was answered. */
+/** Shows the checker each read at a leader as if it had arrived in the step of its response. */
 function lateReads(): Tamper {
   const held = new Map<string, Event>();
   return (step) => {
@@ -69,17 +69,17 @@ function lateReads(): Tamper {
 const STRANGER = { node: 'x', directory: 'y' } as unknown as Member;
 
 const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
-  ['a term that nobody is in', /is in term/, core((raft) => ({ hard: { ...raft.hard, term: raft.hard.term + 1 } }))],
+  ['a term that is too high', /is in term/, core((raft) => ({ hard: { ...raft.hard, term: raft.hard.term + 1 } }))],
   ['a leader without votes', /in the model it is|no leader sent/, unheard(({ type }) => type === 'voteReply')],
   ['a campaign without pre-votes', /in the model it is/, unheard(({ type }) => type === 'preVoteReply')],
-  ['a vote that was not asked for', /vote/, unheard(({ type }) => type === 'vote')],
+  ['a vote that was not requested', /vote/, unheard(({ type }) => type === 'vote')],
   [
-    'a vote for another',
+    'a vote for another node',
     /says that it votes/,
     sent('voteReply', (reply) => (reply.granted ? { ...reply, to: STRANGER } : undefined)),
   ],
   [
-    'a pre-vote that must not be given',
+    'a pre-vote that must not be granted',
     /grants a pre-vote/,
     sent('preVoteReply', (reply) => ({ ...reply, granted: true, term: 99 })),
   ],
@@ -89,18 +89,14 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     sent('vote', (vote) => ({ ...vote, last: { index: 99, term: 99 } })),
   ],
   [
-    'entries from nowhere',
+    'entries that were never received',
     /log|committed/,
     unheard((message) => message.type === 'append' && message.entries.length > 0),
   ],
-  ['a commit beyond what is known', /has committed/, core((raft) => ({ commit: raft.commit + 1 }))],
-  ['a commit without proofs', /has committed|the commit index/, unheard(({ type }) => type === 'appendReply')],
-  ['more durable than is', /durable/, events((event) => (event.type === 'written' ? [] : undefined))],
-  [
-    'a write that is left out',
-    /has unsaved changes/,
-    effects((effect) => (effect.type === 'persist' ? [] : undefined)),
-  ],
+  ['a commit index that is too high', /has committed/, core((raft) => ({ commit: raft.commit + 1 }))],
+  ['an unacknowledged commit', /has committed|the commit index/, unheard(({ type }) => type === 'appendReply')],
+  ['a false durable index', /durable/, events((event) => (event.type === 'written' ? [] : undefined))],
+  ['a missing write', /has unsaved changes/, effects((effect) => (effect.type === 'persist' ? [] : undefined))],
   [
     'a write of another vote',
     /has term/,
@@ -111,7 +107,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     ),
   ],
   [
-    'an acknowledgement of more than was proved',
+    'an acknowledgement beyond the matched index',
     /acknowledges/,
     sent('appendReply', (reply) =>
       reply.result.type === 'matched'
@@ -120,7 +116,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     ),
   ],
   [
-    'an acknowledgement in a term that was left',
+    'an acknowledgement in an earlier term',
     /which it has left/,
     sent('appendReply', (reply) => ({ ...reply, term: reply.term - 1 })),
   ],
@@ -130,19 +126,19 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     sent('append', (append) => ({ ...append, prev: { ...append.prev, term: 99 } })),
   ],
   [
-    'a commit index that is not the own',
+    'an append with a wrong commit index',
     /an append with commit/,
     sent('append', (append) => ({ ...append, commit: append.commit + 1 })),
   ],
   ['a heartbeat beyond the match', /commit index/, sent('heartbeat', (beat) => ({ ...beat, commit: beat.commit + 1 }))],
   [
-    'an answer to a round that was not heard',
+    'a response to a ReadIndex round that was never received',
     /responds to round/,
     sent('heartbeatReply', (reply) => ({ ...reply, round: 99 })),
   ],
-  ['rounds that nobody answered', /treats round/, unheard(({ type }) => type === 'heartbeatReply')],
+  ['a ReadIndex round without responses', /treats round/, unheard(({ type }) => type === 'heartbeatReply')],
   [
-    'a follower that leads on',
+    'a follower that ignores a higher term',
     /in the model it is|committed/,
     events((event, { context }) =>
       event.type === 'message' && event.message.type === 'append' && context.raft.role.type === 'follower'
@@ -152,7 +148,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   ['ticks faster than time', /counts .* ticks/, core((raft) => ({ ticks: raft.ticks + 5 }))],
   [
-    'a table that is not what was applied',
+    'a table that differs from the applied entries',
     /should be/,
     (step) => {
       const { lease } = step.context;
@@ -162,7 +158,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     },
   ],
   [
-    'a table that forgot nothing',
+    'a table that does not record its forgotten requests',
     /has forgotten/,
     (step) => {
       const { lease } = step.context;
@@ -181,7 +177,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     ),
   ],
   [
-    'a snapshot that is ahead',
+    'a snapshot whose index is too high',
     /saves a snapshot at/,
     effects((effect) =>
       effect.type === 'saveSnapshot'
@@ -197,9 +193,9 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
         : undefined,
     ),
   ],
-  ['an answer to nobody', /which is not open/, answered((effect) => [{ ...effect, id: 1_000_000 }])],
+  ['a response to an unknown call', /which is not open/, answered((effect) => [{ ...effect, id: 1_000_000 }])],
   [
-    'an answer given twice',
+    'a duplicate response',
     /which is not open/,
     (() => {
       let last: Effect | undefined;
@@ -225,7 +221,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     }),
   ],
   [
-    'a lease that is said to be live',
+    'an ended lease reported as live',
     /says that .* is live/,
     ledAnswer((effect) => {
       if (effect.result.type !== 'answer' || effect.result.answer.type !== 'renew') return undefined;
@@ -236,24 +232,24 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   ['a read that an older round confirms', /confirmed by round/, lateReads()],
   [
-    'a call of a client that never came',
+    'a client call that never arrived',
     /no call requested|which is not open|no client/,
     events((event) => (event.type === 'call' ? [] : undefined)),
   ],
   [
-    'a call passed on that never came',
+    'a forwarded call that never arrived',
     /which is not open|no call requested/,
     events((event) => (isForeign(event) ? [] : undefined)),
   ],
   [
-    'a call passed to a node that does not lead',
+    'a call forwarded to a node that is not the leader',
     /is not the leader/,
     effects((effect, { process }) =>
       effect.type === 'forward' ? [{ ...effect, to: process.member.node }] : undefined,
     ),
   ],
   [
-    'a lease that is not left its time after a renewal',
+    'a lease that expires too soon after a renewal',
     /early|ms after a renewal/,
     events((event, { context: { lease, leadership } }) => {
       if (event.type !== 'tick' || leadership?.ready === undefined || lease.leases.size === 0) return undefined;
@@ -266,18 +262,18 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
         principal: { name: 'x', authenticated: false },
       };
       const from = STRANGER.node;
-      // Given up at once: nobody waits for its answer.
+      // The call is cancelled at once, so the checker expects no response.
       const gone = { type: 'forwardCancelled', from, id: more.id } as const;
       return [{ type: 'forwarded', from, ...more, call: { type: 'renew', leases } }, gone, event];
     }),
   ],
   [
-    'a call that is lost with its leadership',
+    'a call that stays open after its leader steps down',
     /keeps call/,
     effects((effect) => (effect.type === 'forwardResult' && effect.result.type === 'notLeader' ? [] : undefined)),
   ],
   [
-    'a renewal that is not answered though its leases are over',
+    'a missing response to a renewal whose leases have ended',
     /does not respond to renewal/,
     ledAnswer(({ result }) => {
       if (result.type !== 'answer' || result.answer.type !== 'renew') return undefined;

@@ -11,15 +11,15 @@ import { effects, events, type Tamper, Tampering } from './tampering.js';
 type Came = Extract<Event, { readonly type: 'call' | 'forwarded' }>;
 type Acquire = Extract<Call, { readonly type: 'acquire' }>;
 
-/** An acquire that is held where it came. */
+/** An open acquire call at the node that received it. */
 interface Held {
   readonly event: Came;
   readonly acquire: Acquire;
-  /** When it came, by the clock of the node. */
+  /** The arrival time on the node's clock. */
   readonly at: number;
 }
 
-/** Shows steps otherwise; knows the acquires that each process is to answer. */
+/** Rewrites steps with `show`, and tracks the open acquires of each process for it. */
 function withHeld(show: (step: Step, held: ReadonlyMap<string, Held>) => Step): Tamper {
   const held = new Map<string, Held>();
   return (step) => {
@@ -65,7 +65,7 @@ function goneUnseen(): Tamper {
   });
 }
 
-/** Answers to acquires that waited are not shown. */
+/** Hides from the checker the grant responses to acquires that waited. */
 function unanswered(): Tamper {
   return withHeld((step, held) => {
     const { run } = step.process;
@@ -82,7 +82,7 @@ function unanswered(): Tamper {
   });
 }
 
-/** The lease tables are shown as `change` says, where it says anything. */
+/** Shows the checker the lease tables as `change` rewrites them. Undefined leaves them unchanged. */
 function tables(change: (lease: Step['context']['lease']) => Partial<Step['context']['lease']> | undefined): Tamper {
   return (step) => {
     const changed = change(step.context.lease);
@@ -93,18 +93,14 @@ function tables(change: (lease: Step['context']['lease']) => Partial<Step['conte
 
 const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   [
-    'a waiter who is passed over while somebody calls for it',
+    'a connected waiter that is skipped',
     /skips waiter|ends the wait of .* not timed out/,
     events((event) => (event.type === 'cancel' || event.type === 'forwardCancelled' ? [] : undefined)),
   ],
+  ['a disconnected waiter that is kept or granted', /which is disconnected|which is not open/, goneUnseen()],
+  ['a waiter that is not told of its grant', /does not respond to call|keeps call/, unanswered()],
   [
-    'a waiter who is kept, or granted, though nobody calls for it',
-    /which is disconnected|which is not open/,
-    goneUnseen(),
-  ],
-  ['a waiter who is not told of its grant', /does not respond to call|keeps call/, unanswered()],
-  [
-    'a call that is held for longer than its stream allows',
+    'a long poll that lasts longer than its stream allows',
     /past the end of its long poll|a long poll of .* more than the call has left/,
     events((event) =>
       event.type === 'forwarded' && event.call.type === 'acquire' && event.call.waitMs > 0
@@ -135,7 +131,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     }),
   ],
   [
-    'a name with one slot more',
+    'a semaphore with an extra slot',
     /has 3 slots/,
     tables(({ slots }) => {
       const more = new Map(
@@ -148,7 +144,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     }),
   ],
   [
-    'a slot that is given to two',
+    'a slot that is granted to two requests',
     /says that .* holds|differently from the leader|which is not open|no client is waiting for/,
     effects((effect, { context }) => {
       if (effect.type !== 'answer' || effect.result.type !== 'answer') return undefined;
@@ -168,7 +164,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   [
     'a domain that is opened early',
     /ends the cool-down of .* early/,
-    // It closed later than it did.
+    // The checker sees the cool-down start one tick later than it did.
     (() => {
       const closed = new Map<number, ReadonlySet<string>>();
       return (step) => {
@@ -193,7 +189,7 @@ describe('the refinement check, where clients wait', () => {
   });
 
   it.each(BAD)('rejects %s', async (_, text, tamper) => {
-    // Other rules may notice first: of some seed it must be this one.
+    // Other rules may detect the bug first, but the targeted rule must detect it in some seed.
     let fault: string | undefined;
     for (let seed = 1; seed <= 30 && (fault === undefined || !text.test(fault)); seed++) {
       const result = await runChaos(seed, 12_000, (relation) => new Tampering(relation, tamper), true);

@@ -12,7 +12,7 @@ const WAITER = { requestId: ID, domain: 'd', queuedAt: 3, waitMs: 60_000 } as un
 const FREEING = { type: 'expire', term: 1, leases: [], atUnixMs: 0 } as unknown as Command;
 const ACQUIRE = { type: 'acquire', requestId: ID } as unknown as Command;
 
-/** A leader that found one waiter, and is told of steps of 10 ms. */
+/** A leader that inherited one waiter. Each step takes 10 ms. */
 class Leader {
   readonly faults: string[] = [];
   readonly #leases = {
@@ -40,7 +40,7 @@ class Leader {
     this.#waits.proposed(command, index, this.#model, this.#moment(step), (text) => this.faults.push(text));
   }
 
-  /** The entry at `index` grants the waiter; nobody has been answered when the step is over. */
+  /** Applies the entry at `index`, which grants the waiter. The step ends without any response. */
   granted(command: Command, index: number, step: number): void {
     Object.assign(this.#leases, { index, left: [WAITER], granted: [{ requestId: ID }], waiting: [] });
     this.#leases.ids.set(ID, { domain: 'd', token: index });
@@ -59,7 +59,7 @@ const UNANSWERED = [
 ];
 
 describe('a call for a waiter that an entry granted', () => {
-  it('is answered when that is applied', () => {
+  it('must get its response when the entry is applied', () => {
     const leader = new Leader();
     leader.came(1, 1);
     leader.appended(FREEING, 4, 2);
@@ -67,7 +67,7 @@ describe('a call for a waiter that an entry granted', () => {
     expect(leader.faults).toEqual(UNANSWERED);
   });
 
-  it('may need a round first if it came in the step in which that was appended, or later', () => {
+  it('may wait for a ReadIndex round if it arrived in or after the step that appended the entry', () => {
     for (const cameIn of [2, 3]) {
       const leader = new Leader();
       leader.appended(FREEING, 4, 2);
@@ -77,7 +77,7 @@ describe('a call for a waiter that an entry granted', () => {
     }
   });
 
-  it('waits for its own entry if it was offered the place; another call does not', () => {
+  it('may wait for its own Acquire entry, but a second call may not', () => {
     for (const [calls, faults] of [
       [1, []],
       [2, UNANSWERED],
@@ -91,7 +91,7 @@ describe('a call for a waiter that an entry granted', () => {
     }
   });
 
-  it('is answered with its own entry, if that is what granted', () => {
+  it('must get its response at once if its own entry made the grant', () => {
     const leader = new Leader();
     leader.came(1, 1);
     leader.appended(ACQUIRE, 4, 2);

@@ -19,18 +19,18 @@ class Third {
 `;
 
 describe('a source patch', () => {
-  it('replaces its one place', () => {
+  it('replaces its single match', () => {
     const patch = { file: 'a.ts', text: 'return 1;', replacement: 'return 7;' };
     expect(applyPatch(SOURCE, patch)).toBe(SOURCE.replace('return 1;', 'return 7;'));
   });
 
-  it('refuses a text that is not there', () => {
+  it('fails if its text is not found', () => {
     const patch = { file: 'a.ts', text: 'return 3;', replacement: '' };
     expect(() => applyPatch(SOURCE, patch)).toThrow(new PatchMismatch(patch, 0));
     expect(() => applyPatch(SOURCE, patch)).toThrow('a patch of a.ts must match exactly one place and matches 0');
   });
 
-  it('refuses a text that is there twice', () => {
+  it('fails if its text occurs twice', () => {
     const patch = { file: 'a.ts', text: 'return value', replacement: 'return' };
     expect(() => applyPatch(SOURCE, patch)).toThrow(new PatchMismatch(patch, 2));
   });
@@ -40,7 +40,7 @@ describe('a source patch', () => {
     ['value + 1', 'second'],
     ['value + 2', '#hidden'],
     ['function second(', 'second'],
-  ])('knows in which function %j stands', (text, name) => {
+  ])('finds the function that contains %j', (text, name) => {
     expect(patchedFunction(SOURCE, { file: 'a.ts', text, replacement: '' })).toBe(name);
   });
 });

@@ -19,7 +19,7 @@ async function simulate(...args: string[]): Promise<{ readonly code: number; rea
 }
 
 describe('npm run sim', () => {
-  it('ends with 0 when every seed is clean', async () => {
+  it('exits with 0 when every seed passes', async () => {
     const { code, text } = await simulate('--from', '50', '--seeds', '40', '--jobs', '2');
     expect(text).toContain('40 seeds from 50');
     expect(text).toContain('2000 events and 30.0 grants per seed');
@@ -28,7 +28,7 @@ describe('npm run sim', () => {
     expect(code).toBe(0);
   });
 
-  it('shows a failed seed with one command that replays it and with the faults that it needs', async () => {
+  it('shows a failed seed with its replay command and its required faults', async () => {
     const { code, text } = await simulate('--from', '1', '--seeds', '12', '--jobs', '1');
     expect(code).toBe(1);
     expect(text).toContain('seed 7 failed after 1235 ms of virtual time: ES (check)\ntwo leaders in term 2');
@@ -38,7 +38,7 @@ describe('npm run sim', () => {
     expect(text).toContain('7 seeds from 1 in');
   });
 
-  it('goes on after a failure when asked to', async () => {
+  it('continues after a failure with --all', async () => {
     const { code, text } = await simulate('--from', '1', '--seeds', '12', '--jobs', '1', '--all');
     expect(code).toBe(1);
     expect(text).toContain('12 seeds from 1 in');
@@ -62,7 +62,7 @@ describe('npm run sim', () => {
     [['--seeds', 'many'], '--seeds takes a whole number, not "many"'],
     [['--judges', 'none'], '--judges takes all, checks, harm, relation, not "none"'],
     [['--sede', '1'], "Unknown option '--sede'"],
-  ])('refuses %j', async (args, message) => {
+  ])('rejects %j', async (args, message) => {
     await expect(simulate(...args)).rejects.toThrow(message);
   });
 });
@@ -76,7 +76,7 @@ describe('a worker', () => {
     removeBundles();
   });
 
-  it('reports a run that takes its process down, and runs the next one in a new process', async () => {
+  it('reports a run that kills its process, and starts a new process for the next run', async () => {
     const worker = new Worker(module);
     const died = await worker.run(13);
     expect(died.failure).toMatchObject({ code: 'DIED' });
@@ -95,7 +95,7 @@ describe('a worker', () => {
     worker.close();
   });
 
-  it('reports a run that breaks, with its stack', async () => {
+  it('reports a run that throws, with its stack', async () => {
     const worker = new Worker(module);
     const broken = await worker.run(15);
     expect(broken.failure).toMatchObject({ code: 'BROKEN' });

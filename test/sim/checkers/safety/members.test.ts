@@ -12,7 +12,7 @@ describe('MEMBER: a new voter', () => {
     `MEMBER: B is promoted to voter but lacks entry ${index}, which added it`,
   ];
 
-  /** These configurations are committed from index 5 on, B's disk ends at `last`, and the leader goes by `newest`. */
+  /** The `committed` configurations start at index 5. B's log on disk ends at `last`. The leader uses `newest`. */
   function faults(committed: readonly string[], last: number, { newest = '{A}->{A,B}', commit = 9 } = {}): string[] {
     const found: string[] = [];
     const judge = new MembershipChecker(({ code, text }) => found.push(`${code}: ${text}`));
@@ -24,24 +24,24 @@ describe('MEMBER: a new voter', () => {
     return found;
   }
 
-  it('has the entry that added it; a learner need not', () => {
+  it('must have the entry that added it, but a learner need not', () => {
     expect(faults([LEARNS], 5)).toEqual([]);
     expect(faults([LEARNS], 4)).toEqual(lacks(5));
     expect(faults([LEARNS], 4, { newest: LEARNS })).toEqual([]);
   });
 
-  it('needs no later one, unless it was removed and added again', () => {
+  it('needs no later entry, unless it was removed and added again', () => {
     expect(faults([LEARNS, '{A} learners {B,C}'], 5)).toEqual([]);
     expect(faults([LEARNS, '{A}', LEARNS], 6)).toEqual(lacks(7));
   });
 
-  it('is not held against a leader from before that entry', () => {
+  it('is not checked at a leader that has not committed the entry that added it', () => {
     expect(faults([LEARNS], 4, { commit: 4 })).toEqual([]);
     expect(faults([LEARNS], 4, { commit: 5 })).toEqual(lacks(5));
   });
 });
 
-describe('MEMBER: who is told in term 2 to be no member', () => {
+describe('MEMBER: a node in term 2 that is told it is not a member', () => {
   interface Turn {
     readonly events?: readonly object[];
     readonly effects?: readonly object[];
@@ -55,8 +55,8 @@ describe('MEMBER: who is told in term 2 to be no member', () => {
 
   it.each<[string, Turn[], string[]]>([
     ['must not campaign', [told(2), {}, campaigns], ['MEMBER']],
-    ['may answer', [told(2), sends('preVoteReply')], []],
-    ['may campaign if the word is of an older term', [told(1), campaigns], []],
+    ['may respond', [told(2), sends('preVoteReply')], []],
+    ['may campaign if the message is from an older term', [told(1), campaigns], []],
     ['may campaign after it has heard of a leader', [told(2), { leader: member('A') }, campaigns], []],
     ['may campaign after a step of several events', [told(2), { events: [TICK, TICK] }, campaigns], []],
     ['may campaign after a restart', [told(2), { ...campaigns, run: 2 }], []],
